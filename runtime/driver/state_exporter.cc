@@ -2,15 +2,53 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "runtime/driver/background_source.h"
 #include "runtime/driver/frozen_state.h"
+#include "runtime/driver/log_tail.h"
 
 namespace lockstep::runtime {
 namespace {
 
 constexpr size_t kExportPieceBytes = 1 << 20;
 constexpr int64_t kExportPollMicros = 100'000;
+constexpr size_t kTailBatchEntries = 4096;
+
+// TailCopy passes the log entries up to `last` to a sink, one batch at a time.
+struct TailCopy {
+  void From(Index first) const {
+    if (first > last.index) return done(absl::OkStatus());
+    if (!IsInLog(first)) return done(Replaced());
+    std::vector<EntryMeta> entries;
+    Index next = first;
+    for (size_t bytes = 0; next <= last.index && bytes < kExportPieceBytes && entries.size() < kTailBatchEntries;) {
+      bytes += entries.emplace_back(state.log.At(next++)).bytes;
+    }
+    const auto write = [self = *this, first, next, entries](absl::StatusOr<std::vector<Payload>> read) {
+      if (!self.IsInLog(first)) return self.done(Replaced());
+      if (!read.ok()) return self.done(read.status());
+      self.host.files.RunInBackground(
+          [sink = self.sink, entries, payloads = *std::move(read)] { return sink->AppendEntries(entries, payloads); },
+          self.lifetime.Guard(
+              [self, next](const absl::Status& status) { status.ok() ? self.From(next) : self.done(status); }));
+    };
+    host.log.ReadInBackground(first, next - 1, lifetime.Guard(write));
+  }
+  bool IsInLog(Index first) const {
+    return first >= state.log.first_index() && state.log.Matches(last) && last.index <= state.storage.durable_index;
+  }
+  static absl::Status Replaced() {
+    return absl::AbortedError("the log was truncated or compacted while the backup read it: try again");
+  }
+
+  const Host& host;
+  const State& state;
+  Lifetime& lifetime;
+  std::shared_ptr<LogTailSink> sink;
+  LogPosition last;
+  Completion done;
+};
 
 }  // namespace
 
@@ -75,7 +113,18 @@ void StateExporter::Freeze(LogPosition position) {
     } else if (calls_.has_thread()) {
       source_ = std::make_unique<BackgroundSource>(calls_.background(), std::move(source_));
     }
-    ContinueAfter([sink = running_->sink, position, configuration] { return sink->Begin(position, configuration); });
+    const auto copy_tail = [this, position](const absl::Status& begun) {
+      if (!begun.ok()) return End(begun);
+      const auto sink = std::dynamic_pointer_cast<LogTailSink>(running_->sink);
+      const Index last = state_.storage.durable_index;
+      if (sink == nullptr || last <= position.index) return ReadPiece();
+      const auto copied = [this](const absl::Status& result) { result.ok() ? ReadPiece() : End(result); };
+      const LogPosition end{last, state_.log.TermAt(last).value_or(0)};
+      TailCopy{host_, state_, lifetime_, sink, end, copied}.From(position.index + 1);
+    };
+    host_.files.RunInBackground(
+        [sink = running_->sink, position, configuration] { return sink->Begin(position, configuration); },
+        lifetime_.Guard(copy_tail));
   };
   calls_.Run(freeze, lifetime_.Guard(begin));
 }

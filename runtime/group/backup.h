@@ -3,11 +3,17 @@
 // A backup is a directory with one file, `backup`. That file is a snapshot image (storage/snapshots/FORMAT.md). Its
 // content is the line "lockstep backup, format 1: KIND", with KIND "plain" or "sessions", followed by the state as
 // serialized by StateMachine::Freeze.
+//
+// In format 2, the log entries that follow the state are between the line and the state. Each has its type (1 byte: 'c'
+// for a command, 'n' for any other entry), its term (8), its size (4) and the command; the type '.' alone ends them.
+// Numbers are little-endian. A backup without such entries is written in format 1.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
 #define LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,6 +29,19 @@ namespace lockstep::runtime {
 // Returns a sink that writes a backup to the root of `destination`, which outlives it. The file gets its name only once
 // it is complete and durable, and an existing backup is never replaced.
 std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
+
+// Works like MakeBackupSink, but the backup also holds the durable log entries that follow the state.
+std::shared_ptr<StateSink> MakeBackupSinkWithLog(Files& destination, const GroupOptions& options, MachineKind kind);
+
+// BackupEntries is a batch of the log entries that follow the state in a backup.
+struct BackupEntries {
+  effect::AppendLog write;
+  std::vector<Payload> payloads;
+};
+// A ReadBackupEntries function returns the next batch, which is empty at the end. It blocks.
+using ReadBackupEntries = std::function<absl::StatusOr<BackupEntries>()>;
+// Opens the log entries of a backup. Changes of the configuration have become no-ops. Errors: those of OpenBackup.
+absl::StatusOr<ReadBackupEntries> OpenBackupEntries(Files& backup, MachineKind kind);
 
 // OpenedBackup gives access to the serialized state in a backup. OpenBackup has already read the state's first block
 // into `first_piece`, to adapt it to the kind of state machine. `reader` returns the rest of the state.

@@ -142,5 +142,71 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   EXPECT_EQ(Read(1, "told").reply, "yes");
 }
 
+TEST_F(BackupTest, AStaleBackupOfARestartedSurvivorHasAllThatItStored) {
+  for (int variant = 0; variant < 16; ++variant) {
+    SCOPED_TRACE(variant);
+    processes_.clear();
+    disks_.clear();
+    backup_.Remove("backup").IgnoreError();
+    setup_ = {.has_sessions = (variant & 1) != 0, .is_on_disk = (variant & 2) != 0};
+    Bootstrap();
+    ASSERT_EQ(Propose(1, "first=1").status, absl::OkStatus());
+    if ((variant & 4) != 0) At(1).TakeSnapshot();
+    const std::string large(variant == 0 ? 1'200'000 : 70'000, 'x');
+    ASSERT_EQ(Propose(1, "large=" + large).status, absl::OkStatus());
+    ASSERT_EQ(Put(1), absl::OkStatus());
+    processes_.clear();
+    Start(1);
+    ASSERT_EQ(Backup(1, ReadLevel::kStale), absl::OkStatus());
+    ++options_.cluster;
+    setup_.has_sessions = setup_.has_sessions || (variant & 8) != 0;
+    ASSERT_EQ(Restore(), absl::OkStatus());
+    Start(7);
+    ExpectNewCluster(7);
+    EXPECT_EQ(Read(8, "first").reply, "1");
+    EXPECT_TRUE(Read(8, "large").reply == large);
+  }
+}
+
+// These tests copy files from one node's directory into another's, as an operator may do by mistake.
+class MixedFilesTest : public BackupTest {
+ protected:
+  // Runs a new cluster until node 1 has a snapshot and has released its first segments, and stops it.
+  void Use() {
+    options_.driver.core.snapshot_trailing_entries = 0;
+    Bootstrap();
+    for (int i = 0; i < 20; ++i) ASSERT_EQ(Propose(1, "k=" + std::string(4000, 'x')).status, absl::OkStatus());
+    At(1).TakeSnapshot();
+    clock_.Advance(kSecond);
+    processes_.clear();
+  }
+  void ExpectRefusedAndKept(const std::string& path, const std::string& content) {
+    MemoryFiles files(disks_[1], clock_, faults_);
+    ASSERT_TRUE(ReplaceFile(files, "", path, content).ok());
+    EXPECT_FALSE(TryStart(1).ok());
+    EXPECT_TRUE(disks_[1].Exists(path));
+  }
+};
+
+TEST_F(MixedFilesTest, ASegmentOfAnotherLogIsKept) {
+  const std::string first = "log/log-0000000000000001";
+  Start(1);
+  processes_.clear();
+  const std::string foreign = disks_[1].Content(first);
+  disks_.clear();
+  Use();
+  ExpectRefusedAndKept(first, foreign);
+}
+
+TEST_F(MixedFilesTest, AnOlderSnapshotIsKeptWhileTheNewestIsDamaged) {
+  Use();
+  const auto find = [this] { return "snapshots/" + MemoryFiles(disks_[1], clock_, faults_).List("snapshots")->back(); };
+  const std::string path = find();
+  const std::string content = disks_[1].Content(path);
+  Use();
+  disks_[1].Damage(find(), 1000, 1);
+  ExpectRefusedAndKept(path, content);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

@@ -145,6 +145,11 @@ void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
                                                      "it: copy the data with a client instead"),
                        std::move(done));
   }
+  if (level == ReadLevel::kStale && state().log.last_index() != 0) {
+    const auto sink = MakeBackupSinkWithLog(destination, options_, MachineKindOf(parts_->machine));
+    if (const auto id = driver_->ExportState(0, sink, done); !id.ok()) AnswerLater(id.status(), std::move(done));
+    return;
+  }
   if (level == ReadLevel::kStale) return ExportBackup(destination, done);
   // If the answer is OK, the driver still exists, so ExportBackup may use it.
   const auto id = driver_->AwaitCurrentState([this, &destination, done](const Answer& answer) {

@@ -241,7 +241,7 @@ absl::Status CheckHasNoNode(Files& files) {
 absl::Status StageSnapshot(OfflineFiles& staged, Entropy& entropy, const DataDirectoryOptions& options,
                            LogPosition last, std::unique_ptr<SnapshotSource> source) {
   auto data = OpenStaged(staged, entropy, options);
-  if (!data.ok()) return data.status();
+  if (!data.ok() || last.index == 0) return data.status();
   const ConfigurationEntry configuration{last.index, data->stored.log.configuration().configuration};
   if (absl::Status status = WriteImage(staged, *data, last, configuration, std::move(source)); !status.ok())
     return status;

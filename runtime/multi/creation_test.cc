@@ -175,5 +175,27 @@ TEST_F(CreationTest, DestructionAnswersPendingCallsOnce) {
               ElementsAre(absl::StatusCode::kUnknown, absl::StatusCode::kUnknown, absl::StatusCode::kUnavailable));
 }
 
+using KindTest = GroupSetFixture;
+
+TEST_F(KindTest, AReplicaOfAnotherKindIsNotAdded) {
+  StartAll(4);
+  CreateGroups(7, 7);
+  const NodeId id = AddReplica(4, 7, "slow").value();
+  Group& leader = *At(AwaitLeader(7)).Find(7);
+  const auto added = Await<Answer>([&](const AnswerDone& done) { leader.AddMember(id, AddressOf(4), done); });
+  EXPECT_NE(added.status.message().find("is of the kind 'slow'"), std::string::npos) << added.status;
+  ASSERT_FALSE(leader.state().configuration().IsMember(id));
+  ASSERT_EQ(RemoveReplica(4, 7), absl::OkStatus());
+  Join(4, 7);
+}
+
+TEST_F(KindTest, FoundersOfDifferentKindsFormNoGroup) {
+  StartAll();
+  for (uint32_t at = 1; at <= 3; ++at) ASSERT_TRUE(Create(at, 7, at == 3 ? "slow" : "map", founders_).ok());
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(LeaderOf(7), 0u);
+  EXPECT_NE(At(1).status(7)->node.founding.message().find("is of the kind 'slow'"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

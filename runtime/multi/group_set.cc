@@ -121,7 +121,9 @@ absl::StatusOr<std::unique_ptr<GroupSet>> GroupSet::Open(const GroupSetEnvironme
     if (process != options.id) impl.transport.peers().SetAddress(process, address);
   }
   if (absl::Status status = impl.transport.Listen(); !status.ok()) return status;
-  if (absl::Status status = impl.replicas.Reopen(); !status.ok()) return NamingProcessDirectory(options, status);
+  if (absl::Status status = impl.replicas.Reopen(impl.directory.is_bulk_bound); !status.ok()) {
+    return NamingProcessDirectory(options, status);
+  }
   if (options.log_live_bytes_max != 0) impl.EnforceLogBudget();
   return set;
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "runtime/crc32c.h"
 #include "runtime/group/data_directory.h"
+#include "runtime/multi/bulk_identity.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -126,6 +127,9 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
   const std::unique_ptr<Files> data = environment.disks.OpenView(DiskRole::kData, ParentDirectory(DiskRole::kData));
   const auto is_marked = CheckProcessIdentity(*data, "data/identity", options);
   if (!is_marked.ok()) return is_marked.status();
+  // An unmarked directory is refused below, with better advice.
+  const auto is_bound = CheckBulkIdentity(environment.files, *data, *has_identity && *is_marked);
+  if (!is_bound.ok()) return is_bound.status();
   auto log = OpenOrCreateLog(environment, MakeLogOptions(options), /*may_create=*/!*has_identity);
   if (!log.ok()) return log.status();
   const bool is_new = !*has_identity && (*log)->LiveGroups().empty();
@@ -140,11 +144,12 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
   const std::string text = ProcessIdentityText(options);
   absl::Status status = *is_marked ? absl::OkStatus() : data->MakeDirectory("");
   if (status.ok()) status = *is_marked ? data->SyncDirectory("") : ReplaceFile(*data, "", kProcessIdentityName, text);
+  if (status.ok() && is_new && !*is_bound) status = BindBulkDirectory(environment.files, *data, environment.entropy);
   if (!status.ok()) return status;
   status = *has_identity ? environment.files.SyncDirectory("")
                          : ReplaceFile(environment.files, "", kProcessIdentityName, text);
   if (!status.ok()) return status;
-  return ProcessDirectory{*std::move(log), is_new};
+  return ProcessDirectory{*std::move(log), is_new, is_new || *is_bound};
 }
 
 std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name) {
@@ -164,9 +169,23 @@ absl::StatusOr<std::set<ReplicaName>> FindRemovedReplicas(ReplicaDisks& disks, c
   return removed;
 }
 
-absl::Status DeleteReplicaDirectories(ReplicaDisks& disks, const ReplicaName& name) {
-  absl::Status status;
-  for (const DiskRole disk : kDiskRoles) status.Update(disks.RemoveTree(disk, ReplicaDirectory(disk, name)));
+absl::Status BindIfAccountedFor(const GroupSetEnvironment& environment, const SharedLog& log) {
+  const auto names = environment.disks.ListDirectories(DiskRole::kData, ParentDirectory(DiskRole::kData));
+  if (!names.ok()) return names.status();
+  for (const std::string& text : *names) {
+    const std::optional<ReplicaName> name = ParseReplicaName(DiskRole::kData, text);
+    if (!name.has_value()) continue;
+    const LoggedGroup logged = log.Find(name->group);
+    if (logged.state == LoggedGroup::State::kLive && logged.replica.incarnation == name->incarnation) continue;
+    return absl::FailedPreconditionError(absl::StrCat("data/", text, " belongs to no replica of this process"));
+  }
+  const std::unique_ptr<Files> data = environment.disks.OpenView(DiskRole::kData, ParentDirectory(DiskRole::kData));
+  return BindBulkDirectory(environment.files, *data, environment.entropy);
+}
+
+absl::Status DeleteReplicaDirectories(ReplicaDisks& disks, const ReplicaName& name, bool with_bulk_data) {
+  absl::Status status = disks.RemoveTree(DiskRole::kLog, ReplicaDirectory(DiskRole::kLog, name));
+  if (with_bulk_data) status.Update(disks.RemoveTree(DiskRole::kData, ReplicaDirectory(DiskRole::kData, name)));
   return status;
 }
 

@@ -25,6 +25,7 @@ namespace lockstep::runtime {
 struct ProcessDirectory {
   std::unique_ptr<SharedLog> log;
   bool is_new = false;
+  bool is_bulk_bound = true;  // If false, the bulk data may be another store's (bulk_identity.h).
 };
 
 // Opens the directory, or creates it. Errors: see GroupSet::Open.
@@ -45,8 +46,11 @@ std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name);
 // replicas that the log has no record of are not returned.
 absl::StatusOr<std::set<ReplicaName>> FindRemovedReplicas(ReplicaDisks& disks, const SharedLog& log);
 
-// Deletes a replica's directories. It blocks.
-absl::Status DeleteReplicaDirectories(ReplicaDisks& disks, const ReplicaName& name);
+// Binds the directory for bulk data to the process, unless it has a directory that no live replica in `log` owns.
+absl::Status BindIfAccountedFor(const GroupSetEnvironment& environment, const SharedLog& log);
+
+// Deletes a replica's directories, or only the one on the log's disk if `with_bulk_data` is false. It blocks.
+absl::Status DeleteReplicaDirectories(ReplicaDisks& disks, const ReplicaName& name, bool with_bulk_data);
 
 }  // namespace lockstep::runtime
 

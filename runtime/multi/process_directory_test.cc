@@ -115,5 +115,51 @@ TEST_F(ProcessDirectoryTest, RefusesInvalidOptionsBeforeItWrites) {
   ExpectStartRefused("segment_bytes");
 }
 
+TEST_F(ProcessDirectoryTest, RefusesTheBulkDirectoryOfAStoreWithTheSameIds) {
+  UseDirectory();
+  const MemoryDisk other = disks_[1].data;
+  disks_.clear();
+  UseDirectory();
+  const MemoryDisk own = std::exchange(disks_[1].data, other);
+  ExpectStartRefused("belongs to another store");
+  disks_[1].data.Remove("data/store");
+  ExpectStartRefused("belongs to another store");
+  disks_[1].data = own;
+  disks_[1].log = {};
+  ExpectStartRefused("belongs to another store");
+}
+
+TEST_F(ProcessDirectoryTest, CompletesAnInterruptedBinding) {
+  UseDirectory();
+  const std::string store = disks_[1].log.Content("store");
+  for (const bool has_reached_bulk : {false, true}) {
+    processes_.clear();
+    DiskFaults none;
+    ASSERT_TRUE(MemoryFiles(disks_[1].log, clock_, none).Rename("store", "store.pending").ok());
+    if (!has_reached_bulk) disks_[1].data.Remove("data/store");
+    Start(1);
+    EXPECT_EQ(disks_[1].log.Content("store"), store);
+    EXPECT_EQ(disks_[1].data.Content("data/store"), store);
+  }
+}
+
+TEST_F(ProcessDirectoryTest, KeepsASegmentOfAnotherLog) {
+  const std::string first = "shared-log/segment-00000001";
+  UseDirectory();
+  const std::string foreign = disks_[1].log.Content(first);
+  disks_.clear();
+  UseDirectory();
+  options_.replica.driver.snapshot_log_bytes = 8000;
+  options_.replica.driver.core.snapshot_trailing_entries = 0;
+  Start(1);
+  for (int i = 0; i < 100 && disks_[1].log.Exists(first); ++i) {
+    ASSERT_EQ(Propose(1, "k=" + std::string(4000, 'x')).status, absl::OkStatus());
+  }
+  ASSERT_FALSE(disks_[1].log.Exists(first));
+  ASSERT_TRUE(ReplaceFile(ProcessAt(1).files, "", first, foreign).ok());
+  processes_.clear();
+  ExpectStartRefused("belong to different logs");
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

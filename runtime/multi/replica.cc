@@ -9,6 +9,7 @@
 #include "runtime/group/offline_files.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/machine/rest_of_source.h"
+#include "runtime/multi/kind_guard.h"
 #include "runtime/multi/process_directory.h"
 
 namespace lockstep::runtime {
@@ -26,6 +27,7 @@ absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind
   auto opened = OpenBackup(backup, kind);
   if (!opened.ok()) return opened.status();
   const LogPosition last = opened->reader->header().last_included;
+  if (last.index == 0) return last;
   OfflineFiles offline(files, "");
   const auto store = FileSnapshotStore::Open(offline, options);
   if (!store.ok()) return store.status();
@@ -125,7 +127,8 @@ void Replica::CheckBackup(Files& backup, Completion done) {
 
 void Replica::Restore(Files& backup, Completion done) {
   const auto last = std::make_shared<LogPosition>();
-  const auto copy = [this, &backup, kind = machine_kind(), last] {
+  const auto entries = std::make_shared<ReadBackupEntries>();
+  const auto copy = [this, &backup, kind = machine_kind(), last, entries] {
     // Delete existing snapshots first, because an interrupted restore may have left one from a different backup.
     const SnapshotStoreOptions options = snapshot_options();
     const std::string directory = ReplicaDirectory(DiskRole::kLog, {group_id_, id_.incarnation});
@@ -133,27 +136,42 @@ void Replica::Restore(Files& backup, Completion done) {
         host_.environment.disks.RemoveTree(DiskRole::kLog, absl::StrCat(directory, "/", options.directory));
     if (!status.ok()) return status;
     const auto copied = CopyBackupToSnapshot(backup, kind, snapshot_files_, options, id_);
-    if (copied.ok()) *last = *copied;
-    return copied.status();
+    if (!copied.ok()) return copied.status();
+    *last = *copied;
+    const auto opened = OpenBackupEntries(backup, kind);
+    if (opened.ok()) *entries = *opened;
+    return opened.status();
   };
-  snapshot_files_.RunInBackground(copy,
-                                  lifetime_.Guard([this, last, done = std::move(done)](const absl::Status& status) {
-                                    status.ok() ? BeginLogAfter(*last, done) : done(status);
-                                  }));
+  snapshot_files_.RunInBackground(
+      copy, lifetime_.Guard([this, last, entries, done = std::move(done)](const absl::Status& status) {
+        status.ok() ? BeginLogAfter(*last, *entries, done) : done(status);
+      }));
 }
 
-void Replica::BeginLogAfter(LogPosition last, const Completion& done) {
+void Replica::BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done) {
   auto opened = host_.log.OpenReplica(group_id_);
   if (!opened.ok()) return done(opened.status());
   log_ = std::move(opened->log);
   log_->Reset(last, SoleVoter(id_, last.index));
-  log_->SaveVote(std::max(last.term, opened->stored.term), kNoNode);
-  log_->Commit([this, done](const absl::Status& status) {
-    // Continue in a new task, because `log_` must not be destroyed within its own callback.
-    host_.environment.scheduler.RunAfter(0, lifetime_.Guard([this, done, status] {
+  CommitRestored(std::max(last.term, opened->stored.term), entries, done);
+}
+
+// Commits what the restore has collected, and continues with the backup's next log entries.
+void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done) {
+  const auto batch = std::make_shared<absl::StatusOr<BackupEntries>>();
+  const auto append = lifetime_.Guard([this, term, entries, done, batch](const absl::Status& status) {
+    if (!status.ok() || (*batch)->write.entries.empty()) {
       log_.reset();
-      status.ok() ? records_->SaveRestored(done) : done(status);
-    }));
+      return status.ok() ? records_->SaveRestored(done) : done(status);
+    }
+    log_->Append((*batch)->write, std::move((*batch)->payloads));
+    CommitRestored(std::max(term, (*batch)->write.entries.back().term), entries, done);
+  });
+  log_->SaveVote(term, kNoNode);
+  // The background work also keeps `log_` from being destroyed within its own callback.
+  log_->Commit([this, entries, batch, append](const absl::Status& status) {
+    snapshot_files_.RunInBackground(
+        [entries, batch, status] { return status.ok() ? (*batch = entries()).status() : status; }, append);
   });
 }
 
@@ -171,7 +189,7 @@ absl::Status Replica::CheckDescriptor(const ReplicaDescriptor& descriptor) {
   return records_->CheckNotRefused();
 }
 
-absl::Status Replica::Start(bool is_new) {
+absl::Status Replica::Start(bool is_new, bool checks_bulk_data) {
   auto descriptor = ReadDescriptor(host_.log, group_id_);
   if (!descriptor.ok()) return descriptor.status();
   if (absl::Status status = CheckDescriptor(*descriptor); !status.ok()) return status;
@@ -188,8 +206,14 @@ absl::Status Replica::Start(bool is_new) {
   GroupHooks group_hooks = hooks.make_group_hooks ? hooks.make_group_hooks(group_id_, id_) : GroupHooks();
   LogStore& log = hooks.wrap_log ? hooks.wrap_log(group_id_, id_, *log_, opened->stored) : *log_;
   SnapshotStore& wrapped = machine_->WrapSnapshots(*snapshots_);
-  return StartGroup(options, {log, wrapped, *records_, std::move(opened->stored), descriptor->founding, is_new},
-                    std::move(group_hooks));
+  absl::Status status =
+      StartGroup(options, {log, wrapped, *records_, std::move(opened->stored), descriptor->founding, is_new},
+                 std::move(group_hooks));
+  if (status.ok() && checks_bulk_data) status = machine_->RecognizeBulkData();
+  if (!status.ok()) return status;
+  has_started_ = true;
+  machine_->OnStarted(*group_);
+  return absl::OkStatus();
 }
 
 absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks) {
@@ -201,13 +225,12 @@ absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage stor
   if (!group.ok()) return group.status();
   const uint32_t version = machine.session_machine() != nullptr ? machine.session_machine()->supported_version() : 0;
   transport_ = host_.transport.Attach(group_id_, id_, version != 0 ? kMachineVersionBase + version : 0);
+  transport_ = std::make_unique<KindGuard>(std::move(transport_), context_.kind, machine);
   relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
   absl::Status status = (*group)->Start(
       {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});
   if (!status.ok()) return status;
   group_ = *std::move(group);
-  has_started_ = true;
-  machine_->OnStarted(*group_);
   return absl::OkStatus();
 }
 

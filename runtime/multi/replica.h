@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "runtime/driver/shared_resources.h"
+#include "runtime/group/backup.h"
 #include "runtime/group/group.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/lifetime.h"
@@ -54,8 +55,8 @@ class Replica {
   void CheckBackup(Files& backup, Completion done);
   // Makes `backup` the state of this replica, which has never started, and makes the replica its group's only member.
   void Restore(Files& backup, Completion done);
-  // Opens the replica's log and snapshots, and starts its Group.
-  absl::Status Start(bool is_new);
+  // Opens the replica's log and snapshots, and starts its Group. See ReplicaMachine::RecognizeBulkData.
+  absl::Status Start(bool is_new, bool checks_bulk_data);
   // Destroys the Group, which completes its pending requests, and releases the log and the transport. `drained`
   // runs once no background work is left, unless this object is destroyed first.
   void Stop(std::function<void()> drained);
@@ -71,7 +72,8 @@ class Replica {
 
   std::unique_ptr<Files> OpenView(DiskRole disk) const;
   SnapshotStoreOptions snapshot_options() const;
-  void BeginLogAfter(LogPosition last, const Completion& done);
+  void BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done);
+  void CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done);
   absl::Status CheckDescriptor(const ReplicaDescriptor& descriptor);
   absl::Status StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks);
   void DestroyGroup();

@@ -54,6 +54,9 @@ class ReplicaMachine {
   // Returns the snapshot store that the replica uses. An override may return a wrapper that forwards to `store`,
   // which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
+  // Returns an error unless the files in ReplicaContext::data_files are this replica's own. It is called just before
+  // OnStarted, and only until a directory for bulk data that an earlier release wrote has been bound to its process.
+  virtual absl::Status RecognizeBulkData() { return absl::OkStatus(); }
   // Reports that the replica has started. `group` is valid until OnStopping. The state machine can use
   // Group::SendNote to send messages to the other replicas without going through the Raft log.
   virtual void OnStarted(Group& /*group*/) {}

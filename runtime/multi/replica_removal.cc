@@ -118,8 +118,10 @@ void ReplicaTable::EndRemovalStep(Entry& entry, const absl::Status& status) {
 }
 
 void ReplicaTable::DeleteInBackground(const ReplicaName& name, Completion done) {
-  deleter_->RunInBackground([&disks = host_.environment.disks, name] { return DeleteReplicaDirectories(disks, name); },
-                            lifetime_.Guard(std::move(done)));
+  const auto remove = [&disks = host_.environment.disks, name, is_bound = is_bulk_bound_] {
+    return DeleteReplicaDirectories(disks, name, /*with_bulk_data=*/is_bound);
+  };
+  deleter_->RunInBackground(remove, lifetime_.Guard(std::move(done)));
 }
 
 void ReplicaTable::DeleteLeftovers(const ReplicaName& name, bool is_retry) {

@@ -31,15 +31,21 @@ void ReplicaTable::Close() {
   }
 }
 
-absl::Status ReplicaTable::Reopen() {
+absl::Status ReplicaTable::Reopen(bool is_bulk_bound) {
+  is_bulk_bound_ = is_bulk_bound;
   const auto removed = FindRemovedReplicas(host_.environment.disks, host_.log);
   if (!removed.ok()) return removed.status();
   for (const ReplicaName& name : *removed) DeleteLeftovers(name, /*is_retry=*/false);
-  for (const GroupId group : host_.log.LiveGroups()) Reopen(group);
+  for (const GroupId group : host_.log.LiveGroups()) ReopenReplica(group);
+  const auto runs = [](const auto& each) { return each.second->phase == ReplicaPhase::kRunning; };
+  // After a failure, the next start tries again.
+  if (!is_bulk_bound_ && std::ranges::all_of(entries_, runs)) {
+    is_bulk_bound_ = BindIfAccountedFor(host_.environment, host_.log).ok();
+  }
   return absl::OkStatus();
 }
 
-void ReplicaTable::Reopen(GroupId group) {
+void ReplicaTable::ReopenReplica(GroupId group) {
   const auto descriptor = ReadDescriptor(host_.log, group);
   Entry& entry = Insert(group, host_.log.Find(group).replica, descriptor.ok() ? descriptor->kind : "");
   if (!descriptor.ok()) return Fail(entry, descriptor.status());
@@ -248,7 +254,7 @@ void ReplicaTable::Restore(Entry& entry, Files& backup) {
 }
 
 void ReplicaTable::Start(Entry& entry, bool is_new) {
-  if (absl::Status status = entry.replica->Start(is_new); !status.ok()) return Fail(entry, status);
+  if (absl::Status status = entry.replica->Start(is_new, !is_bulk_bound_); !status.ok()) return Fail(entry, status);
   entry.phase = ReplicaPhase::kRunning;
   host_.role_changed(entry.group);
   for (ReplicaDone& done : std::exchange(entry.awaiting_start, {})) AnswerLater(entry.id, std::move(done));

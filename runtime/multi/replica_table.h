@@ -34,7 +34,8 @@ class ReplicaTable {
   void Close();
 
   // Starts the replicas that the log holds, and deletes the leftover files of removed replicas. Returns any disk error.
-  absl::Status Reopen();
+  // Unless `is_bulk_bound`, no bulk data is deleted before all of it has been recognized (bulk_identity.h).
+  absl::Status Reopen(bool is_bulk_bound);
 
   void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
@@ -78,7 +79,7 @@ class ReplicaTable {
   Entry* FindEntry(GroupId group) const;
   void AnswerLater(absl::StatusOr<NodeId> result, ReplicaDone done) const;
   void CompleteLater(const absl::Status& status, Completion done) const;
-  void Reopen(GroupId group);
+  void ReopenReplica(GroupId group);
 
   // The following methods are defined in replica_table.cc.
   absl::Status CheckRequest(GroupId group) const;
@@ -112,6 +113,7 @@ class ReplicaTable {
   const std::unique_ptr<Files> deleter_;
   // An entry is erased only when no callback that refers to it is pending.
   std::map<GroupId, std::unique_ptr<Entry>> entries_;
+  bool is_bulk_bound_ = false;
   Lifetime lifetime_;
 };
 

@@ -87,5 +87,28 @@ TEST_F(RestoreTest, APowerLossAtAnyStepNeverLeavesAPartialGroup) {
   EXPECT_GT(interrupted, 0);
 }
 
+TEST_F(RestoreTest, AStaleBackupOfARestartedSurvivorHasAllThatItStored) {
+  CreateGroups(2, 2);
+  At(1).Find(1)->TakeSnapshot();
+  const std::string large(1'200'000, 'x');
+  for (const GroupId group : {1, 2}) {
+    ASSERT_EQ(Propose(group, "large=" + large).status, absl::OkStatus());
+    ASSERT_EQ(Propose(group, "k=last").status, absl::OkStatus());
+  }
+  clock_.Advance(kSecond);
+  processes_.clear();
+  Start(1);
+  for (const GroupId group : {1, 2}) {
+    backup_disk_.Remove("backup");
+    const auto back_up = [&](const auto& done) { At(1).Find(group)->Backup(backup_, ReadLevel::kStale, done); };
+    ASSERT_EQ(Await<Answer>(back_up).status, absl::OkStatus());
+    ASSERT_EQ(Restore(group + 10), absl::OkStatus());
+    LosePower(1);
+    Start(1);
+    EXPECT_EQ(Read(group + 10, "k").reply, "last");
+    EXPECT_TRUE(Read(group + 10, "large").reply == large);
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

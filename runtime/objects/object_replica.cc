@@ -72,6 +72,20 @@ class AssembledReplica final : public ObjectReplica {
     return snapshots_.emplace(host_, store, objects_.state(), pins_, fetcher_);
   }
 
+  // A chunk's log position and checksum identify it, so a single needed chunk shows whose packs these are.
+  absl::Status RecognizeBulkData() override {
+    const PackStoreStats stats = store_.is_open() ? packs_.stats() : PackStoreStats{};
+    if (stats.live_entries > stats.missing_entries) return absl::OkStatus();
+    const auto names = context_.data_files.List(options_.packs.directory);
+    if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
+    if (stats.live_entries == 0 && (!names.ok() || names->empty())) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the bulk data of group ", context_.group, " may be another store's, because this replica needs ",
+        stats.live_entries, " chunks and none of those that are there: mount or name this process's own directory. ",
+        "If it is the right one, ",
+        stats.live_entries == 0 ? "move this replica's packs away" : "restore the packs, or replace the replica"));
+  }
+
   void OnStarted(Group& group) override {
     group_ = &group;
     group_->transport().SetNoteReceiver(context_.group, Topic::kMachine, [this](NodeId source, std::string_view note) {

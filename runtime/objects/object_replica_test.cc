@@ -371,5 +371,53 @@ TEST(ObjectOptionsTest, TheErrorNamesTheField) {
   EXPECT_TRUE(absl::StrContains(ValidateObjectOptions({.maintenance_micros = 0}).message(), "`maintenance_micros`"));
 }
 
+// This fixture makes directories as release 77c0248 wrote them, which lack only the two files `store`.
+class UnboundBulkDataTest : public ObjectCluster {
+ protected:
+  ProcessDisks MakeStore() {
+    factory_ = [this](const ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<ReplicaMachine>> {
+      return MakeObjectReplica(context, objects_);
+    };
+    disks_.clear();
+    Start(1);
+    EXPECT_TRUE(Create(1, kGroup, "objects", FoundersOn({Id(1)})).ok());
+    EXPECT_EQ(Put("key", 2000), absl::OkStatus());
+    Settle();
+    processes_.clear();
+    return disks_[1];
+  }
+  static ProcessDisks UnboundCopy(const ProcessDisks& disks) {
+    ProcessDisks copy{disks.log.Durable(), disks.data.Durable()};
+    copy.log.Remove("store");
+    copy.data.Remove("data/store");
+    return copy;
+  }
+};
+
+TEST_F(UnboundBulkDataTest, OnlyItsOwnStoreAdoptsIt) {
+  const ProcessDisks other = UnboundCopy(MakeStore());
+  const ProcessDisks own = MakeStore();
+  disks_[1] = {UnboundCopy(own).log, UnboundCopy(other).data};
+  Start(1);
+  Settle();
+  EXPECT_EQ(At(1).status(kGroup)->phase, ReplicaPhase::kFailed);
+  EXPECT_EQ(RemoveReplica(1, kGroup, Removal::kForced), absl::OkStatus());
+  Start(1);
+  Settle();
+  processes_.clear();
+  for (const std::string& path : other.data.Paths()) {
+    ASSERT_TRUE(disks_[1].data.Exists(path)) << path;
+    EXPECT_EQ(disks_[1].data.Content(path), other.data.Content(path));
+  }
+  EXPECT_FALSE(disks_[1].data.Exists("data/store"));
+
+  disks_[1] = UnboundCopy(own);
+  Start(1);
+  ASSERT_EQ(At(1).CheckRunning(kGroup), absl::OkStatus());
+  Settle();
+  EXPECT_EQ(Get(1, "key").value_or(""), model_["key"]);
+  EXPECT_TRUE(disks_[1].log.Exists("store") && disks_[1].data.Exists("data/store"));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime::objects

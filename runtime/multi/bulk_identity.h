@@ -1,0 +1,25 @@
+// A process's directory and its directory for bulk data share a random number, so that neither is used with another
+// store's. Cluster and process ids do not suffice, because two stores may have the same ones.
+//
+// Each directory has the number in its file `store`. The process's own copy is named `store.pending` until the other is
+// durable. Directories of earlier releases have neither, and are bound once the replicas have recognized their data.
+#ifndef LOCKSTEP_RUNTIME_MULTI_BULK_IDENTITY_H_
+#define LOCKSTEP_RUNTIME_MULTI_BULK_IDENTITY_H_
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+
+namespace lockstep::runtime {
+
+// Returns true if the roots of `own` and `bulk` are bound to each other, and false if they may still be. `has_started`
+// says that a first start has completed in `own`. It changes nothing. Errors: FailedPrecondition; those of the disk.
+absl::StatusOr<bool> CheckBulkIdentity(Files& own, Files& bulk, bool has_started);
+
+// Binds the directories, for which CheckBulkIdentity has returned false. An interrupted call can be repeated.
+absl::Status BindBulkDirectory(Files& own, Files& bulk, Entropy& entropy);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_BULK_IDENTITY_H_
