@@ -1,6 +1,8 @@
 #include "server/etcd/service/line.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/lease.pb.h"
@@ -26,6 +28,17 @@ Compare CreatedAt(const std::string& key, kvsm::Revision revision) {
   return compare;
 }
 
+// Returns a request for the oldest key below `prefix`.
+RangeRequest FirstBelow(const std::string& prefix) {
+  RangeRequest request;
+  request.set_key(prefix);
+  request.set_range_end(Line::EndOf(prefix));
+  request.set_sort_target(RangeRequest::CREATE);
+  request.set_sort_order(RangeRequest::ASCEND);
+  request.set_limit(1);
+  return request;
+}
+
 }  // namespace
 
 std::string Line::EndOf(const std::string& prefix) {
@@ -41,12 +54,8 @@ Error Line::MayRead(const kvsm::Machine& keys, const kvsm::Asker& asker, const s
 }
 
 bool Line::FindFirst(const kvsm::Machine& keys, const std::string& prefix, kvsm::Revision at, mvccpb::KeyValue& first) {
-  RangeRequest request;
-  request.set_key(prefix);
-  request.set_range_end(EndOf(prefix));
+  RangeRequest request = FirstBelow(prefix);
   request.set_revision(at);
-  request.set_sort_target(RangeRequest::CREATE);
-  request.set_limit(1);
   etcdserverpb::RangeResponse response;
   if (keys.Range(request, response) != Error::kNone || response.kvs_size() == 0) return false;
   first = response.kvs(0);
@@ -77,12 +86,15 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   ServiceContext& context() const { return line_.context_; }
   void Take();
   void OnTaken(const kvsm::Reply& reply);
-  void Proclaim();
+  void Pin();
+  void AddClaim(etcdserverpb::RequestOp& op) const;
+  bool WasWithdrawn() const;
   void AwaitTurn();
   void CheckTurn();
   void Later();
   void EndWatch();
   void GiveUp();
+  bool PassClaimOn();
   void End(const RpcStatus& status);
 
   Line& line_;
@@ -93,7 +105,9 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   const kvsm::Asker asker_;
   Done done_;
   Place place_;
-  Watch* watch_ = nullptr;
+  kvsm::Revision claim_ = 0;  // Holds the revision of this call's claim, or 0 while it has none.
+  bool is_pinned_ = false;
+  std::vector<Watch*> watches_;
   bool checks_ = false;
   bool ended_ = false;
 };
@@ -137,15 +151,29 @@ void Line::Waiter::Begin(int64_t lease) {
                              });
 }
 
-void Line::Waiter::Take() {
-  place_.key = prefix_ + absl::StrCat(absl::Hex(static_cast<uint64_t>(place_.lease)));
-  TxnRequest txn;
-  *txn.add_compare() = CreatedAt(place_.key, 0);
-  auto& put = *txn.add_success()->mutable_request_put();
+void Line::Waiter::AddClaim(etcdserverpb::RequestOp& op) const {
+  auto& put = *op.mutable_request_put();
   put.set_key(place_.key);
   put.set_value(value_);
   put.set_lease(place_.lease);
-  txn.add_failure()->mutable_request_range()->set_key(place_.key);
+}
+
+void Line::Waiter::Take() {
+  if (ended_) return;
+  place_.key = prefix_ + absl::StrCat(absl::Hex(static_cast<uint64_t>(place_.lease)));
+  line_.by_key_.emplace(place_.key, number_);
+  claim_ = 0;
+  is_pinned_ = false;
+  TxnRequest txn;
+  *txn.add_compare() = CreatedAt(place_.key, 0);
+  AddClaim(*txn.add_success());
+  AddClaim(*txn.add_failure());
+  RangeRequest& own = *txn.add_failure()->mutable_request_range();
+  own.set_key(place_.key);
+  own.set_keys_only(true);
+  RangeRequest& first = *txn.add_failure()->mutable_request_range();
+  first = FirstBelow(prefix_);
+  first.set_keys_only(true);
   context().submitter.Submit(asker_, CommandKind::kTxn, txn.SerializeAsString(),
                              [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
                                if (!status.ok()) return self->End(status);
@@ -156,25 +184,24 @@ void Line::Waiter::Take() {
 void Line::Waiter::OnTaken(const kvsm::Reply& reply) {
   etcdserverpb::TxnResponse response;
   response.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
-  place_.created = reply.revision;
-  if (response.succeeded()) return AwaitTurn();
-  // The lease has a place here already.
-  const auto& range = response.responses(0).response_range();
-  place_.created = range.kvs(0).create_revision();
-  if (range.kvs(0).value() == value_) return AwaitTurn();
-  Proclaim();
+  claim_ = place_.created = reply.revision;
+  if (!response.succeeded()) {
+    // The lease has a place here already.
+    place_.created = response.responses(1).response_range().kvs(0).create_revision();
+    is_pinned_ = response.responses(2).response_range().kvs(0).key() == place_.key;
+  }
+  AwaitTurn();
 }
 
-void Line::Waiter::Proclaim() {
+// Claims the key again, now that it is first in line. If the key has been deleted meanwhile, CheckTurn notices.
+void Line::Waiter::Pin() {
   TxnRequest txn;
   *txn.add_compare() = CreatedAt(place_.key, place_.created);
-  auto& put = *txn.add_success()->mutable_request_put();
-  put.set_key(place_.key);
-  put.set_value(value_);
-  put.set_lease(place_.lease);
+  AddClaim(*txn.add_success());
   context().submitter.Submit(asker_, CommandKind::kTxn, txn.SerializeAsString(),
                              [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply&) {
                                if (!status.ok()) return self->End(status);
+                               self->is_pinned_ = true;
                                self->AwaitTurn();
                              });
 }
@@ -194,8 +221,10 @@ void Line::Waiter::CheckTurn() {
   if (denied != Error::kNone) return End(StatusOf(denied));
   kvsm::VersionView own;
   if (!keys.Find(place_.key, kvsm::kNewest, own) || own.create_revision != place_.created) {
+    if (!call_->ended() && WasWithdrawn()) return Take();
     return End({RpcCode::kUnknown, "mutex: session is expired"});
   }
+  const kvsm::Revision own_written = own.mod_revision;
   RangeRequest before;
   before.set_key(prefix_);
   before.set_range_end(EndOf(prefix_));
@@ -206,11 +235,37 @@ void Line::Waiter::CheckTurn() {
   etcdserverpb::RangeResponse response;
   const Error error = keys.Range(before, response);
   if (error != Error::kNone) return End(StatusOf(error));
-  if (response.kvs_size() == 0) return End({});
-  WatchWish wish;
-  wish.key = response.kvs(0).key();
-  wish.puts = false;
-  watch_ = line_.hub_.Begin(std::move(wish), *this);
+  if (response.kvs_size() == 0) {
+    const bool is_sole_writer = claim_ == place_.created && own_written == claim_;
+    if (call_->ended()) return End({RpcCode::kCancelled, ""});
+    return is_pinned_ || is_sole_writer ? End({}) : Pin();
+  }
+  for (const std::string& key : {response.kvs(0).key(), place_.key}) {
+    WatchWish wish;
+    wish.key = key;
+    wish.puts = false;
+    watches_.push_back(line_.hub_.Begin(std::move(wish), *this));
+  }
+}
+
+// Returns true if the key, which is gone, was last claimed by another call that did not pin it. Nobody can then have
+// held and released it, so that call's clean-up has deleted it.
+bool Line::Waiter::WasWithdrawn() const {
+  const kvsm::Machine& keys = context().keys();
+  kvsm::Revision written = claim_;
+  // This is a binary search for the last revision at which the key existed.
+  for (kvsm::Revision low = std::max(claim_, keys.compact_revision()), high = keys.revision(); low < high;) {
+    const kvsm::Revision middle = low + (high - low) / 2;
+    kvsm::VersionView own;
+    if (keys.Find(place_.key, middle, own) && own.create_revision == place_.created) {
+      written = own.mod_revision;
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  mvccpb::KeyValue first;
+  return written != claim_ && !(FindFirst(keys, prefix_, written, first) && first.key() == place_.key);
 }
 
 // Not within the hub's call.
@@ -224,17 +279,33 @@ void Line::Waiter::Later() {
 }
 
 void Line::Waiter::EndWatch() {
-  if (watch_ != nullptr) line_.hub_.End(std::exchange(watch_, nullptr));
+  for (Watch* const watch : std::exchange(watches_, {})) line_.hub_.End(watch);
 }
 
 void Line::Waiter::Look() {
   if (!ended_ && call_->ended()) End({RpcCode::kCancelled, ""});
 }
 
+// Leaves the claim to another call of this member that waits with the same key, which thus keeps its place in line.
+// Returns false if there is no such call.
+bool Line::Waiter::PassClaimOn() {
+  const auto& by_key = line_.by_key_;
+  for (auto at = by_key.lower_bound({place_.key, 0}); at != by_key.end() && at->first == place_.key; ++at) {
+    Waiter& other = *line_.waiters_.at(at->second);
+    if (other.claim_ == 0 || other.place_.created != place_.created) continue;
+    other.claim_ = std::max(other.claim_, claim_);
+    return true;
+  }
+  return false;
+}
+
 void Line::Waiter::GiveUp() {
-  if (place_.created == 0) return;
+  if (claim_ == 0 || is_pinned_ || PassClaimOn()) return;
   TxnRequest txn;
-  *txn.add_compare() = CreatedAt(place_.key, place_.created);
+  Compare& is_last_write = *txn.add_compare();
+  is_last_write.set_key(place_.key);
+  is_last_write.set_target(Compare::MOD);
+  is_last_write.set_mod_revision(claim_);
   txn.add_success()->mutable_request_delete_range()->set_key(place_.key);
   // Also if the client may not write there any more.
   context().submitter.Submit(context().access.Own(), CommandKind::kTxn, txn.SerializeAsString(),
@@ -244,6 +315,7 @@ void Line::Waiter::GiveUp() {
 void Line::Waiter::End(const RpcStatus& status) {
   if (std::exchange(ended_, true)) return;
   EndWatch();
+  line_.by_key_.erase({place_.key, number_});
   if (!status.ok() || call_->ended()) GiveUp();
   done_(status, place_, context().keys().revision());
   line_.waiters_.erase(number_);

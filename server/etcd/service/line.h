@@ -3,6 +3,15 @@
 //
 //     name/a1  created at 7   has it
 //     name/b2  created at 9   waits for the deletion of the one before it: nobody else is woken
+//
+// All calls with one lease share one key, on whichever member they run. These rules keep the clean-up of a failed call
+// from deleting a key on which another call relies:
+//
+// - Every call writes the key when it enters. That write is its claim.
+// - A claim on an existing key that is first in line pins the key. A call succeeds only if it has pinned the key, or if
+//   it has created the key and nobody has written it since.
+// - A failed call deletes the key only if it has not pinned it, and only if its own claim is still the last write.
+// - A call whose key such a clean-up has deleted enters again.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LINE_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LINE_H_
 
@@ -10,7 +19,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "kvsm/api/kv.pb.h"
 #include "server/etcd/service/context.h"
@@ -55,6 +66,7 @@ class Line {
   ServiceContext& context_;
   WatchHub& hub_;
   std::map<uint64_t, std::shared_ptr<Waiter>> waiters_;  // In the order in which they came.
+  std::set<std::pair<std::string, uint64_t>> by_key_;    // Holds the key and the number of each waiter.
   uint64_t last_waiter_ = 0;
   Timer look_;  // For calls that have ended.
 };

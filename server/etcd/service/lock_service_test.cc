@@ -1,6 +1,11 @@
 // Locks and elections: one has it, the others wait in line.
 #include <gtest/gtest.h>
 
+#include <array>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
 #include "kvsm/api/election.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/lock.pb.h"
@@ -95,6 +100,106 @@ TEST_F(LockServiceTest, WhoGoesAwayWhileWaitingGivesUpItsPlace) {
   EXPECT_TRUE(Unlock(held.key()).ok());
   EXPECT_TRUE(cluster.Await(*third, &held).ok());
 }
+
+// In these tests a holder has the lock or the leadership, and calls with one other lease wait for it.
+class SharedLeaseTest : public LockServiceTest, public testing::WithParamInterface<std::tuple<bool, bool>> {
+ protected:
+  void SetUp() override {
+    LockServiceTest::SetUp();
+    holder = Grant(600);
+    lease = Grant(600);
+    ASSERT_TRUE(Settle(*Enter(leader, holder)));
+  }
+  static bool is_election() { return std::get<0>(GetParam()); }
+  uint32_t second_node() const { return std::get<1>(GetParam()) ? follower : leader; }
+  static std::string KeyOf(int64_t id) { return absl::StrCat(is_election() ? "e/" : "l/", absl::Hex(id)); }
+  static bool Won(const MemoryRpc& call) { return call.status().has_value() && call.status()->ok(); }
+
+  std::shared_ptr<MemoryRpc> Enter(uint32_t node, int64_t id, int64_t micros = 500'000) {
+    v3electionpb::CampaignRequest request;  // A LockRequest has the same two fields.
+    request.set_name(is_election() ? "e" : "l");
+    request.set_lease(id);
+    auto call = cluster.Begin(node, is_election() ? "/v3electionpb.Election/Campaign" : "/v3lockpb.Lock/Lock");
+    call->Write(request.SerializeAsString());
+    cluster.clock().Advance(micros);
+    return call;
+  }
+  // Returns true if the call has succeeded, after enough time for all clean-ups.
+  bool Settle(MemoryRpc& call) {
+    cluster.clock().Advance(1'000'000);
+    call.Take();
+    return Won(call);
+  }
+  bool Exists(int64_t id) {
+    kvsm::VersionView version;
+    return cluster.keys(leader).Find(KeyOf(id), kvsm::kNewest, version);
+  }
+
+  int64_t holder = 0;
+  int64_t lease = 0;
+};
+
+TEST_P(SharedLeaseTest, ARetryKeepsItsKey) {
+  for (int64_t delay = 0; delay < 250'000; delay += 10'000) {
+    const auto first = Enter(leader, lease, 300'000 + delay);
+    const int64_t rival_lease = Grant(600);
+    const auto rival = Enter(follower, rival_lease, 50'000);
+    first->Cancel();
+    const auto retry = Enter(second_node(), lease, delay % 30'000);
+    ASSERT_TRUE(Unlock(KeyOf(holder)).ok());
+    const bool retry_won = Settle(*retry);
+    ASSERT_NE(retry_won, Settle(*rival)) << delay;
+    ASSERT_TRUE(Exists(lease)) << delay;
+    ASSERT_TRUE(Unlock(KeyOf(retry_won ? lease : rival_lease)).ok());
+    ASSERT_TRUE(Settle(retry_won ? *rival : *retry)) << delay;
+    holder = retry_won ? rival_lease : lease;
+    lease = Grant(600);
+  }
+}
+
+TEST_P(SharedLeaseTest, EitherOfTwoCallsSurvivesTheOthersCancellation) {
+  for (const int64_t pause : {0, 1'000'000}) {
+    for (const size_t cancelled : {0, 1}) {
+      const std::array calls = {Enter(leader, lease), Enter(second_node(), lease)};
+      calls[cancelled]->Cancel();
+      cluster.clock().Advance(pause);
+      ASSERT_TRUE(Unlock(KeyOf(holder)).ok());
+      EXPECT_TRUE(Settle(*calls[1 - cancelled])) << pause << " " << cancelled;
+      ASSERT_TRUE(Exists(lease));
+      holder = std::exchange(lease, Grant(600));
+    }
+  }
+}
+
+TEST_P(SharedLeaseTest, TheLastCancelledCallDeletesTheKey) {
+  for (const size_t cancelled : {0, 1}) {
+    const std::array calls = {Enter(leader, lease), Enter(second_node(), lease)};
+    calls[cancelled]->Cancel();
+    EXPECT_FALSE(Settle(*calls[1 - cancelled]));
+    EXPECT_TRUE(Exists(lease));
+    calls[1 - cancelled]->Cancel();
+    cluster.clock().Advance(1'000'000);
+    EXPECT_FALSE(Exists(lease));
+  }
+}
+
+TEST_P(SharedLeaseTest, AHolderThatCallsAgainAndCancelsKeepsItsKey) {
+  const auto waiter = Enter(leader, lease);
+  Enter(second_node(), holder, 0)->Cancel();
+  EXPECT_FALSE(Settle(*waiter));
+  EXPECT_TRUE(Exists(holder));
+}
+
+TEST_P(SharedLeaseTest, AWaiterWhoseKeyIsDeletedFails) {
+  const auto waiter = Enter(second_node(), lease);
+  ASSERT_TRUE(Unlock(KeyOf(lease)).ok());
+  ASSERT_TRUE(Unlock(KeyOf(holder)).ok());
+  EXPECT_FALSE(Settle(*waiter));
+  EXPECT_TRUE(waiter->ended());
+  EXPECT_FALSE(Exists(lease));
+}
+
+INSTANTIATE_TEST_SUITE_P(ElectionAndOtherMember, SharedLeaseTest, testing::Combine(testing::Bool(), testing::Bool()));
 
 TEST_F(LockServiceTest, WaitingGoesOnUnderTheNextLeader) {
   v3lockpb::LockResponse held;
