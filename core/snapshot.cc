@@ -72,8 +72,8 @@ void MaybeTakeSnapshot(Context& context) {
 void SnapshotTaken(Context& context, const input::SnapshotTaken& taken) {
   State& state = context.state;
   state.snapshot_wanted = false;
-  if (taken.ok && taken.index == state.snapshot.last_included.index && state.snapshot.bytes == 0) {
-    state.snapshot.bytes = taken.bytes;  // Of a state that was durable without an image, which it has by now.
+  if (taken.ok && taken.index == state.snapshot.last_included.index && taken.bytes != 0) {
+    state.snapshot.bytes = taken.bytes;  // The same state has its first image, or one in another form.
   }
   if (!taken.ok || taken.index > state.applied_index || taken.index <= state.snapshot.last_included.index) return;
   if (state.log.ConfigurationAt(taken.index).configuration.voters.empty()) return;

@@ -69,6 +69,10 @@ TEST(SnapshotTest, AnImageMayFollowItsSnapshot) {
   node.Take(input::SnapshotTaken{3, 9, true});
   EXPECT_EQ(node.state.snapshot.last_included, (LogPosition{3, 1}));
   EXPECT_EQ(node.state.snapshot.bytes, 9u);
+  node.Take(input::SnapshotTaken{3, 0, true});
+  EXPECT_EQ(node.state.snapshot.bytes, 9u);
+  node.Take(input::SnapshotTaken{3, 7, true});
+  EXPECT_EQ(node.state.snapshot.bytes, 7u) << "another form of the same state";
 }
 
 //     index     1   2   3   4   5

@@ -318,6 +318,14 @@ void Driver::TakeInput(Queued&& queued) {
   CarryOutAll();
   if (std::holds_alternative<input::SnapshotTaken>(input_.event)) {
     if (host_.machine.durable() != nullptr) host_.snapshots.DropBefore(state_.snapshot.last_included.index);
+    // A transfer cannot continue once its snapshot has been replaced with another form of the same state.
+    for (const Peer& peer : state_.leading.peers) {
+      const Snapshot& sent = peer.progress.snapshot.snapshot;
+      if (sent.last_included == state_.snapshot.last_included && sent.bytes != 0 &&
+          sent.bytes != state_.snapshot.bytes) {
+        Enqueue(input::PeerUnreachable{peer.id});
+      }
+    }
     // Only leaders send any. They say which with each heartbeat.
     if (state_.role != Role::kLeader) snapshotter_.Retain({});
   }

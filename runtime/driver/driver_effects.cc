@@ -111,6 +111,11 @@ void Driver::Do(effect::Send& send) {
     if ((chunk->total_bytes == 0 || is_foreign) && host_.machine.durable() != nullptr) {
       return TakeImage(send.message.dest);
     }
+    // The store has replaced this snapshot with another form of the same state, so the transfer must start again.
+    const std::optional<Snapshot>& current = host_.snapshots.current();
+    if (current.has_value() && current->last_included == chunk->last_included && current->bytes != chunk->total_bytes) {
+      return Enqueue(input::PeerUnreachable{send.message.dest});
+    }
     snapshotter_.SendChunk(std::move(send.message), options_.group);
     return;
   }

@@ -101,24 +101,8 @@ void Driver::TakeSnapshot() {
 void Driver::TakeImage(NodeId peer) {
   const Index applied = applier_.applied();
   if (!applier_.is_whole() || snapshotter_.restoring() || applied < state_.log.base_index()) return;
-  // A peer that switches to another form can get an image only once another entry has been committed. Of two voters
-  // nobody else could acknowledge that entry, so the second voter gets an image at once.
-  const NodeSet& voters = state_.configuration().voters;
-  const bool is_second_voter = voters.size() == 2 && voters.contains(peer);
-  if (!is_second_voter && MayGiveCheckpoints() && Takes(peer, checkpoint_form_)) {
-    return snapshotter_.TakeCheckpoint(peer);
-  }
-  const LogPosition last = {applied, *state_.log.TermAt(applied)};
-  const std::optional<Snapshot>& current = host_.snapshots.current();
-  if (!current.has_value() || current->last_included != last || host_.snapshots.checkpoint_form().empty()) {
-    return snapshotter_.TakeImage(last, state_.log.ConfigurationAt(applied), peer);
-  }
-  // A position has one snapshot, and this one is a checkpoint that the peer cannot use. If no entry is on its way, a
-  // configuration entry that changes nothing moves the state to a position at which an image can be taken.
-  if (applied < state_.log.last_index()) return;
-  ConfigurationChange nothing;
-  nothing.members.push_back({ChangeKind::kRemove, kNoNode});
-  ChangeConfiguration(nothing, [](const Answer&) {}).IgnoreError();
+  if (MayGiveCheckpoints() && Takes(peer, checkpoint_form_)) return snapshotter_.TakeCheckpoint(peer);
+  snapshotter_.TakeImage({applied, *state_.log.TermAt(applied)}, state_.log.ConfigurationAt(applied), peer);
 }
 
 // ---- Outcomes ------------------------------------------------------------------------------------------

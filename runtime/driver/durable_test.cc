@@ -315,6 +315,34 @@ TEST_F(DurableTest, ANodeThatSwitchesToMemoryDuringATransferCatchesUp) {
   }
 }
 
+// The third member is down, so the leader can commit nothing until the follower has an image of the very state that it
+// has just offered as a checkpoint.
+TEST_F(DurableTest, ANodeThatSwitchesToMemoryCatchesUpWhileItIsNeededForAMajority) {
+  for (const int64_t pause_micros : {0, 60'000, 160'000}) {
+    for (const uint32_t chunk_bytes : {100, 1 << 20}) {
+      Make(3, {}, 42, chunk_bytes);
+      const uint32_t behind = Put(5) % 3 + 1, third = behind % 3 + 1;
+      cluster->cut_off.insert(behind);
+      Put(35, "w");
+      cluster->clock().Advance(1'000'000);
+      cluster->cut_off.clear();
+      ASSERT_TRUE(cluster->clock().RunUntil([&] { return cluster->messages["InstallSnapshot"] > 0; }));
+      cluster->Stop(behind);
+      cluster->Stop(third);
+      probes.erase(third);
+      cluster->clock().Advance(pause_micros);
+      in_memory_.insert(behind);
+      ASSERT_TRUE(Start(behind).ok());
+      cluster->clock().Advance(3'000'000);
+      ASSERT_EQ(probes[behind]->map.map().size(), 35u);
+      Put(1, "x");
+      ExpectAllEqual();
+      cluster.reset();
+      probes.clear();
+    }
+  }
+}
+
 TEST_F(DurableTest, AFullDiskMakesTheStateWait) {
   Make(1);
   Put(5);

@@ -75,7 +75,8 @@ void Snapshotter::Freeze(bool wants_image, std::function<void(Frozen)> done) {
 
 void Snapshotter::TakeImage(LogPosition last_included, const ConfigurationEntry& configuration, NodeId peer) {
   const auto& current = host_.snapshots.current();
-  const bool is_there = current.has_value() && current->last_included == last_included;
+  const bool is_there =
+      current.has_value() && current->last_included == last_included && host_.snapshots.checkpoint_form().empty();
   waiting_.insert(peer);
   if (taking_ || restoring_ || exporting_) return;
   LOCKSTEP_CHECK(applier_.applied() == last_included.index);

@@ -291,7 +291,10 @@ void Node::FinishSnapshot(uint32_t slot) {
     snapshots_.push_back(job);
     ++world_.counters.transitions[static_cast<size_t>(Transition::kSnapshotTaken)];
   }
-  Take(input::SnapshotTaken{job.snapshot.last_included.index, job.snapshot.bytes, !fails});
+  // A second snapshot of the same position is discarded, so the core is told the size of the stored one.
+  const Snapshot& stored = disk_.durable().snapshot;
+  const bool is_stored = !fails && stored.last_included == job.snapshot.last_included;
+  Take(input::SnapshotTaken{job.snapshot.last_included.index, is_stored ? stored.bytes : job.snapshot.bytes, !fails});
 }
 
 void Node::FinishChunk(WriteId id) {

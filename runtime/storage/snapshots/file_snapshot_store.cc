@@ -64,6 +64,17 @@ absl::StatusOr<FoundImage> OpenImage(Files& files, const std::string& path, bool
   return FoundImage{(*reader)->header(), (*reader)->image_bytes(), nullptr};
 }
 
+// Removes the data files of the checkpoint `name`, but not the file that has that name itself.
+absl::Status RemoveParts(Files& files, const std::string& directory, const std::string& name) {
+  const auto names = files.List(directory);
+  if (!names.ok()) return names.status();
+  for (const std::string& other : *names) {
+    if (!other.starts_with(name + ".")) continue;
+    if (absl::Status status = files.Remove(absl::StrCat(directory, "/", other)); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 // A state as the files of another state machine.
 class CheckpointSource final : public SnapshotSource {
  public:
@@ -273,6 +284,17 @@ void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<co
     std::erase_if(incomplete_, [&path](const auto& file) { return file.second.starts_with(path); });
   }
   if (current_.has_value() && current_->last_included != snapshot.last_included) Retire();
+  if (current_.has_value() && checkpoint_ != checkpoint) ahead_.Retain({});
+  if (checkpoint_ != nullptr && checkpoint == nullptr) {
+    // An image of the same state has durably taken the checkpoint's name.
+    files_.RunInBackground(
+        [&files = files_, directory = options_.directory, name = NameOf(snapshot.last_included),
+         replaced = std::move(checkpoint_)]() mutable {
+          replaced.reset();
+          return RemoveParts(files, directory, name);
+        },
+        [](const absl::Status&) {});
+  }
   open_.erase({snapshot.last_included.index, snapshot.last_included.term});
   current_ = snapshot;
   checkpoint_ = std::move(checkpoint);
@@ -444,8 +466,12 @@ void FileSnapshotStore::ReadNow(LogPosition last_included, uint64_t offset, uint
         *chunk = MakePayload(SharedBytes(std::move(block), data, bytes));
         return absl::OkStatus();
       },
-      lifetime_.Guard([chunk, done = std::move(done)](const absl::Status& status) {
-        if (status.ok()) {
+      lifetime_.Guard([this, last_included, current, checkpoint = std::weak_ptr(checkpoint_),
+                       was_image = checkpoint_ == nullptr, chunk, done = std::move(done)](const absl::Status& status) {
+        const bool is_same_form = checkpoint_ == nullptr ? was_image : checkpoint_ == checkpoint.lock();
+        if (current && current_.has_value() && current_->last_included == last_included && !is_same_form) {
+          done(absl::NotFoundError(absl::StrCat(PathOf(last_included), " has been replaced")));
+        } else if (status.ok()) {
           done(std::move(*chunk));
         } else {
           done(status);
