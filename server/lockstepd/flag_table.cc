@@ -10,7 +10,8 @@ using enum FlagKind;
 
 constexpr auto kFlags = std::to_array<Flag>({
     {"name", kText, "default", "This member's name in --initial-cluster."},
-    {"data-dir", kText, "", "The data directory. The default is NAME.lockstep."},
+    {"data-dir", kText, "",
+     "The data directory. The default is NAME.lockstep, or NAME.etcd if only that one holds a member."},
     {"config-file", kText, "",
      "A YAML file with these flags as keys. All other flags and the environment are then ignored."},
     {"listen-client-urls", kText, "http://localhost:2379",

@@ -1,17 +1,22 @@
 #include "server/lockstepd/flags.h"
 
+#include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
 #include <charconv>
+#include <set>
+#include <sstream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "core/check.h"
 #include "runtime/posix/file_calls.h"
+#include "server/lockstepd/plain_text.h"
 #include "server/member/settings.h"
 
 namespace lockstep::runtime {
@@ -64,16 +69,45 @@ bool IsGroup(std::string_view key) {
          key == "discovery-config";
 }
 
+// Returns the key that was probably meant by `key`, which may have capitals, underscores, the dashes of a flag, or
+// invisible characters.
+std::string IntendedKey(std::string_view key) {
+  std::string intended;
+  for (const char c : key) {
+    if (absl::ascii_isalnum(c)) intended += absl::ascii_tolower(c);
+    if ((c == '-' || c == '_') && !intended.empty()) intended += '-';
+  }
+  return intended.starts_with("etcd-") ? intended.substr(intended.find('-') + 1) : intended;
+}
+
+// Returns true if `text` starts or ends with a no-break space, a zero-width space or a typographic quotation mark.
+bool HasWordProcessorMarks(std::string_view text) {
+  constexpr std::string_view kMarks[] = {"\u00a0", "\u200b", "\u2018", "\u2019", "\u201c", "\u201d"};
+  return std::ranges::any_of(kMarks,
+                             [text](std::string_view mark) { return text.starts_with(mark) || text.ends_with(mark); });
+}
+
 absl::Status SayAll(const YAML::Node& node, std::string_view group, FlagValues& values) {
+  std::set<std::string> keys;
   for (const auto& entry : node) {
     const auto key = entry.first.as<std::string>();
     const YAML::Node& value = entry.second;
+    const auto refuse = [&](const std::string& why) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("line ", entry.first.Mark().line + 1, ": the key '", absl::CHexEscape(key), "' ", why));
+    };
+    if (!keys.insert(key).second) values.AddRemark(absl::StrCat("the key '", key, "' is given more than once"));
     if (value.IsMap() && group.empty() && IsGroup(key)) {
       if (const absl::Status status = SayAll(value, key, values); !status.ok()) return status;
       continue;
     }
     const Flag* flag = FindFlag(FlagOf(group, key));
     if (flag == nullptr) {
+      if (IsGroup(key) && !value.IsNull()) return refuse("must start its line, and be followed by indented keys");
+      const std::string intended = IntendedKey(key);
+      if (intended != key && (IsGroup(intended) || FindFlag(FlagOf(group, intended)) != nullptr)) {
+        return refuse(absl::StrCat("must be written as '", intended, "', and indented only with plain spaces"));
+      }
       if (!IsGroup(key)) values.AddRemark(absl::StrCat("the key '", key, "' means nothing to lockstepd"));
       continue;
     }
@@ -82,7 +116,10 @@ absl::Status SayAll(const YAML::Node& node, std::string_view group, FlagValues& 
       for (const auto& part : value) absl::StrAppend(&text, text.empty() ? "" : ",", part.as<std::string>());
     } else if (value.IsScalar()) {
       text = value.as<std::string>();
+    } else if (value.IsMap() && flag->kind != FlagKind::kIgnored) {
+      return refuse("needs a value or a list, but is followed by further keys");
     }
+    if (HasWordProcessorMarks(text)) return refuse("has typographic quotes or spaces around its value: use plain ones");
     if (text.empty()) continue;
     // etcd wants durations as nanoseconds there.
     if (flag->kind == FlagKind::kDuration && ParseNumber(text).has_value()) text += "ns";
@@ -91,10 +128,38 @@ absl::Status SayAll(const YAML::Node& node, std::string_view group, FlagValues& 
   return absl::OkStatus();
 }
 
+// yaml-cpp finds an endless series of empty documents in some malformed input, such as a stray comma. YAML::LoadAll
+// would run out of memory there.
+bool HasEndlessDocuments(const std::string& text) {
+  struct Ignorer final : YAML::EventHandler {
+    using Style = YAML::EmitterStyle::value;
+    void OnDocumentStart(const YAML::Mark&) override {}
+    void OnDocumentEnd() override {}
+    void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
+    void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
+    void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t, const std::string&) override {}
+    void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t, Style) override {}
+    void OnSequenceEnd() override {}
+    void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t, Style) override {}
+    void OnMapEnd() override {}
+  } ignorer;
+  std::istringstream in(text);
+  YAML::Parser parser(in);
+  for (size_t count = 0; parser.HandleNextDocument(ignorer); ++count) {
+    if (count > text.size()) return true;
+  }
+  return false;
+}
+
 absl::Status ReadFile(const std::string& path, FlagValues& values) {
   const auto text = ReadWhole(SystemCalls::Kernel(), path);
   if (!text.ok()) return text.status();
-  const absl::Status status = ReadFlagsFromYaml(*text, values);
+  absl::Status status = ReadFlagsFromYaml(*text, values);
+  const auto is_said = [&values](const Flag& flag) { return values.IsSaid(flag.name); };
+  if (status.ok() && std::ranges::none_of(AllFlags(), is_said)) {
+    if (!values.remarks().empty()) status = absl::InvalidArgumentError("no flag is set: " + values.remarks().front());
+    values.AddRemark(absl::StrCat(path, " sets no flag, so all flags have their default values"));
+  }
   if (status.ok()) return status;
   return absl::Status(status.code(), absl::StrCat(path, ": ", std::string(status.message())));
 }
@@ -131,6 +196,10 @@ absl::Status FlagValues::Say(std::string_view name, std::string_view value) {
   const auto refuse = [&](std::string_view what) {
     return absl::InvalidArgumentError(absl::StrCat("--", View(name), "=", View(value), ": ", View(what)));
   };
+  if (value.find('\r') != std::string_view::npos) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--", View(name), " contains a carriage return: save the file that sets it with Unix line ends"));
+  }
   std::string text(value);
   switch (flag->kind) {
     case FlagKind::kSwitch: {
@@ -157,8 +226,19 @@ absl::Status FlagValues::Say(std::string_view name, std::string_view value) {
 }
 
 absl::Status ReadFlagsFromYaml(const std::string& text, FlagValues& values) {
+  const auto plain = ToPlainText(text);
+  if (!plain.ok()) return plain.status();
   try {
-    const YAML::Node root = YAML::Load(text);
+    YAML::Node root;
+    if (HasEndlessDocuments(*plain)) return absl::InvalidArgumentError("no YAML: flags are wanted, as NAME: VALUE");
+    for (const YAML::Node& document : YAML::LoadAll(*plain)) {
+      if (document.IsNull()) continue;
+      if (!root.IsNull()) {
+        return absl::InvalidArgumentError(absl::StrCat(
+            "line ", document.Mark().line + 1, " begins a second YAML document: align the keys, and remove any '---'"));
+      }
+      root.reset(document);
+    }
     if (root.IsNull()) return absl::OkStatus();
     if (!root.IsMap()) return absl::InvalidArgumentError("flags are wanted, as NAME: VALUE");
     return SayAll(root, "", values);

@@ -273,6 +273,38 @@ TEST(FlagsTest, AFileSaysThemInYaml) {
   EXPECT_EQ(ReadFlags({"--config-file=/no/such"}, Nothing).status().code(), absl::StatusCode::kNotFound);
 }
 
+TEST(FlagsTest, AFileMayHaveAnyLineEndsAndEncoding) {
+  for (const std::string end : {"\n", "\r\n", "\r", "\r\r\n"}) {
+    const std::string text = "# A comment." + end + "name: a" + end + "data-dir: /d" + end + "---" + end;
+    std::string little = "\xff\xfe", big, wide;
+    for (const char c : text) {
+      little += {c, '\0'};
+      big += {'\0', c};
+      wide += {c, '\0', '\0', '\0'};
+    }
+    for (const std::string& saved : {text, "\ufeff" + text, "---" + end + "---" + end + text, little, big, wide}) {
+      FlagValues values;
+      ASSERT_EQ(ReadFlagsFromYaml(saved, values), absl::OkStatus()) << testing::PrintToString(saved);
+      EXPECT_EQ(values.Text("name") + values.Text("data-dir"), "a/d") << testing::PrintToString(saved);
+    }
+  }
+}
+
+TEST(FlagsTest, AFileThatIsNotUnderstoodIsRefused) {
+  const std::string path = testing::TempDir() + "/unintelligible.yml";
+  for (const std::string& text : std::vector<std::string>{
+           std::string(64, '\0'), ",", "name: a\n---\ndata-dir: /d", "lockstepd:\n  data-dir: /d",
+           "name: a\ndata_dir: /d", "name: a\n--data-dir: /d", "name: a\nETCD_DATA_DIR: /d", "data-dir: \u201c/d\u201d",
+           "data-dir: {a: b}", " name: a\ndata-dir: /d", "name: a\nclient-transport-security: [a]",
+           "name: a\nclient-transport-security:\n\u00a0\u00a0cert-file: c"}) {
+    std::ofstream(path) << text;
+    const absl::Status status = ReadFlags({"--config-file", path}, Nothing).status();
+    EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument) << text;
+    EXPECT_NE(status.message().find(path), std::string::npos) << status;
+  }
+  EXPECT_FALSE(ReadFlags({"--data-dir=/d\r"}, Nothing).ok());
+}
+
 TEST(FlagsTest, DurationsAreGos) {
   EXPECT_EQ(ParseDuration("1h30m"), 5'400'000'000);
   EXPECT_EQ(ParseDuration("1.5s"), 1'500'000);

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -102,6 +103,28 @@ void TellOfFlags(const FlagValues& flags, const Settings& settings, const LogLin
   }
 }
 
+// Without --data-dir, etcd uses NAME.etcd. A daemon that is started in its place must not serve an empty store beside
+// that directory, so it uses NAME.etcd unless NAME.lockstep holds a member. If the files are etcd's, the start then
+// fails with the command that imports them.
+void ConsiderEtcdsDefaultDirectory(Settings& settings, const LogLines& log) {
+  const auto may_exist = [](const std::string& path) {
+    std::error_code error;
+    return std::filesystem::exists(path, error) || error;
+  };
+  const auto is_used = [&may_exist](const std::string& directory) {
+    return may_exist(directory + "/member") || may_exist(directory + "/member.json") ||
+           may_exist(directory + "/restore.state");
+  };
+  const std::string other = settings.name + ".etcd";
+  if (!is_used(other)) return;
+  if (is_used(settings.data_dir)) {
+    log.Warn("two default data directories exist: choose one with --data-dir",
+             {{"used", settings.data_dir}, {"ignored", other}});
+  } else {
+    settings.data_dir = other;
+  }
+}
+
 int Main(const std::vector<std::string>& arguments) {
   // What this process makes is its user's alone, and a file that grows past `ulimit -f` an error that it tells.
   umask(S_IRWXG | S_IRWXO);
@@ -123,7 +146,7 @@ int Main(const std::vector<std::string>& arguments) {
                                           "\netcd Version: ", flags->Text("advertised-version"), "\n");
     return std::fputs(text.c_str(), stdout) < 0 ? 1 : 0;
   }
-  const auto settings = MakeSettings(*flags);
+  auto settings = MakeSettings(*flags);
   if (!settings.ok()) return refuse(settings.status());
   const auto level = ParseLogLevel(settings->log_level);
   if (!level.ok()) return refuse(level.status());
@@ -131,7 +154,10 @@ int Main(const std::vector<std::string>& arguments) {
   if (!output.ok()) return refuse(output.status());
   const LogLines log(*level, *output);
   TellOfFlags(*flags, *settings, log);
-  if (!line->backup.has_value()) return Serve(*settings, log, *output);
+  if (!line->backup.has_value()) {
+    if (flags->Text("data-dir").empty()) ConsiderEtcdsDefaultDirectory(*settings, log);
+    return Serve(*settings, log, *output);
+  }
   EventLoop loop;
   PosixEnvironment env(loop, log);
   const absl::Status restored = RestoreBackup(env, *line->backup, OpenBackup, *settings, log, line->restore);
