@@ -67,10 +67,13 @@ stop_members() {
 }
 trap stop_members INT TERM
 
-ready() { grep -q 'ready to serve client requests' "$data/m$1.log"; }
+# A log is appended to, so only the part after its earlier size describes this start.
+earlier_bytes=()
+ready() { grep -q 'ready to serve client requests' < <(tail -c "+$((earlier_bytes[$1] + 1))" "$data/m$1.log"); }
 
 for ((i = 1; i <= count; i++)); do
-  : >"$data/m$i.log"
+  : >>"$data/m$i.log"
+  earlier_bytes[i]="$(wc -c <"$data/m$i.log")"
   zookeeper_flags=()
   if [[ -n $zookeeper_port ]]; then
     zookeeper_flags=("--zookeeper-client-port=$((zookeeper_port + i - 1))" '--zookeeper-4lw-commands-whitelist=*')

@@ -209,8 +209,15 @@ void Recover(const std::string& folder, uint64_t total, uint32_t bytes) {
 }
 
 int Main(int argc, char** argv) {
-  const std::string folder = argc > 1 ? argv[1] : (std::filesystem::temp_directory_path() / "lockstep_bench").string();
-  std::filesystem::create_directories(folder);
+  // The benchmark works in a new directory below the given one, and deletes only that.
+  const std::filesystem::path parent = argc > 1 ? argv[1] : std::filesystem::temp_directory_path();
+  std::error_code ignored;
+  std::filesystem::create_directories(parent, ignored);
+  std::string folder = parent / "lockstep-bench-XXXXXX";
+  if (mkdtemp(folder.data()) == nullptr) {
+    std::perror(parent.c_str());
+    return 2;
+  }
   const std::vector<std::string_view> wanted(argv + std::min(argc, 2), argv + argc);
   const auto wants = [&wanted](std::string_view part) {
     return wanted.empty() || std::find(wanted.begin(), wanted.end(), part) != wanted.end();
@@ -224,6 +231,7 @@ int Main(int argc, char** argv) {
     Recover(folder, uint64_t{1} << 30, 256);
     Recover(folder, uint64_t{1} << 30, 1 << 20);
   }
+  std::filesystem::remove_all(folder);
   return 0;
 }
 

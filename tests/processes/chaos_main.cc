@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <random>
 #include <string>
 #include <string_view>
@@ -28,6 +29,21 @@ constexpr const char* kUsage =
 int Usage() {
   std::fputs(kUsage, stderr);
   return 2;
+}
+
+// A run replaces the files of the previous run in `folder`, which a marker file identifies. Returns false if they are
+// somebody else's.
+bool ClaimFolder(const std::filesystem::path& folder) {
+  const std::filesystem::path marker = folder / ".lockstep-chaos";
+  for (const char* name : {"nodes", "history.ndjson"}) {
+    if (exists(marker) || !exists(symlink_status(folder / name))) continue;
+    std::fprintf(stderr, "chaos: %s would be overwritten: move it away, or choose another --folder\n",
+                 (folder / name).c_str());
+    return false;
+  }
+  create_directories(folder);
+  const std::ofstream created(marker);
+  return true;
 }
 
 // Runs the nodes again from what they recorded, and prints what that shows. True: all was as it should be.
@@ -74,7 +90,7 @@ int Main(int argc, char** argv) {
   }
   if (minutes <= 0) return Usage();
   std::printf("--seed=%llu draws these faults again\n", static_cast<unsigned long long>(plan.seed));
-  std::filesystem::create_directories(folder);
+  if (!ClaimFolder(folder)) return 2;
   plan.seconds = 60 * minutes;
   plan.folder = folder + "/nodes";
   plan.history = folder + "/history.ndjson";

@@ -162,13 +162,20 @@ int Main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
   setvbuf(stdout, nullptr, _IOLBF, 0);
   Plan plan;
-  plan.folder = argc > 1 ? argv[1] : (std::filesystem::temp_directory_path() / "lockstep_bench_cluster").string();
+  // The benchmark works in a new directory below the given one, and deletes only that.
+  const std::filesystem::path parent = argc > 1 ? argv[1] : std::filesystem::temp_directory_path();
+  std::error_code ignored;
+  std::filesystem::create_directories(parent, ignored);
+  plan.folder = parent / "lockstep-bench-XXXXXX";
+  if (mkdtemp(plan.folder.data()) == nullptr) {
+    std::perror(parent.c_str());
+    return 2;
+  }
   std::vector<std::string_view> wanted(argv + std::min(argc, 2), argv + argc);
   const auto wants = [&wanted](std::string_view part) {
     return wanted.empty() || std::find(wanted.begin(), wanted.end(), part) != wanted.end();
   };
   plan.program = std::filesystem::read_symlink("/proc/self/exe").string();
-  std::filesystem::create_directories(plan.folder);
   std::printf("three processes on loopback, files in %s, %u cores\n", plan.folder.c_str(),
               std::thread::hardware_concurrency());
   if (wants("throughput")) MeasureThroughput(plan);

@@ -112,7 +112,12 @@ Result Measure(const std::string& directory, uint64_t recording_bytes, int windo
 }
 
 int Main(int rounds, double seconds, int window) {
-  const std::string directory = std::filesystem::temp_directory_path() / "lockstep_recording_cost";
+  std::string parent = std::filesystem::temp_directory_path() / "lockstep-bench-XXXXXX";
+  if (mkdtemp(parent.data()) == nullptr) {
+    std::perror(parent.c_str());
+    return 2;
+  }
+  const std::string directory = parent + "/nodes";
   Result sum[2];
   for (int round = 0; round < 2 * rounds; ++round) {
     // Recording is off, on, on, off in successive rounds. This order cancels out a gradual change in the host's speed.
@@ -125,7 +130,7 @@ int Main(int rounds, double seconds, int window) {
   }
   std::printf("recording costs %.1f %% of commands/s and %.1f %% more processor time\n",
               100 * (1 - sum[1].rate / sum[0].rate), 100 * (sum[1].micros / sum[0].micros - 1));
-  std::filesystem::remove_all(directory);
+  std::filesystem::remove_all(parent);
   return 0;
 }
 
