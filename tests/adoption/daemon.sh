@@ -36,8 +36,7 @@ mkdir -p /run/systemd/system
 rm -f /usr/sbin/policy-rc.d
 printf '#!/bin/sh\necho "$*" >>/tmp/notices/systemctl\n' >"$(command -v systemctl)"
 dpkg --install "$1"
-grep 'try-restart.* lockstepd.service' /tmp/notices/systemctl
-if grep 'stop.* lockstepd.service' /tmp/notices/systemctl; then exit 1; fi
+if grep -E '(stop|restart).* lockstepd.service' /tmp/notices/systemctl; then exit 1; fi
 dpkg --purge lockstepd
 grep 'stop.* lockstepd.service' /tmp/notices/systemctl
 [[ -n $(ls -A /var/lib/lockstep) ]]

@@ -148,12 +148,40 @@ def run_members(directory):
     passed("the commands of the StatefulSet's pods form a cluster, pass their probes and replicate a write")
 
 
+def edit_template_while_a_member_is_down():
+    def uids():
+        items = json.loads(run(*KUBECTL, "get", "pods", f"--selector={selector}", "--output=json"))["items"]
+        return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in items}
+
+    def status(field):
+        return run(*KUBECTL, "get", "statefulset", "lockstepd", f"--output=jsonpath={{.status.{field}}}")
+
+    selector = "app.kubernetes.io/name=lockstepd"
+    before = uids()
+    for name in before:
+        ready = {"type": "Ready", "status": str(name != "lockstepd-0"), "lastTransitionTime": "2020-01-01T00:00:00Z"}
+        run(*KUBECTL, "patch", "pod", name, "--subresource=status", "--type=merge",
+            "--patch=" + json.dumps({"status": {"phase": "Running", "conditions": [ready]}}))
+    wait_for("two ready pods", lambda: status("readyReplicas") == "2")
+    manifest = (JOB_FILES / "lockstepd-statefulset.yaml").read_text()
+    result = attempt(*APPLY, "--filename=-", stdin=manifest.replace("cluster-state=new", "cluster-state=existing"))
+    require(result.returncode == 0, f"the edit was rejected: {result}")
+    # The controller reports a generation after it has acted on it.
+    wait_for("the controller", lambda: status("observedGeneration") == "2")
+    require(uids() == before, "the edit has deleted a pod")
+    run(*KUBECTL, "delete", "pod", "lockstepd-0")
+    arguments = pods(selector, 3)[0]["spec"]["containers"][0]["args"]
+    require("--initial-cluster-state=existing" in arguments, "the replaced pod has the old template")
+    passed("an edit of the template deletes no pod, and reaches a pod that is replaced")
+
+
 def main():
     with work_directory("kubernetes") as directory:
         start_control_plane()
         apply_manifests()
         run_jobs(directory / "results")
         run_members(directory)
+        edit_template_while_a_member_is_down()
 
 
 if __name__ == "__main__":

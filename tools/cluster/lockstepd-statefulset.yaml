@@ -46,6 +46,10 @@ spec:
   replicas: 3  # Changing this number does not change the membership.
   # A new cluster starts only when all founders are running, so the default policy would wait forever for the first pod.
   podManagementPolicy: Parallel
+  # A rolling update ignores the disruption budget, and deletes a ready pod even while another one is down. With
+  # OnDelete, a change to the template reaches a pod only when that pod is deleted or evicted.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: lockstepd
@@ -85,7 +89,7 @@ spec:
             - --advertise-client-urls=http://$(POD).$(DOMAIN):2379
             - --initial-cluster=lockstepd-0=http://lockstepd-0.$(DOMAIN):2380,lockstepd-1=http://lockstepd-1.$(DOMAIN):2380,lockstepd-2=http://lockstepd-2.$(DOMAIN):2380
             - --initial-cluster-token=$(DOMAIN)
-            # Change this to `existing` before you replace a member that has lost its volume.
+            # Change this to `existing` before you replace a member that has lost its volume. No pod restarts.
             - --initial-cluster-state=new
           env:
             - name: POD
