@@ -96,13 +96,20 @@ std::string DBImpl::GenerateDbSessionId(Env* env) {
 // RocksDB 8 to 11 flush column families in the order of a hash map whose keys are pointers. That order depends only on
 // the order of insertion if no two keys share a bucket, so the map is rebuilt with enough buckets. RocksDB 7.8 has no
 // function with this signature, and so never calls the hook.
-void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
-                                  FlushRequest* request) {
+//
+// dlsym finds nothing in a static program. The packaged one has the original under a second name instead
+// (tools/package/static_program.bzl). The hook is weak so that any other static link uses RocksDB's function alone.
+extern "C" [[gnu::weak]] void LockstepOriginalFlushRequest();
+
+[[gnu::weak]] void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
+                                                FlushRequest* request) {
   using Function = void (*)(DBImpl*, const autovector<ColumnFamilyData*, 8>&, FlushReason, FlushRequest*);
   static void* const original =
-      dlsym(RTLD_NEXT,
-            "_ZN7rocksdb6DBImpl20GenerateFlushRequestERKNS_10autovectorIPNS_16ColumnFamilyData"
-            "ELm8EEENS_11FlushReasonEPNS0_12FlushRequestE");
+      LockstepOriginalFlushRequest != nullptr
+          ? reinterpret_cast<void*>(LockstepOriginalFlushRequest)
+          : dlsym(RTLD_NEXT,
+                  "_ZN7rocksdb6DBImpl20GenerateFlushRequestERKNS_10autovectorIPNS_16ColumnFamilyData"
+                  "ELm8EEENS_11FlushReasonEPNS0_12FlushRequestE");
   LOCKSTEP_CHECK(original != nullptr);
   reinterpret_cast<Function>(original)(this, families, reason, request);
 

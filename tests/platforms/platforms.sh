@@ -105,12 +105,14 @@ check_no_dpkg() {
 # of the OCI image, and the simulator must give the same results as the default build.
 check_static() {
   local packages="$root/.build/packages"
-  install_debian dnsmasq-base
+  install_debian dnsmasq-base strace
   "$root/run" package
   mkdir oci
   tar -xf "$packages"/*.oci.tar -C oci
   umoci unpack --image "oci:$(umoci list --layout oci)" bundle
   unshare --net --pid --fork --kill-child "$root/tests/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
+
+  unshare --net "$root/tests/platforms/static_names.sh" "$PWD/bundle/rootfs"
 
   tar -xzf "$packages"/*.tar.gz
   expect_same_runs lockstep-*/bin/lockstep

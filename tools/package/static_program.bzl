@@ -6,6 +6,9 @@ load(":component.bzl", "link_inputs")
 # The static archives of RocksDB and protobuf need these libraries, which their pkg-config files omit.
 _COMPRESSION_LIBRARIES = ["-lsnappy", "-llz4", "-lzstd", "-lbz2", "-lz"]
 
+# The simulator replaces this function of RocksDB 8 and later, and calls the original (sim/rocks/rocksdb_hooks.cc).
+_FLUSH_FUNCTION = "_ZN7rocksdb6DBImpl20GenerateFlushRequestERKNS_10autovectorIPNS_16ColumnFamilyDataELm8EEENS_11FlushReasonEPNS0_12FlushRequestE"
+
 _LinkInputsInfo = provider(fields = ["files", "flags"])
 
 def _link_inputs_impl(target, ctx):
@@ -18,20 +21,31 @@ _link_inputs = aspect(implementation = _link_inputs_impl)
 def _static_program_impl(ctx):
     inputs = ctx.attr.program[_LinkInputsInfo]
     output = ctx.actions.declare_file("static/" + ctx.attr.program.label.name)
+    compiler = find_cpp_toolchain(ctx).compiler_executable
+    original = ctx.actions.declare_file(ctx.label.name + "_flush.o")
+    ctx.actions.run_shell(
+        command = '"$1" "$("$2" -print-file-name=librocksdb.a)" "$3" LockstepOriginalFlushRequest "$4"',
+        arguments = [ctx.file._name_original.path, compiler, _FLUSH_FUNCTION, original.path],
+        inputs = [ctx.file._name_original],
+        outputs = [original],
+        use_default_shell_env = True,
+    )
+    libraries, _ = link_inputs(ctx.attr._names[CcInfo])
     arguments = ctx.actions.args()
     arguments.add_all(["-static", "-s", "-pthread", "-Wl,--gc-sections", "-o", output])
+    arguments.add_all(["-Wl,--whole-archive"] + libraries + ["-Wl,--no-whole-archive"])
 
-    # The simulator replaces two functions of RocksDB (sim/rocks/rocksdb_hooks.cc). The first definition wins.
-    arguments.add_all(["-Wl,--allow-multiple-definition", "-Wl,--start-group"] + inputs.files)
+    # The simulator replaces functions of RocksDB (sim/rocks/rocksdb_hooks.cc). The first definition wins.
+    arguments.add_all(["-Wl,--allow-multiple-definition", "-Wl,--start-group"] + inputs.files + [original])
     arguments.add_all([flag.replace(".so.4", ".a") for flag in inputs.flags] + _COMPRESSION_LIBRARIES)
     arguments.add_all(["-Wl,--end-group", "-lstdc++", "-lm"])
 
     # glibc warns that getaddrinfo and dlopen may load shared libraries. Since 2.34, its `files` and `dns` resolvers are
-    # built in.
+    # built in, and static_names.cc selects only those.
     ctx.actions.run_shell(
         command = 'log=$("$@" 2>&1) || { echo "$log" >&2; exit 1; }',
-        arguments = [find_cpp_toolchain(ctx).compiler_executable, arguments],
-        inputs = inputs.files,
+        arguments = [compiler, arguments],
+        inputs = inputs.files + libraries + [original],
         outputs = [output],
         use_default_shell_env = True,
         mnemonic = "StaticLink",
@@ -42,6 +56,8 @@ static_program = rule(
     implementation = _static_program_impl,
     attrs = {
         "program": attr.label(aspects = [_link_inputs], mandatory = True),
+        "_name_original": attr.label(default = ":name_original.sh", allow_single_file = True),
+        "_names": attr.label(default = ":static_names"),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
     },
     toolchains = ["@bazel_tools//tools/cpp:toolchain_type"],
