@@ -31,6 +31,39 @@ nghttp2_nv Header(std::string_view name, std::string_view value) {
 
 }  // namespace
 
+// A Session is one connection with its HTTP/2 state.
+class Http2Client::Session final : private ConnectionHandler {
+ public:
+  explicit Session(Http2Client& client);
+  ~Session() override { nghttp2_session_del(library); }
+
+  // Returns false once the connection has closed, has received a GOAWAY, or has no stream id left.
+  bool takes_calls() const { return !close_timer_.is_set() && nghttp2_session_check_request_allowed(library) != 0; }
+  void SendSoon() {
+    if (!send_timer_.is_set()) send_timer_.Set(0, [this] { Send(); });
+  }
+  // Ends the calls with kUnavailable, and destroys this object.
+  void Close(const absl::Status& why);
+
+  nghttp2_session* library = nullptr;
+  bool has_server_settings = false;
+  std::map<int32_t, Stream*> active;  // These are the calls that nghttp2 has, by HTTP/2 stream id.
+
+ private:
+  void Send();
+
+  void OnConnected() override {}
+  std::span<char> SpaceForBytes() override { return client_.space_; }
+  void OnBytes(size_t count) override;
+  void OnProgress() override { SendSoon(); }
+  void OnClosed(const absl::Status& why) override;
+
+  Http2Client& client_;
+  Timer send_timer_;
+  Timer close_timer_;
+  std::unique_ptr<Connection> connection_;
+};
+
 class Http2Client::Stream final : public OpenRpc {
  public:
   Stream(Http2Client& client, const RpcRequest& request, RpcHandler& handler)
@@ -41,32 +74,33 @@ class Http2Client::Stream final : public OpenRpc {
   ~Stream() override {
     client_.streams_.erase(number_);
     if (id_ == 0) return;
-    client_.active_.erase(id_);
-    nghttp2_submit_rst_stream(client_.session_, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
-    client_.SendSoon();
+    session_->active.erase(id_);
+    nghttp2_submit_rst_stream(session_->library, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
+    session_->SendSoon();
   }
 
   void Send(std::string_view message) override {
     if (id_ == 0) return;
     out_.erase(0, std::exchange(sent_, 0));
     AppendGrpcMessage(message, out_);
-    nghttp2_session_resume_data(client_.session_, id_);
-    client_.SendSoon();
+    nghttp2_session_resume_data(session_->library, id_);
+    session_->SendSoon();
   }
   void SetPaused(bool paused) override {
     if (std::exchange(is_paused_, paused) == paused || id_ == 0) return;
     Acknowledge(0);
-    client_.SendSoon();
+    session_->SendSoon();
   }
   bool may_have_run() const override { return may_have_run_; }
 
-  void Activate(int32_t id) {
+  void Activate(Session& session, int32_t id) {
+    session_ = &session;
     id_ = id;
-    client_.active_.emplace_hint(client_.active_.end(), id, this);
+    session.active.emplace_hint(session.active.end(), id, this);
   }
 
   ssize_t Read(uint8_t* out, size_t size, uint32_t& flags) {
-    if (!client_.has_server_settings_ || sent_ == out_.size()) return NGHTTP2_ERR_DEFERRED;
+    if (!session_->has_server_settings || sent_ == out_.size()) return NGHTTP2_ERR_DEFERRED;
     may_have_run_ = true;
     const size_t count = std::min(size, out_.size() - sent_);
     std::memcpy(out, out_.data() + sent_, count);
@@ -92,14 +126,14 @@ class Http2Client::Stream final : public OpenRpc {
       return true;
     });
     if (read.ok()) return;
-    nghttp2_submit_rst_stream(client_.session_, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
+    nghttp2_submit_rst_stream(session_->library, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
     Fail({RpcCode::kInternal, "the response cannot be read: " + read.text});
   }
 
   // The server has ended its side, or the stream has been reset with `error`.
   void OnClosed(uint32_t error) {
     if (error == NGHTTP2_REFUSED_STREAM) may_have_run_ = false;
-    client_.active_.erase(std::exchange(id_, 0));
+    if (id_ != 0) session_->active.erase(std::exchange(id_, 0));
     client_.Notify({number_, std::nullopt});
   }
   void Fail(RpcStatus status) {
@@ -116,14 +150,15 @@ class Http2Client::Stream final : public OpenRpc {
   // Opens the stream's flow-control window again, unless the call is paused.
   void Acknowledge(size_t bytes) {
     unacknowledged_ += bytes;
-    if (!is_paused_) nghttp2_session_consume_stream(client_.session_, id_, std::exchange(unacknowledged_, 0));
+    if (!is_paused_) nghttp2_session_consume_stream(session_->library, id_, std::exchange(unacknowledged_, 0));
   }
 
   Http2Client& client_;
   RpcHandler& handler_;
   const uint64_t number_;
   const bool is_last_;
-  int32_t id_ = 0;  // It is zero unless the stream is in `active_`.
+  Session* session_ = nullptr;  // The pointer is valid while `id_` is not zero.
+  int32_t id_ = 0;              // It is zero unless the stream is in Session::active.
   std::string out_;
   size_t sent_ = 0;
   bool may_have_run_ = false;
@@ -160,11 +195,11 @@ class Http2Client::Unary final : public RpcHandler {
 };
 
 struct Http2Client::Callbacks {
-  static Http2Client& Of(void* user) { return *static_cast<Http2Client*>(user); }
+  static Session& Of(void* user) { return *static_cast<Session*>(user); }
 
   static Stream* Find(void* user, int32_t id) {
-    const auto at = Of(user).active_.find(id);
-    return at == Of(user).active_.end() ? nullptr : at->second;
+    const auto at = Of(user).active.find(id);
+    return at == Of(user).active.end() ? nullptr : at->second;
   }
 
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name, size_t name_size,
@@ -184,8 +219,8 @@ struct Http2Client::Callbacks {
 
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     const nghttp2_frame_hd& head = frame->hd;
-    if (head.type == NGHTTP2_SETTINGS && !std::exchange(Of(user).has_server_settings_, true)) {
-      for (const auto& [id, stream] : Of(user).active_) nghttp2_session_resume_data(session, id);
+    if (head.type == NGHTTP2_SETTINGS && !std::exchange(Of(user).has_server_settings, true)) {
+      for (const auto& [id, stream] : Of(user).active) nghttp2_session_resume_data(session, id);
     }
     const bool is_end =
         (head.type == NGHTTP2_HEADERS || head.type == NGHTTP2_DATA) && (head.flags & NGHTTP2_FLAG_END_STREAM) != 0;
@@ -230,28 +265,23 @@ Http2Client::Http2Client(const Clock& /*clock*/, Scheduler& scheduler, Network& 
       address_(std::move(address)),
       is_secure_(is_secure),
       space_(kSpaceBytes),
-      send_timer_(scheduler),
-      deliver_timer_(scheduler),
-      disconnect_timer_(scheduler) {}
+      deliver_timer_(scheduler) {}
 
-Http2Client::~Http2Client() {
-  unary_calls_.clear();
-  nghttp2_session_del(session_);
-}
+Http2Client::~Http2Client() { unary_calls_.clear(); }
 
-void Http2Client::Connect() {
+Http2Client::Session::Session(Http2Client& client)
+    : client_(client), send_timer_(client.scheduler_), close_timer_(client.scheduler_) {
   nghttp2_option* option = nullptr;
   LOCKSTEP_CHECK(nghttp2_option_new(&option) == 0);
   nghttp2_option_set_no_auto_window_update(option, 1);
-  LOCKSTEP_CHECK(nghttp2_session_client_new2(&session_, Callbacks::Table(), this, option) == 0);
+  LOCKSTEP_CHECK(nghttp2_session_client_new2(&library, Callbacks::Table(), this, option) == 0);
   nghttp2_option_del(option);
   const std::array<nghttp2_settings_entry, 2> settings = {
       nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0}};
-  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
-  nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kWindowBytes);
-  has_server_settings_ = false;
-  connection_ = network_.Connect(address_, *this);
+  nghttp2_submit_settings(library, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
+  nghttp2_session_set_local_window_size(library, NGHTTP2_FLAG_NONE, 0, kWindowBytes);
+  connection_ = client.network_.Connect(client.address_, *this);
 }
 
 void Http2Client::Call(std::string_view method, std::string_view message, int64_t timeout_micros, Done done) {
@@ -262,7 +292,8 @@ void Http2Client::Call(std::string_view method, std::string_view message, int64_
 }
 
 std::unique_ptr<OpenRpc> Http2Client::Open(const RpcRequest& request, RpcHandler& handler) {
-  if (session_ == nullptr) Connect();
+  if (sessions_.empty() || !sessions_.back()->takes_calls()) sessions_.push_back(std::make_unique<Session>(*this));
+  Session& session = *sessions_.back();
   auto stream = std::make_unique<Stream>(*this, request, handler);
   const std::string_view authority = address_.starts_with("unix:") ? "localhost" : std::string_view(address_);
   std::array<nghttp2_nv, 9> headers = {
@@ -276,29 +307,23 @@ std::unique_ptr<OpenRpc> Http2Client::Open(const RpcRequest& request, RpcHandler
   if (!request.token.empty()) headers[count++] = Header("token", request.token);
   if (request.has_leader) headers[count++] = Header("hasleader", "true");
   nghttp2_data_provider body{{.ptr = nullptr}, Callbacks::Read};
-  const int32_t id = nghttp2_submit_request(session_, nullptr, headers.data(), count, &body, nullptr);
+  const int32_t id = nghttp2_submit_request(session.library, nullptr, headers.data(), count, &body, nullptr);
   if (id < 0) {
-    // The connection has no stream id left, so the next call opens another one.
-    stream->Fail({RpcCode::kUnavailable, "the connection is used up"});
-    OnClosed(absl::UnavailableError("the connection is used up"));
+    stream->Fail({RpcCode::kUnavailable, absl::StrCat("the call cannot be started: ", nghttp2_strerror(id))});
     return stream;
   }
-  stream->Activate(id);
-  SendSoon();
+  stream->Activate(session, id);
+  session.SendSoon();
   return stream;
 }
 
-void Http2Client::SendSoon() {
-  if (!send_timer_.is_set()) send_timer_.Set(0, [this] { Send(); });
-}
-
-void Http2Client::Send() {
+void Http2Client::Session::Send() {
   // Nothing is handed to a connection that has closed, so that new calls on it count as not sent.
-  while (session_ != nullptr && !disconnect_timer_.is_set() && connection_->unsent_bytes() < kUnsentBytesMax) {
+  while (!close_timer_.is_set() && connection_->unsent_bytes() < kUnsentBytesMax) {
     std::string out;
     const uint8_t* data = nullptr;
     while (out.size() < kPieceBytes) {
-      const ssize_t size = nghttp2_session_mem_send(session_, &data);
+      const ssize_t size = nghttp2_session_mem_send(library, &data);
       if (size <= 0) break;
       out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
     }
@@ -307,28 +332,33 @@ void Http2Client::Send() {
     parts.emplace_back(std::move(out));
     connection_->Write(std::move(parts));
   }
+  if (active.empty() && !takes_calls()) OnClosed(absl::UnavailableError("the connection is used up"));
 }
 
-void Http2Client::OnBytes(size_t count) {
-  if (session_ == nullptr) return;
-  received_bytes_ += count;
-  const ssize_t taken = nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(space_.data()), count);
+void Http2Client::Session::OnBytes(size_t count) {
+  client_.received_bytes_ += count;
+  const auto* const bytes = reinterpret_cast<const uint8_t*>(client_.space_.data());
+  const ssize_t taken = nghttp2_session_mem_recv(library, bytes, count);
   if (taken < 0) return OnClosed(absl::InternalError(nghttp2_strerror(static_cast<int>(taken))));
-  if (nghttp2_session_want_read(session_) == 0) return OnClosed(absl::UnavailableError("the server has gone away"));
+  if (nghttp2_session_want_read(library) == 0) return OnClosed(absl::UnavailableError("the server has gone away"));
   SendSoon();
 }
 
 // This runs within a call of the connection, which therefore must last until the task ends.
-void Http2Client::OnClosed(const absl::Status& why) {
-  if (!disconnect_timer_.is_set()) disconnect_timer_.Set(0, [this, why] { Disconnect(why); });
+void Http2Client::Session::OnClosed(const absl::Status& why) {
+  if (!close_timer_.is_set()) close_timer_.Set(0, [this, why] { Close(why); });
+}
+
+void Http2Client::Session::Close(const absl::Status& why) {
+  const RpcStatus status{RpcCode::kUnavailable, absl::StrCat(client_.address_, ": ", std::string(why.message()))};
+  connection_.reset();
+  while (!active.empty()) active.begin()->second->Fail(status);
+  auto& sessions = client_.sessions_;
+  sessions.erase(std::ranges::find_if(sessions, [this](const auto& session) { return session.get() == this; }));
 }
 
 void Http2Client::Disconnect(const absl::Status& why) {
-  const RpcStatus status{RpcCode::kUnavailable, absl::StrCat(address_, ": ", std::string(why.message()))};
-  disconnect_timer_.Stop();
-  connection_.reset();
-  while (!active_.empty()) active_.begin()->second->Fail(status);
-  nghttp2_session_del(std::exchange(session_, nullptr));
+  while (!sessions_.empty()) sessions_.back()->Close(why);
 }
 
 void Http2Client::Notify(Notification notification) {

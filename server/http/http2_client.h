@@ -1,4 +1,5 @@
-// Http2Client makes gRPC calls to one server over one connection, which it opens when a call needs it.
+// Http2Client makes gRPC calls to one server over one connection, which it opens when a call needs it. After a GOAWAY,
+// the calls that the server has accepted continue on that connection, and new calls open another.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP2_CLIENT_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP2_CLIENT_H_
 
@@ -23,7 +24,7 @@ struct nghttp2_session;
 
 namespace lockstep::runtime {
 
-class Http2Client final : public RpcClient, public RpcChannel, private ConnectionHandler {
+class Http2Client final : public RpcClient, public RpcChannel {
  public:
   // Everything outlives this object. `is_secure` says whether `network` uses TLS.
   Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address, bool is_secure = false);
@@ -39,7 +40,7 @@ class Http2Client final : public RpcClient, public RpcChannel, private Connectio
   // No message is sent until the server has answered the connection, so a call to a dead server has not run.
   std::unique_ptr<OpenRpc> Open(const RpcRequest& request, RpcHandler& handler) override;
 
-  // Closes the connection, and ends its calls with kUnavailable.
+  // Closes all connections, and ends their calls with kUnavailable.
   void Disconnect(const absl::Status& why);
 
   const std::string& address() const { return address_; }
@@ -49,6 +50,7 @@ class Http2Client final : public RpcClient, public RpcChannel, private Connectio
 
  private:
   struct Callbacks;
+  class Session;
   class Stream;
   class Unary;
 
@@ -58,17 +60,8 @@ class Http2Client final : public RpcClient, public RpcChannel, private Connectio
     std::optional<std::string> message;
   };
 
-  void Connect();
-  void SendSoon();
-  void Send();
   void Notify(Notification notification);
   void Deliver();
-
-  void OnConnected() override {}
-  std::span<char> SpaceForBytes() override { return space_; }
-  void OnBytes(size_t count) override;
-  void OnProgress() override { SendSoon(); }
-  void OnClosed(const absl::Status& why) override;
 
   Scheduler& scheduler_;
   Network& network_;
@@ -76,17 +69,13 @@ class Http2Client final : public RpcClient, public RpcChannel, private Connectio
   const bool is_secure_;
   std::string token_;
   std::vector<char> space_;
-  std::unique_ptr<Connection> connection_;  // If it is null, the next call opens one.
-  nghttp2_session* session_ = nullptr;
-  bool has_server_settings_ = false;
+  // Only the last session takes new calls. Each of the others ends with its last call.
+  std::vector<std::unique_ptr<Session>> sessions_;
   uint64_t received_bytes_ = 0;
   uint64_t last_number_ = 0;
   std::map<uint64_t, Stream*> streams_;  // These are all calls that exist, by a number that is never reused.
-  std::map<int32_t, Stream*> active_;    // These are the calls that the session has, by HTTP/2 stream id.
   std::deque<Notification> notifications_;
-  Timer send_timer_;
   Timer deliver_timer_;
-  Timer disconnect_timer_;
   std::map<const Unary*, std::unique_ptr<Unary>> unary_calls_;
 };
 

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/memory/memory_clock.h"
@@ -96,6 +98,39 @@ TEST_F(Http2ClientTest, ABrokenConnectionEndsItsCallsAndIsMadeAgain) {
   Ask("/test.Echo/Once", "b");
   clock.Advance(100'000);
   EXPECT_EQ(log.back(), "0:<b>");
+}
+
+class NotedCall final : public RpcHandler {
+ public:
+  NotedCall(Http2Client& client, std::string_view method, std::string_view message)
+      : rpc(client.Open({.method = method, .message = message}, *this)) {}
+  void OnMessage(std::string_view /*message*/) override {}
+  void OnEnded(const RpcStatus& why) override { status = why; }
+
+  std::optional<RpcStatus> status;
+  const std::unique_ptr<OpenRpc> rpc;
+};
+
+TEST_F(Http2ClientTest, AfterAGoawayOldCallsContinueAndNewCallsUseANewConnection) {
+  HttpServer successor(service);
+  HttpServer* serving = server.get();
+  const auto port = *host->Listen(
+      "server:2", [&serving](std::unique_ptr<Connection> connection) { serving->Accept(std::move(connection)); });
+  Http2Client direct(clock, clock, home, "server:2");
+  const NotedCall old_call(direct, "/test.Echo/Later", "");
+  clock.Advance(100'000);
+  std::exchange(serving, &successor)->Shutdown();
+  clock.Advance(1'000'000);
+  const NotedCall new_call(direct, "/test.Echo/Once", "");
+  clock.Advance(100'000);
+  ASSERT_TRUE(new_call.status.has_value());
+  EXPECT_TRUE(new_call.status->ok()) << new_call.status->text;
+  EXPECT_FALSE(old_call.status.has_value());
+  kept.at(0)->Reply("done");
+  clock.Advance(100'000);
+  ASSERT_TRUE(old_call.status.has_value());
+  EXPECT_TRUE(old_call.status->ok());
+  EXPECT_EQ(server->connections(), 0u);
 }
 
 }  // namespace

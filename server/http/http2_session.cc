@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdlib>
@@ -20,6 +21,10 @@ constexpr int32_t kStreamWindowBytes = 1 << 20;
 constexpr int32_t kConnectionWindowBytes = 16 << 20;
 constexpr size_t kQueuedFramesMax = 1000;
 constexpr int kPagesPerTurn = 16;
+// A client acknowledges this ping after it has read the first GOAWAY, so all of its calls have arrived by then.
+constexpr std::array<uint8_t, 8> kShutdownPing = {'s', 'h', 'u', 't', 'd', 'o', 'w', 'n'};
+// The final GOAWAY waits at most this long for that acknowledgement.
+constexpr int64_t kShutdownPingMicros = 250'000;
 
 uint8_t* Bytes(std::string_view text) {
   // nghttp2 does not change them.
@@ -82,6 +87,8 @@ struct Http2Session::Callbacks {
     Of(user).within_headers_ = true;
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
     Http2Session& self = Of(user);
+    // nghttp2 accepts streams until the final GOAWAY has left its queue, and then closes those that it does not cover.
+    if (frame->hd.stream_id > self.last_stream_id_) return 0;
     auto call = std::make_shared<Http2Call>(self, frame->hd.stream_id);
     nghttp2_session_set_stream_user_data(session, frame->hd.stream_id, call.get());
     self.calls_.emplace_hint(self.calls_.end(), frame->hd.stream_id, std::move(call));
@@ -106,6 +113,10 @@ struct Http2Session::Callbacks {
 
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     Of(user).within_headers_ = false;
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
+        Of(user).shutdown_timer_.is_set() && std::ranges::equal(frame->ping.opaque_data, kShutdownPing)) {
+      Of(user).NameLastStream();
+    }
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     Http2Call* call = Find(session, frame->hd.stream_id);
     if (call == nullptr) return 0;
@@ -116,6 +127,10 @@ struct Http2Session::Callbacks {
 
   // The answer is complete and the client has more to say: nobody would listen. [RFC 9113, 8.1]
   static int OnFrameSent(nghttp2_session* session, const nghttp2_frame* frame, void*) {
+    // The ping is queued only now, because nghttp2 would send it ahead of a queued GOAWAY.
+    if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.last_stream_id == INT32_MAX) {
+      nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, kShutdownPing.data());
+    }
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return 0;
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     const Http2Call* call = Find(session, frame->hd.stream_id);
@@ -168,6 +183,9 @@ struct Http2Session::Callbacks {
       nghttp2_option_set_no_http_messaging(made, 1);
       nghttp2_option_set_no_auto_window_update(made, 1);
       nghttp2_option_set_no_closed_streams(made, 1);
+      // At its limit on cancellations, nghttp2 queues a GOAWAY and still delivers later streams, which would run and
+      // count as refused. The limit is not needed, because cancelled requests stay charged to the BufferBudget.
+      nghttp2_option_set_stream_reset_rate_limit(made, UINT32_MAX, UINT32_MAX);
       return made;
     }();
     return options;
@@ -199,7 +217,8 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<BufferAccount> 
       wants_send_(std::move(wants_send)),
       charge_(account_, [this] { WantSend(); }),
       deadline_timer_(service.scheduler),
-      page_turn_timer_(service.scheduler) {
+      page_turn_timer_(service.scheduler),
+      shutdown_timer_(service.scheduler) {
   nghttp2_mem memory{this, Callbacks::Allocate, Callbacks::Free, Callbacks::AllocateZeroed, Callbacks::Reallocate};
   LOCKSTEP_CHECK(nghttp2_session_server_new3(&session_, Callbacks::Table(), this, Callbacks::Options(), &memory) == 0);
   initial_bytes_ = library_bytes_;
@@ -276,8 +295,16 @@ bool Http2Session::done() const {
 }
 
 void Http2Session::Shutdown() {
-  nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session_),
-                        NGHTTP2_NO_ERROR, nullptr, 0);
+  if (std::exchange(is_shutting_down_, true)) return;
+  nghttp2_submit_shutdown_notice(session_);
+  shutdown_timer_.Set(kShutdownPingMicros, [this] { NameLastStream(); });
+  WantSend();
+}
+
+void Http2Session::NameLastStream() {
+  shutdown_timer_.Stop();
+  last_stream_id_ = nghttp2_session_get_last_proc_stream_id(session_);
+  nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, last_stream_id_, NGHTTP2_NO_ERROR, nullptr, 0);
   WantSend();
 }
 

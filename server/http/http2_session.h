@@ -45,7 +45,8 @@ class Http2Session {
   bool wants_read() const;
   // Whether nothing more is to be read or written.
   bool done() const;
-  // No new calls; done once those under way are.
+  // Tells the client to start no more calls, and serves those that it has sent already (RFC 9113, section 6.8). The
+  // session is done once they have ended.
   void Shutdown();
   void SendPing();
   bool has_calls() const { return !calls_.empty(); }
@@ -73,6 +74,8 @@ class Http2Session {
   struct Callbacks;
 
   void WantSend();
+  // Sends the final GOAWAY, which promises that no later stream is executed.
+  void NameLastStream();
   void CheckDeadlines();
   void ReturnConnectionWindow();
   size_t GrownBytes() const { return library_bytes_ > initial_bytes_ ? library_bytes_ - initial_bytes_ : 0; }
@@ -92,11 +95,14 @@ class Http2Session {
   int pages_in_turn_ = 0;
   bool within_headers_ = false;
   bool asked_ = false;  // wants_send_ was called.
+  bool is_shutting_down_ = false;
+  int32_t last_stream_id_ = INT32_MAX;  // Streams with higher ids are not executed.
   std::map<int32_t, std::shared_ptr<Http2Call>> calls_;
   std::vector<std::shared_ptr<Http2Call>> progressed_;
   std::vector<std::shared_ptr<Http2Call>> closed_;  // To be let go at the end of the turn.
   Timer deadline_timer_;
   Timer page_turn_timer_;
+  Timer shutdown_timer_;  // The timer is set from the first GOAWAY until the final one.
 };
 
 }  // namespace lockstep::runtime

@@ -310,6 +310,7 @@ TEST_F(HttpServerTest, IdleConnectionsMakeRoomForOthers) {
   EXPECT_EQ(server.connections(), 3u);
   clock.Advance(5'000'000);
   server.LeaveIdle(5'000'000);
+  clock.Advance(300'000);  // An idle client of nghttp2 does not acknowledge the ping behind a GOAWAY.
   Run(idle);
   Run(waits);
   EXPECT_EQ(server.connections(), 1u) << "the one that waits for its answer";
@@ -325,6 +326,7 @@ TEST_F(HttpServerTest, ShutdownLetsCallsEndAndTakesNoMore) {
   Run(idle);
   server.Shutdown();
   Run(client);
+  clock.Advance(300'000);  // An idle client of nghttp2 does not acknowledge the ping behind a GOAWAY.
   Run(idle);
   EXPECT_TRUE(client.went_away());
   EXPECT_EQ(server.connections(), 1u) << "the idle one is closed";
@@ -332,6 +334,53 @@ TEST_F(HttpServerTest, ShutdownLetsCallsEndAndTakesNoMore) {
   Run(client);
   EXPECT_EQ(client.result(call).body, GrpcMessage("done"));
   EXPECT_EQ(server.connections(), 0u);
+}
+
+TEST_F(HttpServerTest, ACallThatCrossesTheFirstGoawayIsServed) {
+  TestClient client(server);
+  Run(client);
+  server.Shutdown();
+  const int32_t call = client.Call("/test.Echo/Once", "a");
+  Run(client);
+  EXPECT_EQ(client.result(call).body, GrpcMessage("<a>"));
+  EXPECT_EQ(server.connections(), 0u);
+}
+
+TEST_F(HttpServerTest, ACallBehindTheFinalGoawayIsNotExecuted) {
+  TestClient client(server);
+  client.Call("/test.Echo/Later", "");
+  Run(client);
+  // The client receives nothing, and the first frames fill the connection, so the final GOAWAY stays queued.
+  client.pipe().SetTaking(false);
+  for (size_t i = 0; i < service.options.unsent_bytes_max / 17 + 1; ++i) {  // A ping has 17 bytes.
+    client.Ping();
+    if (i % 500 == 0) Run(client);
+  }
+  Run(client);
+  server.Shutdown();
+  clock.Advance(1'000'000);
+  const size_t executed = kept.size();
+  const int32_t late = client.Call("/test.Echo/Later", "");
+  Run(client);
+  client.pipe().SetTaking(true);
+  Run(client);
+  EXPECT_EQ(client.result(late).error, NGHTTP2_REFUSED_STREAM);
+  EXPECT_EQ(kept.size(), executed);
+}
+
+TEST_F(HttpServerTest, ManyCancellationsDoNotEndTheConnection) {
+  TestClient client(server);
+  for (int i = 0; i < 2000; ++i) {
+    const int32_t call = client.Call("/test.Echo/Later", "");
+    client.Exchange();
+    client.Reset(call);
+    kept.clear();
+    clock.Advance(1);
+  }
+  const int32_t call = client.Call("/test.Echo/Once", "a");
+  Run(client);
+  EXPECT_FALSE(client.went_away());
+  EXPECT_EQ(client.result(call).body, GrpcMessage("<a>"));
 }
 
 TEST_F(HttpServerTest, PagesAreServedOverBothVersions) {

@@ -1,9 +1,10 @@
 // Check uses a cluster as programs on etcd's client library do, through the loss of a leader, and says what is not as it
 // should be.
 //
-//	check -endpoints A,B,C [-disturb COMMAND]
+//	check -endpoints A,B,C [-disturb COMMAND] [-restart COMMAND]
 //
-// COMMAND is run in the middle of the watch: it is to kill the leader and start it again.
+// The -disturb command is run in the middle of the watch: it is to kill the leader and start it again. The -restart
+// command is to stop and start members gracefully; with it, the only check is that no put takes effect twice.
 package main
 
 import (
@@ -24,6 +25,7 @@ import (
 var (
 	endpoints = flag.String("endpoints", "127.0.0.1:2379", "where the cluster is, by commas")
 	disturb   = flag.String("disturb", "", "a command that disturbs the cluster")
+	restart   = flag.String("restart", "", "a command that restarts members gracefully")
 )
 
 func fail(format string, arguments ...interface{}) {
@@ -171,6 +173,35 @@ func checkWatch(client *clientv3.Client) {
 	}
 }
 
+// No put takes effect twice while members stop gracefully. gRPC repeats every call that a GOAWAY reports as unprocessed.
+func checkRestarts(client *clientv3.Client) {
+	running, stop := context.WithCancel(context.Background())
+	var writers sync.WaitGroup
+	for writer := 0; writer < 64; writer++ {
+		writers.Add(1)
+		go func(writer int) {
+			defer writers.Done()
+			for i := 0; running.Err() == nil; i++ {
+				// A failed put is not repeated, because its outcome is unknown.
+				_, _ = client.Put(running, fmt.Sprint("restart/", writer, "/", i), "")
+			}
+		}(writer)
+	}
+	output, err := exec.Command("/bin/sh", "-c", *restart).CombinedOutput()
+	stop()
+	writers.Wait()
+	must(err, *restart+": "+string(output))
+	if count(client, "restart/") == 0 {
+		fail("no put succeeded during the restarts")
+	}
+	response, err := client.Get(context.Background(), "restart/", clientv3.WithPrefix(), clientv3.WithLimit(1),
+		clientv3.WithSort(clientv3.SortByVersion, clientv3.SortDescend))
+	must(err, "get")
+	if most := response.Kvs[0]; most.Version != 1 {
+		fail("one put of %s took effect %d times", most.Key, most.Version)
+	}
+}
+
 func checkMutexes() {
 	var wait sync.WaitGroup
 	holders, total := 0, 0
@@ -292,6 +323,11 @@ func main() {
 	flag.Parse()
 	client := connect()
 	defer client.Close()
+	if *restart != "" {
+		checkRestarts(client)
+		fmt.Println("ok restarts")
+		return
+	}
 	checkLeases(client)
 	fmt.Println("ok leases")
 	checkWatch(client)

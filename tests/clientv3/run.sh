@@ -9,3 +9,5 @@ for program in "$LOCKSTEPD" "$(command -v etcd)"; do
   echo "--- $program"
   "$here/check.sh" "$program" "$work/check" "$work/$(basename "$program")"
 done
+echo "--- $LOCKSTEPD, restarted with SIGTERM"
+"$here/restarts.sh" "$LOCKSTEPD" "$work/check" "$work/restarts"
