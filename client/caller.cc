@@ -191,10 +191,9 @@ bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
           : "";
   const size_t size = prefix.size() + open.bytes.size();
   if (size > connection.welcome().command_bytes_max) {
-    End(id, {Outcome::kRefused,
-             absl::InvalidArgumentError(absl::StrCat("a request of ", size, " bytes, at most ",
-                                                     connection.welcome().command_bytes_max, " are allowed")),
-             ""});
+    // An earlier attempt may have reached a member with a higher limit.
+    GiveUp(id, absl::InvalidArgumentError(absl::StrCat("a request of ", size, " bytes, at most ",
+                                                       connection.welcome().command_bytes_max, " are allowed")));
     return true;
   }
   waiting_[QueueOf(open.kind)].erase(id);

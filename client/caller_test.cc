@@ -137,7 +137,7 @@ class Members {
                                     },
                                     [&driver]() -> const State& { return driver.state(); }},
         runtime::ClientPortOptions{
-            .cluster = 42, .self = {number, 0}, .listen_address = AddressOf(number), .command_bytes_max = 1 << 20});
+            .cluster = 42, .self = {number, 0}, .listen_address = AddressOf(number), .command_bytes_max = bytes_max});
     ASSERT_TRUE(up.port->Listen().ok());
     up.port->SetMembers({AddressOf(1), AddressOf(2), AddressOf(3)});
   }
@@ -160,6 +160,7 @@ class Members {
   const SessionList& list(uint32_t number) { return dynamic_cast<const SessionList&>(cluster_.state_machine(number)); }
 
   Faults faults;
+  uint32_t bytes_max = 1 << 20;  // Members that start from now on accept commands of this size.
 
  private:
   struct Up {
@@ -204,6 +205,27 @@ uint64_t NumberIn(const std::string& text) {
   uint64_t number = 0;
   EXPECT_TRUE(absl::SimpleAtoi(text, &number)) << text;
   return number;
+}
+
+TEST(CallerTest, ACommandThatWasSentIsNotRefusedByALowerLimit) {
+  Members members(1);
+  Process process(members, 1, {Members::AddressOf(1)}, {});
+  ASSERT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "a").reply, "1");
+  std::optional<Answer> answer;
+  process.caller.Call(
+      ClientCallKind::kPropose, std::string(1000, 'b'), [&answer](Answer result) { answer = std::move(result); },
+      60'000'000);
+  const uint32_t leader = members.cluster().AwaitLeader();
+  ASSERT_TRUE(members.clock().RunUntil([&] { return members.list(leader).words().size() == 2; }));
+  members.faults.cut.insert("c1");
+  for (uint32_t number = 1; number <= Members::kCount; ++number) members.Stop(number, false);
+  members.clock().Advance(1'000'000);
+  members.faults.cut.clear();
+  members.bytes_max = 500;
+  members.StartAll();
+  ASSERT_TRUE(members.clock().RunUntil([&answer] { return answer.has_value(); }));
+  EXPECT_TRUE(absl::IsInvalidArgument(answer->why)) << answer->why;
+  EXPECT_EQ(answer->outcome, Outcome::kMayHaveHappened);
 }
 
 TEST(CallerTest, OneMemberIsEnoughToFindTheLeader) {
