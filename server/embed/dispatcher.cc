@@ -94,6 +94,7 @@ void Dispatcher::ScheduleCallback(std::shared_ptr<Task> task) {
 void Dispatcher::FinishThreads() {
   file_thread_.Finish();
   callback_thread_.Finish();
+  loss_threads_.Finish();
 }
 
 }  // namespace lockstep::kv::internal

@@ -61,6 +61,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   TaskThread& callback_thread() { return callback_thread_; }
   TaskThread& file_thread() { return file_thread_; }
+  // Returns the threads that report lost leases and locks. Such a report must not wait for any other callback.
+  TaskPool& loss_threads() { return loss_threads_; }
   // Waits until the user's remaining callbacks have run. Call it after Detach.
   void FinishThreads();
 
@@ -100,6 +102,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   TaskThread callback_thread_;
   TaskThread file_thread_;
+  TaskPool loss_threads_;
 };
 
 // A CallJob combines three objects: the queued call, the shared state of its Future, and the task that runs its

@@ -49,7 +49,7 @@ void LeaseState::ReportLoss(std::unique_lock<std::mutex> lock) {
     self->RunCallback([&] { callback(why); });
   };
   lock.unlock();
-  dispatcher->callback_thread().Post(std::move(report));
+  dispatcher->loss_threads().Post(std::move(report));
 }
 
 namespace {

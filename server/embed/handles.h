@@ -60,8 +60,8 @@ class LeaseHandle {
   // Returns false if the lease may have expired, or is known to be revoked. The method compares the lease's expiry with
   // the clock, so the result is correct even if the process has just resumed from a long pause.
   bool is_alive() const;
-  // Calls `callback` on the callback thread when the lease is lost, or at once if it is lost already. Call it only
-  // once.
+  // Calls `callback` when the lease is lost, or at once if it is lost already. Call it only once. The callback waits
+  // for no other callback, so it may run concurrently with them, on another thread. It may block, and must not throw.
   void OnLost(std::function<void(const absl::Status& why)> callback);
 
  private:
@@ -79,7 +79,8 @@ class LockHandle {
   LockHandle& operator=(LockHandle&& other) noexcept;
   ~LockHandle();
 
-  // Returns a number that is greater than the fencing token of every earlier holder of the lock.
+  // Returns a number that is greater than the fencing token of every earlier holder of the lock. Server::Restore says
+  // when that also holds across a restore.
   int64_t fencing_token() const;
   // Returns a condition for a transaction, which is true only while the lock is held.
   Compare Guard() const;

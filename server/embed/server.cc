@@ -1,6 +1,9 @@
 #include "server/embed/server.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <filesystem>
+#include <string>
 #include <system_error>
 #include <utility>
 
@@ -12,6 +15,19 @@
 namespace lockstep::kv {
 
 using internal::ServerLoop;
+
+namespace {
+
+// Returns a bump that exceeds the number of writes since the backup. All members must choose the same one. A sole
+// member also adds the time in microseconds, so that it overtakes an earlier restore of the same backup too.
+int64_t DefaultBump(const runtime::Settings& settings, int64_t wall_millis) {
+  constexpr int64_t kBump = 1'000'000'000'000;
+  constexpr int64_t kYear2025Millis = 1'735'689'600'000;
+  if (settings.initial_cluster.size() > 1) return kBump;
+  return kBump + std::max<int64_t>(0, wall_millis - kYear2025Millis) * 1000;
+}
+
+}  // namespace
 
 Server::Server(std::shared_ptr<ServerLoop> loop) : loop_(std::move(loop)), client_(new Client(loop_->dispatcher())) {}
 
@@ -46,7 +62,16 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
     runtime::EventLoop loop;
     runtime::PosixEnvironment env(loop, log);
     status = loop.status();
-    if (status.ok()) status = runtime::RestoreBackup(env, backup_path, runtime::OpenBackup, *settings, log, restore);
+    runtime::RestoreOptions chosen = restore;
+    const bool chooses_bump = restore.bump_revision <= 0 && !restore.keep_revision;
+    if (chooses_bump) chosen.bump_revision = DefaultBump(*settings, env.clock().ReadWallMillis());
+    if (status.ok()) status = runtime::RestoreBackup(env, backup_path, runtime::OpenBackup, *settings, log, chosen);
+    if (!status.ok() || !chooses_bump) return;
+    log.Warn(
+        "the restore has raised the revision and compacted the history. Fencing tokens still go back if the replaced "
+        "cluster got further ahead of the backup, as it may after an earlier restore; then restore again with a larger "
+        "RestoreOptions::bump_revision",
+        {{"bump-revision", std::to_string(chosen.bump_revision)}});
   });
   if (!thread.ok()) return thread.status();
   thread->join();

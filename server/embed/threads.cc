@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <deque>
 #include <iterator>
 #include <mutex>
 #include <system_error>
@@ -112,6 +113,70 @@ void TaskThread::Finish() {
   queue_->changed.notify_one();
   if (!thread.joinable()) return;
   thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+}
+
+struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
+  // Makes sure that a thread comes for the next task. The caller holds the mutex.
+  void CallThread() {
+    if (tasks.empty()) return;
+    if (idle_threads > 0) return changed.notify_one();
+    if (auto thread = StartThread([self = shared_from_this()] { self->Work(); }); thread.ok()) {
+      threads.push_back(*std::move(thread));
+      ++idle_threads;
+    }
+  }
+
+  void Work() {
+    std::unique_lock lock(mutex);
+    while (true) {
+      changed.wait(lock, [this] { return is_finishing || !tasks.empty(); });
+      --idle_threads;
+      if (tasks.empty()) return;
+      std::function<void()> task = std::move(tasks.front());
+      tasks.pop_front();
+      CallThread();
+      lock.unlock();
+      std::exchange(task, nullptr)();
+      lock.lock();
+      ++idle_threads;
+    }
+  }
+
+  std::mutex mutex;  // The mutex guards all other fields.
+  std::condition_variable changed;
+  std::deque<std::function<void()>> tasks;
+  std::vector<std::thread> threads;
+  size_t idle_threads = 0;
+  bool is_finishing = false;
+};
+
+TaskPool::TaskPool() : queue_(std::make_shared<Queue>()) {}
+
+void TaskPool::Post(std::function<void()> task) {
+  std::unique_lock lock(queue_->mutex);
+  if (!queue_->is_finishing) {
+    queue_->tasks.push_back(std::move(task));
+    queue_->CallThread();
+    if (!queue_->threads.empty()) return;
+    task = std::move(queue_->tasks.back());
+    queue_->tasks.pop_back();
+  }
+  lock.unlock();
+  task();
+}
+
+void TaskPool::Finish() {
+  std::unique_lock lock(queue_->mutex);
+  queue_->is_finishing = true;
+  queue_->changed.notify_all();
+  // The remaining tasks may start more threads meanwhile.
+  while (!queue_->threads.empty()) {
+    std::thread thread = std::move(queue_->threads.back());
+    queue_->threads.pop_back();
+    lock.unlock();
+    thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+    lock.lock();
+  }
 }
 
 }  // namespace lockstep::kv::internal

@@ -47,6 +47,25 @@ class TaskThread {
   const std::shared_ptr<Queue> queue_;
 };
 
+// Runs tasks so that none waits for another: it starts one more thread whenever a task is queued and all of its threads
+// are busy. Tasks that return quickly share threads. Any thread may call any method.
+class TaskPool {
+ public:
+  TaskPool();
+  ~TaskPool() { Finish(); }
+  TaskPool(const TaskPool&) = delete;
+  TaskPool& operator=(const TaskPool&) = delete;
+
+  // Queues `task`. After Finish, or if the pool has no thread and cannot start one, the calling thread runs the task.
+  void Post(std::function<void()> task);
+  // Waits for all tasks, except the one that calls it, and ends the threads.
+  void Finish();
+
+ private:
+  struct Queue;
+  const std::shared_ptr<Queue> queue_;
+};
+
 }  // namespace lockstep::kv::internal
 
 #endif  // LOCKSTEP_SERVER_EMBED_THREADS_H_

@@ -121,6 +121,11 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   } else {
     fields.emplace_back("next", "restore the same backup on the other members, and start all of them");
   }
+  if (options.bump_revision <= 0) {
+    log.Warn(
+        "the revision is that of the backup. If the old cluster accepted later writes, revisions and fencing tokens go "
+        "back; to prevent that, restore again with --bump-revision and --mark-compacted");
+  }
   log.Write(LogLevel::kInfo, "restored", fields);
   return absl::OkStatus();
 }

@@ -14,6 +14,9 @@ struct RestoreOptions {
   bool skip_hash_check = false;
   // Names ZooKeeper's dataLogDir, for an import of its dataDir. It is empty if the dataDir holds the transaction log.
   std::string zookeeper_data_log_dir{};
+  // If true, kv::Server::Restore does not choose a bump when `bump_revision` is 0. The restored store then has the
+  // backup's revision and history, so revisions and fencing tokens that were issued after the backup are issued again.
+  bool keep_revision = false;
 };
 
 }  // namespace lockstep::runtime

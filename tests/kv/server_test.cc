@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -115,6 +116,58 @@ TEST(ServerTest, CallbacksMayBlockAndDestroyTheServer) {
   EXPECT_FALSE(lock.is_held());
   options.on_stopped = nullptr;
   Must(Must(Server::Start(options))->client().Lock("lock", {.wait = false}));
+}
+
+TEST(ServerTest, ALossIsReportedWhileOtherCallbacksAreBusy) {
+  const auto server = Must(Server::Start(QuietOptions()));
+  Client& store = server->client();
+  std::atomic<int> running = 0;
+  std::promise<void> released;
+  const auto block = [&running, may_return = released.get_future().share()](const auto&) {
+    ++running;
+    may_return.wait();
+  };
+  Watcher watcher = Must(store.Watch("key"));
+  watcher.Subscribe(block);
+  LockHandle lock = Must(store.Lock("lock", {.ttl = std::chrono::seconds(600)}));
+  lock.OnLost(block);
+  LeaseHandle lease = Must(store.KeepAlive(Must(store.GrantLease(std::chrono::seconds(10))).id));
+  lease.OnLost(block);
+  Must(store.Put("key", "value"));
+  EXPECT_TRUE(Eventually([&] { return running >= 1; }));
+  EXPECT_TRUE(store.RevokeLease(lock.lease()).ok());
+  EXPECT_TRUE(store.RevokeLease(lease.id()).ok());
+  EXPECT_TRUE(Eventually([&] { return running == 3; }));
+  released.set_value();
+}
+
+TEST(ServerTest, FencingTokensGrowAcrossRestoresOrTheLogWarns) {
+  for (const StorageEngine engine : {StorageEngine::kMemory, StorageEngine::kDisk}) {
+    const std::string backup = NewDirectory() + "/backup";
+    auto server = Must(Server::Start(QuietOptions()));
+    const int64_t saved = Must(server->client().Put("key", "value")).revision;
+    Must(server->client().Backup(backup));
+    std::string log;
+    const auto restore = [&](const runtime::RestoreOptions& how) {
+      ServerOptions options = QuietOptions();
+      options.storage_engine = engine;
+      ServerOptions logging = options;
+      logging.log_level = "warn";
+      logging.log = [&log](std::string_view line) { log += line; };
+      EXPECT_EQ(Server::Restore(backup, logging, how), absl::OkStatus());
+      server = Must(Server::Start(options));
+    };
+    for (int restores = 0; restores < 2; ++restores) {
+      int64_t token = 0;
+      for (int i = 0; i < 3; ++i) token = Must(server->client().Lock("lock")).fencing_token();
+      restore({});
+      EXPECT_GT(Must(server->client().Lock("lock")).fencing_token(), token);
+    }
+    EXPECT_THAT(std::exchange(log, ""), HasSubstr("has raised the revision"));
+    restore({.keep_revision = true});
+    EXPECT_EQ(Must(server->client().Get("key")).revision, saved);
+    EXPECT_THAT(log, HasSubstr("fencing tokens go back"));
+  }
 }
 
 TEST(ServerTest, RefusesCallsBeyondItsLimit) {
