@@ -197,8 +197,8 @@ absl::Status FlagValues::Say(std::string_view name, std::string_view value) {
     return absl::InvalidArgumentError(absl::StrCat("--", View(name), "=", View(value), ": ", View(what)));
   };
   if (value.find('\r') != std::string_view::npos) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "--", View(name), " contains a carriage return: save the file that sets it with Unix line ends"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("--", View(name), " contains a carriage return: save the file that sets it with Unix line ends"));
   }
   std::string text(value);
   switch (flag->kind) {

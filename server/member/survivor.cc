@@ -12,6 +12,8 @@
 #include "kvsm/command.pb.h"
 #include "kvsm/members.h"
 #include "runtime/group/new_cluster.h"
+#include "runtime/group/offline_files.h"
+#include "server/member/former_sessions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -38,6 +40,11 @@ class NodeDirectory {
   // Converts the Raft node's files for the new single-member cluster, and returns the position of the last log entry
   // that is kept.
   absl::StatusOr<LogPosition> TakeOver(const MemberRecord& record, std::vector<std::string> commands) {
+    const auto endings = EndSessions(record);
+    if (!endings.ok()) {
+      return absl::Status(endings.status().code(), absl::StrCat(path_, ": ", std::string(endings.status().message())));
+    }
+    commands.insert(commands.end(), endings->begin(), endings->end());
     DataDirectoryOptions options;
     options.segment_bytes = segment_bytes_;
     options.identity = {record.next_cluster_id, 0, record.self};
@@ -51,6 +58,20 @@ class NodeDirectory {
   uint64_t Draw() { return std::max<uint64_t>(1, env_.entropy().Draw()); }
 
  private:
+  // Returns the commands that end the ZooKeeper sessions of the former cluster.
+  absl::StatusOr<std::vector<std::string>> EndSessions(const MemberRecord& record) {
+    // Opening a directory without a node would create one. The conversion reports such a directory.
+    if (absl::IsNotFound(cluster().status())) return std::vector<std::string>();
+    DataDirectoryOptions options;
+    options.segment_bytes = segment_bytes_;
+    options.identity = {record.cluster_id, 0, record.self};
+    options.may_be_refused = true;
+    OfflineFiles offline(*files_, "");
+    auto data = OpenDataDirectory(offline, env_.entropy(), options);
+    if (!data.ok()) return data.status();
+    return SessionEndingCommands(*data);
+  }
+
   MemberEnvironment& env_;
   const std::string path_;
   const uint64_t segment_bytes_;

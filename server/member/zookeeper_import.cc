@@ -5,15 +5,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/image.h"
+#include "server/etcd/restore/restored_image.h"
 #include "server/zookeeper/files/conversion.h"
 
 namespace lockstep::runtime {
 namespace {
 
 // ZnodeImage streams a snapshot (kvsm/image.h) of a state that contains only znodes.
-class ZnodeImage final : public SnapshotSource {
+class ZnodeImage final : public ForeignImage {
  public:
-  explicit ZnodeImage(std::vector<std::pair<std::string, std::string>> rows) : rows_(std::move(rows)) {
+  ZnodeImage(std::vector<std::pair<std::string, std::string>> rows, bool is_complete)
+      : rows_(std::move(rows)), is_complete_(is_complete) {
     kvsm::proto::SnapshotHead head;
     head.set_revision(1);
     head.set_compact_revision(-1);
@@ -31,8 +33,11 @@ class ZnodeImage final : public SnapshotSource {
     return std::exchange(output_, {});
   }
 
+  bool is_complete() const override { return is_complete_; }
+
  private:
   std::vector<std::pair<std::string, std::string>> rows_;
+  const bool is_complete_;
   size_t next_ = 0;
   std::string output_;
 };
@@ -48,7 +53,7 @@ BboltInput ReportingReads(BboltInput input, uint64_t& bytes, RestoreProgress& pr
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper::files::Recovered> recovered,
-                                                        const LogLines& log) {
+                                                        bool is_complete, const LogLines& log) {
   if (!recovered.ok()) return recovered.status();
   std::vector<LogLines::Field> fields = {
       {"snapshot", recovered->snapshot_path.empty() ? "none" : recovered->snapshot_path},
@@ -62,7 +67,10 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper
   fields.emplace_back("ephemerals", absl::StrCat(converted->ephemerals));
   fields.emplace_back("sessions", absl::StrCat(converted->sessions));
   log.Write(LogLevel::kInfo, "read ZooKeeper's data", fields);
-  return std::make_unique<ZnodeImage>(std::move(converted->rows));
+  if (!is_complete && converted->sessions > 0) {
+    log.Warn("the sessions cannot be resumed, because their clients may have seen writes that this import lacks");
+  }
+  return std::make_unique<ZnodeImage>(std::move(converted->rows), is_complete);
 }
 
 }  // namespace
@@ -78,14 +86,15 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
     return ReportingReads(*std::move(input), bytes, context.progress);
   };
   const zookeeper::files::RecoveryOptions options{directory, context.zookeeper_data_log_dir, skip_hash_check};
-  return ImageOf(zookeeper::files::RecoverDirectory({file_system.list, open}, options), context.log);
+  return ImageOf(zookeeper::files::RecoverDirectory({file_system.list, open}, options),
+                 /*is_complete=*/!skip_hash_check, context.log);
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
                                                                       const RestoreContext& context) {
   uint64_t bytes = 0;
   return ImageOf(zookeeper::files::RecoverSnapshot(path, ReportingReads(std::move(input), bytes, context.progress)),
-                 context.log);
+                 /*is_complete=*/false, context.log);
 }
 
 }  // namespace lockstep::runtime

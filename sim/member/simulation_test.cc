@@ -157,7 +157,7 @@ TEST(MemberSimulationTest, ZooKeeperClientsReachTheirGoals) {
         kRecursiveEvent,    kEventWithheld,         kWatchCaughtUp,       kLockAwaited,      kWrongPasswordRefused,
         kBadFrameRefused,   kWordAnswered,          kReloadedFromMemory,  kReloadedFromDisk, kSnapshotInstalled,
         kRecovered}},
-      {{Fault::kRestore, Fault::kForceNewCluster}, {kZnodesInherited, kInheritedSessionResumed}},
+      {{Fault::kRestore, Fault::kForceNewCluster}, {kZnodesInherited, kInheritedSessionRefused}},
       {{Fault::kVersionChange, Fault::kStalledClient}, {kOldReleaseWaitedFor, kStalledClientStopped}},
   };
   for (const Case& each : cases) {

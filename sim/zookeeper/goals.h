@@ -46,7 +46,7 @@ enum class Goal : uint8_t {
   kReloadedFromDisk,
   kSnapshotInstalled,
   kZnodesInherited,
-  kInheritedSessionResumed,
+  kInheritedSessionRefused,
   kRecovered,
 };
 
@@ -88,7 +88,7 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "zk: disk engine restarted",
     "zk: snapshot installed",
     "zk: znodes inherited",
-    "zk: inherited session used",
+    "zk: old session refused",
     "zk: recovered",
 });
 static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kRecovered) + 1);

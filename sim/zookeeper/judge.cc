@@ -89,6 +89,7 @@ void Judge::OnConnectResponse(const Handshake& response) {
     if (is_new || (is_open && session->password == handshake_.password)) {
       return Fail("SessionIdentity", "the server reports the expiry of a session that has not ended");
     }
+    if (ledger_.IsInherited(handshake_.session)) context_.Reach(Goal::kInheritedSessionRefused);
     return context_.Reach(is_open ? Goal::kWrongPasswordRefused : Goal::kExpiryReported);
   }
   if (session == nullptr || session->password != response.password ||
@@ -102,7 +103,10 @@ void Judge::OnConnectResponse(const Handshake& response) {
     return Fail("SessionIdentity", absl::StrCat("the server grants a timeout of ", response.timeout_millis, " ms"));
   }
   if (is_new) context_.Reach(Goal::kSessionOpened);
-  if (ledger_.IsInherited(response.session)) context_.Reach(Goal::kInheritedSessionResumed);
+  // No simulated client holds a session of the imported ZooKeeper, so this one comes from before a restore.
+  if (ledger_.IsInherited(response.session)) {
+    return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(response.session), " survives its cluster"));
+  }
   stream_ = &ledger_.Establish(address_, response.session);
   identities_ = sent_identities_ = {{"ip", stream_->address}};
   // A member measures the timeout on its own clock, so a client must allow for the fastest clock of the run.

@@ -87,10 +87,6 @@ void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* 
   }
   parent_ = parent;
   parent_zxid_ = match->first;
-  for (const auto& [id, session] : sessions_) {
-    if (session.password == parent->sessions_.at(id).password) continue;
-    Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
-  }
   // A cluster made by --force-new-cluster replays a log that may hold further writes from clients of the old
   // (parent) cluster. It therefore needs the old cluster's record of each connection's writes.
   streams_ = parent->streams_;

@@ -43,6 +43,21 @@ class ImportTest(unittest.TestCase):
                 path, stat = client.create("/queue/item-", sequence=True, include_data=True)
                 self.assertEqual((path, stat.czxid >> 32), ("/queue/item-0000000008", 3))
 
+    def test_sessions_do_not_continue_after_an_import_that_may_lack_writes(self):
+        served = (DATA / "ensemble/served.txt").read_text(encoding="utf-8").splitlines()
+        _, session, password = next(line.split() for line in served if line.startswith("session"))
+        for arguments in [[DATA / "ensemble/data/version-2/snapshot.200000002"],
+                          [DATA / "ensemble/data", f"--zookeeper-data-log-dir={DATA}/ensemble/log",
+                           "--skip-hash-check"]]:
+            with ensemble.lockstep(["memory"], start=False) as cluster:
+                status, output = restore(cluster.members[0], *arguments)
+                self.assertEqual(status, 0, output)
+                self.assertIn("the sessions cannot be resumed", output)
+                cluster.start_all()
+                with ensemble.open_session(cluster.addresses[0], session=int(session),
+                                           password=bytes.fromhex(password)) as resumed:
+                    self.assertEqual(resumed.handshake.session, 0)
+
     def test_mistakes_and_damage_leave_no_directory(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:
             member = cluster.members[0]

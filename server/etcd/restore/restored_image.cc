@@ -5,8 +5,26 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/members.h"
+#include "kvsm/znodes/row_format.h"
+#include "server/etcd/restore/sha256.h"
 
 namespace lockstep::runtime {
+namespace {
+
+bool KeepsSessions(const SnapshotSource& backup) {
+  const auto* const foreign = dynamic_cast<const ForeignImage*>(&backup);
+  return foreign != nullptr && foreign->is_complete();
+}
+
+// The new password is a hash of the old one, because all restored members must compute the same state.
+znodes::SessionRow WithOtherPassword(znodes::SessionRow session) {
+  Sha256 hash;
+  hash.Add({session.password.data(), session.password.size()});
+  std::copy_n(hash.Finish().begin(), session.password.size(), session.password.begin());
+  return session;
+}
+
+}  // namespace
 
 absl::StatusOr<std::string> RestoredImage::Read(size_t bytes_wanted) {
   while (phase_ != Phase::kDone && output_.size() < std::max<size_t>(1, bytes_wanted)) {
@@ -86,6 +104,10 @@ absl::Status RestoredImage::OnZnodeRow(std::string_view name, std::string_view v
   const auto append = [this](std::string_view row_name, std::string_view row_value) {
     kvsm::AppendImageZnodeRow(output_, row_name, row_value);
   };
+  if (const auto id = znodes::ParseIdRowName(znodes::kSessionTag, name); id.has_value() && !KeepsSessions(backup_)) {
+    znodes::EncodeRows(WithOtherPassword(*znodes::ParseSessionValue(*id, value)), append);
+    return absl::OkStatus();
+  }
   std::optional<znodes::HeadRow> head = bump_revision_ > 0 ? znodes::DecodeHeadRow(name, value) : std::nullopt;
   if (!head.has_value()) {
     append(name, value);

@@ -4,6 +4,10 @@
 // revision and compacts the state at the new revision, so that only the newest version of each key remains. ZooKeeper's
 // zxid rises by the same amount. Znodes are validated by building their tree, which takes as much memory as in a
 // running member.
+//
+// A ZooKeeper client may have seen writes that the backup lacks, so each session gets a password that its client does
+// not have. The client is told that the session has expired. The session's ephemeral nodes stay for one more timeout,
+// because a client that has not reconnected yet may rely on its locks for that long.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 
@@ -21,6 +25,13 @@
 #include "server/etcd/restore/plan.h"
 
 namespace lockstep::runtime {
+
+// A ForeignImage is a state that was converted from the files of another system.
+class ForeignImage : public SnapshotSource {
+ public:
+  // Returns true if the state has every write that its ZooKeeper sessions have seen, so that they may continue.
+  virtual bool is_complete() const = 0;
+};
 
 class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
  public:

@@ -1,0 +1,142 @@
+#include "server/member/former_sessions.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <variant>
+
+#include "kvsm/command.h"
+#include "kvsm/image.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/row_format.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using etcdserverpb::AlarmRequest;
+
+std::string CorruptAlarmCommand(AlarmRequest::AlarmAction action, uint64_t member) {
+  AlarmRequest request;
+  request.set_action(action);
+  request.set_memberid(member);
+  request.set_alarm(etcdserverpb::CORRUPT);
+  kvsm::CommandKind kind = kvsm::CommandKind::kAlarm;
+  std::string body = request.SerializeAsString();
+  kvsm::AddAsker(kvsm::Asker::Member(), kind, body);
+  return kvsm::EncodeCommand(kind, 0, body);
+}
+
+// SessionFinder collects the sessions of a snapshot and a log without building the state, which may not fit in memory.
+//
+// A record that ends a session must name the session's epoch, which rises with each successful Open. The finder does
+// not know which of them succeed, so it ends a session in every epoch that it may have. A wrong epoch has no effect.
+class SessionFinder final : private kvsm::ImageParser::Handler {
+ public:
+  absl::Status ReadSnapshot(SnapshotStore& snapshots) {
+    constexpr size_t kPieceBytes = 1 << 20;
+    const auto source = snapshots.OpenCurrent();
+    if (!source.ok()) return source.status();
+    kvsm::ImageParser parser(*this);
+    while (true) {
+      const auto piece = (*source)->Read(kPieceBytes);
+      if (!piece.ok()) return piece.status();
+      if (piece->empty()) return parser.Finish();
+      if (absl::Status status = parser.Take(*piece); !status.ok()) return status;
+    }
+  }
+
+  // A command that cannot be decoded opens no session, because the member stops when it reaches that command.
+  void ReadCommand(std::string_view bytes) {
+    const std::optional<kvsm::Command> command = kvsm::DecodeCommand(bytes);
+    if (!command.has_value()) return;
+    if (command->kind == kvsm::CommandKind::kAlarm) ReadAlarm(command->body);
+    if (command->kind != kvsm::CommandKind::kZnodes || !znodes::IsWellFormedBatch(command->body)) return;
+    znodes::JuteReader in(command->body);
+    znodes::TakeBatchHeader(in);
+    while (!in.rest().empty()) {
+      const std::optional<znodes::Record> record = znodes::TakeRecord(in);
+      if (const auto* const open = std::get_if<znodes::Open>(&*record)) ++epochs_[open->session].last;
+    }
+  }
+
+  std::vector<std::string> Commands() const {
+    constexpr size_t kBatchBytes = 4 << 10;
+    std::vector<std::string> batches;
+    for (const auto& [session, epochs] : epochs_) {
+      for (int64_t epoch = epochs.first; epoch <= epochs.last; ++epoch) {
+        if (batches.empty() || batches.back().size() >= kBatchBytes) {
+          // A batch needs an owner. With a lease of 0 ms, it does not matter which.
+          znodes::AppendBatchHeader({.owner = 1}, batches.emplace_back());
+        }
+        znodes::AppendRecord(znodes::Expire{session, epoch}, batches.back());
+      }
+    }
+    for (std::string& batch : batches) batch = kvsm::EncodeCommand(kvsm::CommandKind::kZnodes, 0, batch);
+    if (batches.empty()) return batches;
+    // The state machine refuses batches during a CORRUPT alarm, so the alarm is lifted for them.
+    for (const uint64_t member : corrupt_members_) {
+      batches.insert(batches.begin(), CorruptAlarmCommand(AlarmRequest::DEACTIVATE, member));
+      batches.push_back(CorruptAlarmCommand(AlarmRequest::ACTIVATE, member));
+    }
+    return batches;
+  }
+
+ private:
+  struct Epochs {
+    int64_t first = 1;
+    int64_t last = 0;
+  };
+
+  void ReadAlarm(std::string_view body) {
+    AlarmRequest request;
+    if (!request.ParseFromString(std::string(body)) || request.alarm() != etcdserverpb::CORRUPT) return;
+    if (request.action() == AlarmRequest::ACTIVATE) corrupt_members_.insert(request.memberid());
+    if (request.action() == AlarmRequest::DEACTIVATE) corrupt_members_.erase(request.memberid());
+  }
+
+  absl::Status OnHead(const kvsm::proto::SnapshotHead& head) override {
+    for (const auto& alarm : head.alarms()) {
+      if (alarm.alarm() == etcdserverpb::CORRUPT) corrupt_members_.insert(alarm.memberid());
+    }
+    return absl::OkStatus();
+  }
+  absl::Status OnLease(kvsm::LeaseId /*id*/, int64_t /*ttl_seconds*/, int64_t /*deadline_millis*/) override {
+    return absl::OkStatus();
+  }
+  absl::Status OnVersion(const kvsm::VersionView& /*version*/, bool /*is_base*/) override { return absl::OkStatus(); }
+  absl::Status OnZnodeRow(std::string_view name, std::string_view value) override {
+    const std::optional<int64_t> id = znodes::ParseIdRowName(znodes::kSessionTag, name);
+    if (!id.has_value()) return absl::OkStatus();
+    const std::optional<znodes::SessionRow> session = znodes::ParseSessionValue(*id, value);
+    if (!session.has_value()) return absl::DataLossError("the snapshot holds a malformed ZooKeeper session");
+    epochs_[*id] = {session->epoch, session->epoch};
+    return absl::OkStatus();
+  }
+
+  std::map<znodes::SessionId, Epochs> epochs_;
+  std::set<uint64_t> corrupt_members_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& data) {
+  SessionFinder finder;
+  const Log& log = data.stored.log;
+  Index next = log.first_index();
+  if (const std::optional<Snapshot>& snapshot = data.snapshots->current(); snapshot.has_value()) {
+    if (absl::Status status = finder.ReadSnapshot(*data.snapshots); !status.ok()) return status;
+    next = std::max(next, snapshot->last_included.index + 1);
+  }
+  for (; next <= log.last_index(); ++next) {
+    if (log.At(next).kind != EntryKind::kCommand) continue;
+    const auto payloads = data.log->Read(next, next);
+    if (!payloads.ok()) return payloads.status();
+    for (const Payload& payload : *payloads) finder.ReadCommand(payload.bytes.view());
+  }
+  return finder.Commands();
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,20 @@
+// Ends the ZooKeeper sessions that --force-new-cluster inherits. Their clients may have seen writes that the surviving
+// member lacks, such as the creation of a lock, and would never learn that those are gone.
+#ifndef LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
+#define LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "runtime/group/data_directory.h"
+
+namespace lockstep::runtime {
+
+// Returns commands that leave no session if they are applied after the whole log of `data`. There are none if the
+// snapshot and the log mention no session. Errors: those of reading the snapshot and the log.
+absl::StatusOr<std::vector<std::string>> SessionEndingCommands(DataDirectory& data);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_FORMER_SESSIONS_H_
