@@ -59,7 +59,7 @@ class Snapshotter {
   // While another one is being taken this one fails at once.
   void Take(LogPosition last_included, const ConfigurationEntry& configuration);
   // The same, as an image, for `peer`: the core's snapshot is a state on disk.
-  // Requires: the current snapshot is not a checkpoint of the same position.
+  // The image replaces a checkpoint of the same position.
   void TakeImage(LogPosition last_included, const ConfigurationEntry& configuration, NodeId peer);
 
   // The same as a checkpoint, of the state that there is by then.
