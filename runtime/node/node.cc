@@ -9,6 +9,7 @@
 #include "runtime/group/recorded_observer.h"
 #include "runtime/node/addresses.h"
 #include "runtime/node/node_metrics.h"
+#include "runtime/posix/absolute_path.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -37,7 +38,7 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
 
 Node::Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer)
     : loop_(loop),
-      options_(options),
+      options_(paths::WithAbsolutePaths(options)),
       logger_(options.log == nullptr ? nullptr : std::make_unique<EventLogger>(options.id, options.log, observer)),
       observer_(logger_ != nullptr ? logger_.get() : observer),
       entropy_(loop.calls()) {}

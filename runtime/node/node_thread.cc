@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/node/observer_thread.h"
+#include "runtime/posix/absolute_path.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -259,7 +260,8 @@ Answer NodeThread::Remove(NodeId member, int64_t timeout_micros) {
 }
 
 Answer NodeThread::Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros) {
-  return AwaitEnd([directory, level](Node& node, AnswerDone told) { node.Backup(directory, level, std::move(told)); },
+  return AwaitEnd([path = paths::AbsolutePath(directory), level](
+                      Node& node, AnswerDone told) { node.Backup(path, level, std::move(told)); },
                   timeout_micros);
 }
 

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/lifetime.h"
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/io_uring_queue.h"
 #include "runtime/posix/worker.h"
 
@@ -102,7 +103,7 @@ absl::StatusOr<std::unique_ptr<PosixFiles>> PosixFiles::Make(EventLoop& loop, co
     if (!ring.ok() && method == SyncMethod::kIoUring) return ring.status();
   }
   if (queue == nullptr) queue = MakeThreadQueue(loop);
-  return std::unique_ptr<PosixFiles>(new PosixFiles(loop, root, std::move(queue)));
+  return std::unique_ptr<PosixFiles>(new PosixFiles(loop, paths::AbsolutePath(root), std::move(queue)));
 }
 
 PosixFiles::PosixFiles(EventLoop& loop, std::string root, std::unique_ptr<SyncQueue> queue)

@@ -154,5 +154,19 @@ TEST(EventLoopTest, RunsWhatIsDueInOrder) {
   EXPECT_GE(loop.ReadMonotonic().micros - before, 300'000);
 }
 
+TEST(RelativeRootTest, TheRootStaysWhereItWasAfterAChangeOfTheWorkingDirectory) {
+  const std::filesystem::path before = std::filesystem::current_path();
+  const std::string home = testing::TempDir() + "/relative-root";
+  std::filesystem::create_directories(home + "/elsewhere/data");
+  std::filesystem::current_path(home);
+  EventLoop loop;
+  const auto files = PosixFiles::Make(loop, "data", SyncMethod::kThread).value();
+  std::filesystem::current_path("elsewhere");
+  EXPECT_TRUE(ReplaceFile(*files, "", "file", "content").ok());
+  std::filesystem::current_path(before);
+  EXPECT_TRUE(std::filesystem::exists(home + "/data/file"));
+  EXPECT_TRUE(std::filesystem::is_empty(home + "/elsewhere/data"));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "core/check.h"
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/distinguished_name.h"
 #include "runtime/posix/tls_credentials.h"
 
@@ -243,7 +244,7 @@ absl::Status TlsSession::CheckHost(const std::string& address) const {
 
 absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Load(const TlsFiles& files, const TlsPolicy& policy,
                                                              TlsTold told) {
-  auto shared = std::make_shared<TlsShared>(files, policy, std::move(told));
+  auto shared = std::make_shared<TlsShared>(paths::AbsoluteTlsPaths(files), policy, std::move(told));
   shared->watch.HasChanged();
   auto credentials = LoadTlsCredentials(files, policy);
   if (!credentials.ok()) return credentials.status();

@@ -65,6 +65,11 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
   StateFilesOptions options = given;
   if (options.environment == nullptr) options.environment = MakeSystemEnvironment(options.memory);
   StorageEnvironment& environment = *options.environment;
+  // RocksDB opens files by their paths at any time, and the program may change its working directory meanwhile.
+  if (std::string here; options.memory == nullptr && given.environment == nullptr && !options.folder.empty() &&
+                        !options.folder.starts_with('/') && environment.env().GetAbsolutePath(".", &here).ok()) {
+    options.folder = here + "/" + options.folder;
+  }
   FoundDatabase found;
   absl::Status status = StatusIn(options.folder, options.lasts ? FindDatabase(environment.env(), options.folder, found)
                                                                : Destroy(environment, options.folder));

@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/folders.h"
 #include "server/kv/backup_stream.h"
@@ -60,7 +61,7 @@ class BackupFile {
 }  // namespace
 
 Future<BackupInfo> StartBackup(const std::shared_ptr<Dispatcher>& dispatcher, std::string path, Timeout timeout) {
-  const auto file = std::make_shared<BackupFile>(std::move(path));
+  const auto file = std::make_shared<BackupFile>(runtime::paths::AbsolutePath(path));
   const BackupWriter writer = [dispatcher, file](std::string bytes, std::function<void(const absl::Status&)> written) {
     dispatcher->file_thread().Post([dispatcher, file, bytes = std::move(bytes), written = std::move(written)] {
       dispatcher->Post([written, status = file->Append(bytes)](ClientCore&) { written(status); });

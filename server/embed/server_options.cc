@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/disk/disk_options.h"
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/socket_address.h"
 #include "server/member/posix/memory_limit.h"
 
@@ -176,6 +177,10 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   runtime::ScaleLimitsToMemory(settings);
   runtime::DeriveZooKeeperLimits(settings);
   if (options.configure != nullptr) options.configure(settings);
+  settings.data_dir = runtime::paths::AbsolutePath(settings.data_dir);
+  for (runtime::TlsSettings* tls : {&settings.peer_tls, &settings.client_tls}) {
+    tls->files = runtime::paths::AbsoluteTlsPaths(tls->files);
+  }
   return settings;
 }
 

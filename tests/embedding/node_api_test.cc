@@ -270,5 +270,27 @@ TEST_F(NodeApiTest, TablesAreRestoredFromABackup) {
   EXPECT_EQ(StartReady(2).Propose("x", kTimeout).reply, "2");
 }
 
+TEST_F(NodeApiTest, RelativeDirectoriesSurviveAChangeOfTheWorkingDirectory) {
+  const std::filesystem::path before = std::filesystem::current_path();
+  std::filesystem::create_directories(root_ + "/elsewhere");
+  NodeOptions options = OptionsOf(1);
+  options.directory = "relative";
+  options.founding.emplace().voters.insert(options.id);
+  options.segment_bytes = 16 << 10;
+  constexpr int kCommands = 10;
+  for (int run = 0; run < 2; ++run) {
+    std::filesystem::current_path(root_);
+    DiskCounter counter(options.directory);
+    const auto node = NodeThread::Start(options, counter.sessions, nullptr).value();
+    std::filesystem::current_path("elsewhere");
+    EXPECT_EQ(node->WaitUntilReady(kTimeout), absl::OkStatus());
+    for (int i = 1; i <= kCommands && !HasFailure(); ++i) {
+      EXPECT_EQ(node->Propose(std::string(10'000, 'x'), kTimeout).reply, std::to_string(run * kCommands + i));
+    }
+  }
+  std::filesystem::current_path(before);
+  EXPECT_TRUE(std::filesystem::is_empty(root_ + "/elsewhere"));
+}
+
 }  // namespace
 }  // namespace lockstep

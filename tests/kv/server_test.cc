@@ -320,5 +320,27 @@ TEST(SchedulerExampleTest, FencesTheFormerLeader) {
             "printer: rejected job 3\n");
 }
 
+TEST(ServerTest, ARelativeDirectorySurvivesAChangeOfTheWorkingDirectory) {
+  const std::filesystem::path before = std::filesystem::current_path();
+  for (const StorageEngine engine : {StorageEngine::kMemory, StorageEngine::kDisk}) {
+    const std::string home = NewDirectory();
+    std::filesystem::create_directories(home + "/elsewhere");
+    std::filesystem::current_path(home);
+    ServerOptions options = QuietOptions();
+    options.data_dir = "data";
+    options.storage_engine = engine;
+    auto server = Must(Server::Start(options));
+    std::filesystem::current_path("elsewhere");
+    // These values fill more than two log segments.
+    for (int i = 0; i < 20; ++i) Must(server->client().Put("k" + std::to_string(i), std::string(1'000'000, 'x')));
+    Must(server->client().Put("last", "stored"));
+    server.reset();
+    std::filesystem::current_path(home);
+    EXPECT_TRUE(std::filesystem::is_empty("elsewhere"));
+    EXPECT_EQ(ValueOf(Must(Server::Start(options))->client(), "last"), "stored");
+  }
+  std::filesystem::current_path(before);
+}
+
 }  // namespace
 }  // namespace lockstep::kv

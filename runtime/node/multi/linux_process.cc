@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/node/addresses.h"
 #include "runtime/node/multi/multi_metrics.h"
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/pooled_files.h"
 #include "runtime/recording/shared_recorder.h"
 
@@ -20,7 +21,8 @@ constexpr uint32_t kFilesReservedForPeers = 150;
 
 }  // namespace
 
-LinuxProcess::LinuxProcess(MultiNodeOptions options) : options_(std::move(options)), entropy_(loop_.calls()) {}
+LinuxProcess::LinuxProcess(MultiNodeOptions options)
+    : options_(paths::WithAbsolutePaths(std::move(options))), entropy_(loop_.calls()) {}
 
 LinuxProcess::~LinuxProcess() { StopWorkers(); }
 
