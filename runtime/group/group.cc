@@ -235,20 +235,29 @@ absl::Status Group::StartDriver() {
   }
   const GroupHooks& hooks = parts_->hooks;
   SnapshotStore& snapshots = hooks.wrap_snapshots ? hooks.wrap_snapshots(*snapshots_) : *snapshots_;
-  MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*transport_) : *transport_;
+  const auto get_state = [this]() -> const State& { return state(); };
+  RollbackDetector::Host detector{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_};
+  if (host_.shared != nullptr) detector.poll_micros = options_.member_poll_micros;
+  rollback_detector_ = std::make_unique<RollbackDetector>(
+      detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
+                                            .news = [this](const absl::Status& news) { relay_->OnFounding(news); }});
+  MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*rollback_detector_) : *rollback_detector_;
   auto driver = Driver::Start({host_.clock, host_.scheduler, host_.entropy, host_.files, *log_, snapshots,
                                parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
-  if (!driver.ok()) return NamingDirectory(options_, driver.status());
+  if (!driver.ok()) {
+    rollback_detector_.reset();
+    return NamingDirectory(options_, driver.status());
+  }
   // Record on disk whether the state machine has sessions. If the directory had no such record, CheckMachineKind only
   // inferred the answer from the log or the snapshot. To avoid making a wrong guess permanent, write the record only
   // now that the driver has accepted the on-disk state. If the write fails, the next start infers the answer again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
-  transport_->SetReceiver(options_.group, driver_.get());
+  rollback_detector_->Guard(
+      {*driver_, founder_->record(), host_.entropy, options.election_timeout_micros, options_.unsafe_may_vote_twice});
 
-  const auto get_state = [this]() -> const State& { return state(); };
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
     return ChangeConfiguration(wanted, std::move(done));
   };
@@ -257,18 +266,11 @@ absl::Status Group::StartDriver() {
     relay_->OnRemoved(why);
   };
   const auto is_responsive = [this](NodeId peer) { return driver_->peer_activity().IsResponsive(peer); };
-  members_ = std::make_unique<Members>(Members::Host{poll_scheduler(), *transport_, options_.group, get_state, change,
-                                                     removed, options_.member_poll_micros, is_responsive});
+  const auto check_admitted = [this](NodeId peer) { return rollback_detector_->CheckAdmitted(peer); };
+  members_ =
+      std::make_unique<Members>(Members::Host{poll_scheduler(), *transport_, options_.group, get_state, change, removed,
+                                              options_.member_poll_micros, is_responsive, check_admitted});
   members_->OnConfigurationChanged(state().log.configuration());
-
-  RollbackDetector::Callbacks callbacks;
-  callbacks.refused = [this](const absl::Status& why) {
-    if (!options_.unsafe_may_vote_twice) StopAsOlderCopy(why);
-  };
-  callbacks.news = [this](const absl::Status& news) { relay_->OnFounding(news); };
-  rollback_detector_ = std::make_unique<RollbackDetector>(
-      RollbackDetector::Host{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_},
-      std::move(callbacks));
   StartMachineParts();
   if (hooks.driver_started) hooks.driver_started(*driver_);
   return absl::OkStatus();
@@ -317,13 +319,13 @@ Group::~Group() {
   client_port_.reset();
   StopMachineParts();
   members_.reset();
-  rollback_detector_.reset();
   if (transport_ != nullptr) transport_->SetReceiver(options_.group, nullptr);
   if (driver_ != nullptr) {
     idle_state_ = driver_->state();
     stopped_ = absl::FailedPreconditionError("this node has stopped");
     driver_.reset();
   }
+  rollback_detector_.reset();
   if (founder_ != nullptr) AnswerRefused();
 }
 

@@ -38,7 +38,13 @@ Members::~Members() {
   }
 }
 
+absl::Status Members::CheckAdmitted(NodeId node) const {
+  return host_.check_admitted == nullptr ? absl::OkStatus() : host_.check_admitted(node);
+}
+
 void Members::Send(NodeId dest, char kind, std::string_view text) {
+  // The check begins a handshake if there has been none, so that the handshake arrives before this message.
+  CheckAdmitted(dest).IgnoreError();
   host_.peers.SendNote(host_.group, Topic::kMembers, dest, std::string(1, kind).append(text));
 }
 
@@ -106,6 +112,9 @@ void Members::AbandonJoin(NodeId node) {
   }
   // Reapply the configuration's addresses, which may have changed while the probe was running.
   UseAddresses(host_.state().configuration().addresses);
+  if (const absl::Status objection = CheckAdmitted(node); absl::IsFailedPrecondition(objection)) {
+    return Refuse(objection, std::move(joining.done));
+  }
   Refuse(absl::UnavailableError(absl::StrCat("no response from node ", ToString(node), " at ", joining.address,
                                              ": start it, then add it",
                                              trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
@@ -249,7 +258,7 @@ void Members::Poll() {
 }
 
 void Members::Receive(NodeId source, std::string_view bytes) {
-  if (bytes.empty()) return;
+  if (bytes.empty() || !CheckAdmitted(source).ok()) return;
   const State& state = host_.state();
   const ConfigurationEntry committed = state.log.ConfigurationAt(state.commit_index);
   const std::string_view text = bytes.substr(1);

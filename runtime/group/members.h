@@ -44,6 +44,8 @@ class Members {
     int64_t poll_micros = 500'000;
     // Returns true if a peer responds to this leader. If this function is null, every peer counts as responsive.
     std::function<bool(NodeId)> is_responsive;
+    // Returns OK if a peer has passed the handshake (bootstrap/roster.h). If this function is null, every peer has.
+    std::function<absl::Status(NodeId)> check_admitted;
   };
   // The objects in `host` must outlive this object.
   explicit Members(Host host);
@@ -79,6 +81,7 @@ class Members {
     bool previous_was_set = false;
   };
 
+  absl::Status CheckAdmitted(NodeId node) const;
   void AskJoining(NodeId node);
   void AbandonJoin(NodeId node);
   void Join(NodeId node);

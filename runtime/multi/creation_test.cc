@@ -159,6 +159,49 @@ TEST_F(CreationTest, AnOlderCopyIsRefusedInTheGroupsThatHaveMovedOn) {
   EXPECT_EQ(At(3).CheckRunning(2), absl::OkStatus());
 }
 
+TEST_F(CreationTest, AReplicaThatIsAddedToAnEmptiedProcessNeverVotesAsItsPredecessor) {
+  StartAll();
+  CreateGroups(1, 1);
+  MakeLeader(1, 1);
+  LosePower(2);
+  ASSERT_EQ(Propose(1, "k=v").status, absl::OkStatus());
+  LosePower(1);
+  processes_.erase(3);
+  disks_.erase(3);
+  Start(2);
+  Start(3);
+  ASSERT_EQ(AddReplica(3, 1).status(), absl::OkStatus());
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(LeaderOf(1), 0U);
+  EXPECT_THAT(std::string(At(3).status(1)->node.stopped.message()), HasSubstr("knows this node with a different disk"));
+  Start(1);
+  EXPECT_EQ(Read(1, "k").reply, "v");
+  ASSERT_EQ(RemoveMember(1, Id(3)), absl::OkStatus());
+  ASSERT_EQ(RemoveReplica(3, 1), absl::OkStatus());
+  EXPECT_EQ(Join(3, 1), ReplicaId(Id(3), 1));
+}
+
+TEST_F(CreationTest, AReplicaThatMissedItsGroupsDestructionCannotJoinANewGroupWithTheSameId) {
+  StartAll(4);
+  CreateGroups(1, 1);
+  ASSERT_EQ(Propose(1, "k=old").status, absl::OkStatus());
+  clock_.Advance(kSecond);
+  LosePower(3);
+  for (uint32_t number = 1; number <= 2; ++number) ASSERT_EQ(Destroy(number, 1), absl::OkStatus());
+  ASSERT_TRUE(Create(4, 1, "map", FoundersOn({Id(4)})).ok());
+  ASSERT_EQ(Propose(1, "k=new").status, absl::OkStatus());
+  Start(3);
+  const Answer added = Await<Answer>([&](const auto& done) { At(4).Find(1)->AddMember(Id(3), AddressOf(3), done); });
+  EXPECT_THAT(std::string(added.status.message()), HasSubstr("created with the same id"));
+  EXPECT_FALSE(At(3).Find(1)->ready().ok());
+  ASSERT_EQ(RemoveReplica(3, 1, Removal::kForced), absl::OkStatus());
+  const NodeId fresh = AddReplica(3, 1).value_or(kNoNode);
+  ASSERT_EQ(Await<Answer>([&](const auto& done) { At(4).Find(1)->AddMember(fresh, AddressOf(3), done); }).status,
+            absl::OkStatus());
+  clock_.Advance(kSecond);
+  EXPECT_EQ(MachineAt(3, 1).map.map().at("k"), "new");
+}
+
 TEST_F(CreationTest, DestructionAnswersPendingCallsOnce) {
   Start(1);
   GroupSet& set = At(1);

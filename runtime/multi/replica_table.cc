@@ -213,8 +213,10 @@ absl::Status ReplicaTable::Prepare(Entry& entry) {
 // this write, so it sends no message before its disk id is durable.
 void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
   const DiskId disk = std::max<DiskId>(1, host_.environment.entropy.Draw());
-  const ReplicaDescriptor descriptor{entry.kind, entry.replica->machine_kind(),
-                                     FirstRecord(entry.id, disk, entry.founders), entry.is_restoring};
+  ReplicaDescriptor descriptor{entry.kind, entry.replica->machine_kind(), FirstRecord(entry.id, disk, entry.founders),
+                               entry.is_restoring};
+  // A restored group takes its identity from its only replica.
+  if (entry.is_restoring) descriptor.founding.disks[entry.id] = disk;
   const auto written = [this, &entry, next = std::move(next)](const absl::Status& status) {
     status.ok() ? next() : Fail(entry, status);
   };

@@ -59,6 +59,8 @@ class Outgoing final : private ConnectionHandler {
   // Closes an established connection if `check_version` now refuses the peer.
   void CheckVersion();
   const std::string& address() const { return address_; }
+  // Returns true if the connection is up, and its other end is a node of the first release.
+  bool reaches_first_release() const { return stage_ == Stage::kUp && peer_version_ == kProtocolVersionMin; }
   // Frames; hellos and pings are not counted.
   uint64_t sent_bytes() const { return sent_bytes_; }
   // Returns the bytes of the frames that the connection has not taken yet.

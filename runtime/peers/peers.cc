@@ -212,6 +212,11 @@ std::optional<uint32_t> Peers::ApplicationVersionOf(NodeId peer) const {
     const Hello& hello = *incoming->hello();
     if (hello.source == peer && hello.channel == Channel::kMessages) return ApplicationVersion(hello);
   }
+  // A node of the first release connects only when it has a Raft message to send, so its reply to a hello counts too.
+  const auto at = peers_.find(peer);
+  if (at == peers_.end()) return std::nullopt;
+  const std::unique_ptr<Outgoing>& outgoing = at->second->channels[static_cast<size_t>(Channel::kMessages)];
+  if (outgoing != nullptr && outgoing->reaches_first_release()) return kProtocolVersionMin;
   return std::nullopt;
 }
 

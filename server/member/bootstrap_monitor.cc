@@ -23,7 +23,8 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
   const bool takes_part = node.founding.ok();
   if (!takes_part) why_unavailable_ = std::string(why.message());
   if (!absl::IsUnavailable(why)) {
-    return log_.Warn("refused an initial member", {{"why", std::string(why.message())}});
+    return log_.Warn(takes_part ? "identity check failed" : "refused an initial member",
+                     {{"why", std::string(why.message())}});
   }
   if (takes_part) return;
   std::vector<std::string> names;

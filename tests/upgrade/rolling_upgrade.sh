@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Tests rolling upgrades and rollbacks with real daemons. FIRST is lockstepd as released in commit 88e9bd0, and SECOND
-# as released in commit 3eb15a3.
+# Tests rolling upgrades and rollbacks with real daemons. FIRST is lockstepd as released in commit 88e9bd0, SECOND
+# as released in commit 3eb15a3, and THIRD as released in commit 77c0248.
 #
-#   rolling_upgrade.sh LOCKSTEPD FIRST SECOND
+#   rolling_upgrade.sh LOCKSTEPD FIRST SECOND THIRD
 #
 # shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-current="$(readlink -f "$1")" first="$(readlink -f "$2")" second="$(readlink -f "$3")"
+current="$(readlink -f "$1")" first="$(readlink -f "$2")" second="$(readlink -f "$3")" third="$(readlink -f "$4")"
 folder="$(mktemp -d)"
 # shellcheck source=/dev/null
 source "$here/../support/cluster.sh"
@@ -93,6 +93,29 @@ roll_back_and_forth() { # PROGRAM VERSION
   expect_upgraded
 }
 
+# Checks that every member has stored the same group identity, and an identity for each of the three members.
+expect_identities() {
+  local number
+  for number in 1 2 3; do await "m$number knows all identities" '[3]' count_identities "$number"; done
+  await 'the members agree on the identity of their group' '[3]' count_agreeing
+}
+roster_of() { cat "$cluster_folder/m$1/member/testimonies"; }
+count_identities() { echo "[$(roster_of "$1" | grep -c '^member [1-3] 0 [1-9]')]"; }
+count_agreeing() {
+  echo "[$(cat "$cluster_folder"/m?/member/testimonies | grep -cxF "$(roster_of 1 | grep '^group [1-9]')")]"
+}
+
+# The third release has the same cluster version, so a rollback to it needs no downgrade.
+for engine in memory disk; do
+  begin "from-77c0248-$engine" "$third" --storage-engine="$engine"
+  roll upgraded "$current" 1 2 3
+  expect_identities
+  roll 'rolled back' "$third" 1 2 3
+  roll 'upgraded again' "$current" 3 2 1
+  expect_upgraded
+  expect_identities
+done
+
 begin from-88e9bd0 "$first"
 roll upgraded "$current" 1 2
 for number in 1 2; do
@@ -100,6 +123,7 @@ for number in 1 2; do
 done
 roll upgraded "$current" 3
 expect_upgraded
+expect_identities
 roll_back_and_forth "$first" 1
 enable_auth
 write_and_verify 'with authentication'
@@ -113,6 +137,7 @@ for engine in memory disk; do
   enable_auth
   roll upgraded "$current" 1 2 3
   expect_upgraded
+  expect_identities
   roll_back_and_forth "$second" 2
 done
 

@@ -6,7 +6,7 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 [[ $# -eq 0 ]] || { echo 'usage: ./run upgrade' >&2; exit 2; }
 
-for commit in 88e9bd0 3eb15a3; do
+for commit in 88e9bd0 3eb15a3 77c0248; do
   release="$LOCKSTEP_RELEASES/$commit"
   [[ -x $release/lockstepd ]] && continue
   echo "Building the daemon of $commit (this takes several minutes, once)" >&2
@@ -16,10 +16,12 @@ for commit in 88e9bd0 3eb15a3; do
   git -C "$here/../.." archive "$commit" | tar -x -C "$source"
   (
     cd "$source"
-    bazel build //runtime/lockstepd
-    cp bazel-bin/runtime/lockstepd/lockstepd "$release/"
+    package=runtime/lockstepd
+    [[ ! -d server/lockstepd ]] || package=server/lockstepd
+    bazel build "//$package"
+    cp "bazel-bin/$package/lockstepd" "$release/"
     bazel clean --expunge
   )
   rm -rf "$source"
 done
-exec "$here/rolling_upgrade.sh" "$LOCKSTEPD" "$LOCKSTEP_RELEASES/88e9bd0/lockstepd" "$LOCKSTEP_RELEASES/3eb15a3/lockstepd"
+exec "$here/rolling_upgrade.sh" "$LOCKSTEPD" "$LOCKSTEP_RELEASES"/{88e9bd0,3eb15a3,77c0248}/lockstepd

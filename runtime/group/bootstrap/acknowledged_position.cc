@@ -30,11 +30,14 @@ bool Learn(const State& state, AcknowledgedPositions& positions) {
 }
 
 absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position) {
-  const Index last = state.log.last_index();
-  const bool is_older = state.current_term < position.term ||
-                        (state.current_term == position.term && last < position.index) || last < position.committed;
+  return ExamineExtent(state.current_term, state.log.last_index(), peer, position);
+}
+
+absl::Status ExamineExtent(Term term, Index last, NodeId peer, const AcknowledgedPosition& position) {
+  const bool is_older =
+      term < position.term || (term == position.term && last < position.index) || last < position.committed;
   if (!is_older) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("these files are an older copy: they are in term ", state.current_term,
+  return absl::DataLossError(absl::StrCat("these files are an older copy: they are in term ", term,
                                           " and end at entry ", last, ", but node ", ToString(peer),
                                           " knows that they had entry ", std::max(position.index, position.committed),
                                           " in term ", position.term,

@@ -39,6 +39,8 @@ bool Learn(const State& state, AcknowledgedPositions& positions);
 // acknowledged. Errors: DataLoss, with advice for the operator, if this node's term or log is behind `position`, which
 // means that its disk was rolled back to an older copy.
 absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position);
+// Does the same for a node that is in `term`, and whose log ends at `last`.
+absl::Status ExamineExtent(Term term, Index last, NodeId peer, const AcknowledgedPosition& position);
 
 // Encodes the positions as lines of text.
 std::string ToText(const AcknowledgedPositions& positions);

@@ -1,7 +1,9 @@
 #include "runtime/group/bootstrap/rollback_detector.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 
@@ -9,94 +11,294 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kName = "testimonies";
-constexpr uint64_t kBytesMax = 64 << 10;
-constexpr int64_t kPollMicros = 1'000'000;
-constexpr int kLooksPerSave = 5;
-// Peers are polled more often right after a start, so that a node with a rolled-back disk is detected before it votes.
-constexpr int64_t kFirstPollMicros = 50'000;
-constexpr int kFirstPolls = 40;
+constexpr const char* kLastName = "testimonies.last";
+constexpr const char* kDamagedName = "testimonies.damaged";
+constexpr uint64_t kBytesMax = 1 << 20;
+constexpr int kPollsPerSave = 10;
+// A node remembers at most this many nodes besides the members of its configuration.
+constexpr size_t kOutsidersMax = 64;
 
-// The first byte of a message is its kind. A request and a response carry the same payload: the latest log position
-// that the sender knows the receiver to have acknowledged to a leader, if it knows one. The receiver compares that
-// position with its own log to detect that its disk was rolled back.
-constexpr char kPositionsRequest = '?';   // Also asks which log position the receiver has recorded for the sender.
-constexpr char kPositionsResponse = '!';  // Answers a kPositionsRequest.
-constexpr char kRefused = '-';  // The sender is stopping: the receiver proved that the sender's disk was rolled back.
+// The first byte of a message is its kind. Earlier releases ignore the first two kinds.
+constexpr char kRosterRequest = 'R';  // The payload is the sender's roster. The receiver answers with its own.
+constexpr char kRosterReport = 'r';   // The payload is the sender's roster.
+constexpr char kRefused = '-';        // The sender is stopping, because the receiver has proved that it has forgotten.
+// Earlier releases exchange only the receiver's position, in these two kinds.
+constexpr std::string_view kPositionRequest = "?";
+constexpr std::string_view kPositionResponse = "!";
+// Earlier releases skip the empty line and answer. This release ignores the message, and answers the roster instead.
+constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
+
+roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
 
 }  // namespace
 
 RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
-    : host_(host), callbacks_(std::move(callbacks)), poll_timer_(host.scheduler), refuse_timer_(host.scheduler) {
-  // Load the log positions that the members are known to have acknowledged. A missing or unreadable file is ignored,
-  // since that only weakens rollback detection.
-  const absl::StatusOr<std::string> text =
-      host_.store != nullptr ? host_.store->LoadPositions() : ReadWholeFile(host_.files, kName, kBytesMax);
-  if (text.ok()) positions_ = ParseAcknowledgedPositions(*text).value_or(AcknowledgedPositions{});
+    : host_(host),
+      callbacks_(std::move(callbacks)),
+      patience_timer_(host.scheduler),
+      poll_timer_(host.scheduler),
+      refuse_timer_(host.scheduler) {
+  Load();
   host_.peers.SetNoteReceiver(host_.group, Topic::kAcknowledgedPositions,
-                              [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
+                              [this](NodeId source, std::string_view bytes) { ReceiveNote(source, bytes); });
   poll_timer_.Set(0, [this] { Poll(); });
 }
 
 RollbackDetector::~RollbackDetector() {
   lifetime_.End();
   host_.peers.SetNoteReceiver(host_.group, Topic::kAcknowledgedPositions, nullptr);
+  if (driver_ != nullptr) host_.peers.SetReceiver(host_.group, nullptr);
 }
 
-void RollbackDetector::Poll() {
-  poll_timer_.Set(polls_ < kFirstPolls ? kFirstPollMicros : kPollMicros, [this] { Poll(); });
-  const State& state = host_.state();
-  unsaved_ = Learn(state, positions_) || unsaved_;
-  if (++polls_ > kFirstPolls && polls_ % kLooksPerSave == 0) Save();
-  for (NodeId member : state.configuration().Members()) {
-    if (member != state.id && !answered_.contains(member)) SendPositions(member, kPositionsRequest);
+// A roster that cannot be read does not keep the node from starting, because the other members send theirs.
+void RollbackDetector::Load() {
+  const absl::StatusOr<std::string> text =
+      host_.store != nullptr ? host_.store->LoadPositions() : ReadWholeFile(host_.files, kName, kBytesMax);
+  if (absl::IsNotFound(text.status())) return;
+  absl::StatusOr<roster::Roster> stored = text.ok() ? roster::Decode(*text) : text.status();
+  if (stored.ok()) {
+    roster_ = *std::move(stored);
+    return;
   }
+  if (host_.store == nullptr) host_.files.Rename(kName, kDamagedName).IgnoreError();
+  load_error_ = absl::DataLossError(absl::StrCat("cannot read what this node knew about the other members (",
+                                                 stored.status().message(), "); it learns that from them again"));
+}
+
+void RollbackDetector::Guard(const Guarded& guarded) {
+  const State& state = host_.state();
+  const FoundingRecord& founding = guarded.founding;
+  roster::Identity own = roster_.Find(state.id).identity;
+  if (founding.disk != 0) {
+    // An earlier release may have left the roster of a former cluster in this directory.
+    if (own.value != 0 && own.value != founding.disk) roster_ = {};
+    own = {founding.disk, false};
+  } else if (own.value == 0) {
+    own = {std::max<DiskId>(1, guarded.entropy.Draw()), true};
+    unsaved_ = true;
+  }
+  roster_.members[state.id] = {own, {}, {}};
+  for (const auto& [founder, disk] : founding.disks) {
+    roster::Identity& known = roster_.members[founder].identity;
+    if (known.value == 0) known = {disk, false};
+  }
+  if (roster_.group == 0) {
+    roster_.group = roster::GroupIdentityOf(founding.disks);
+    // A replica on a shared log saves its roster with its first position, so that creating it costs no further write.
+    unsaved_ = unsaved_ || (roster_.group != 0 && host_.store == nullptr);
+  }
+  const bool has_skipped_bootstrap = founding.disks.empty() && founding.founders.IsMember(state.id);
+  roster_.replaces = guarded.may_vote_twice || has_skipped_bootstrap;
+  may_vote_twice_ = guarded.may_vote_twice;
+  at_start_ = ExtentOf(state);
+  if (!may_vote_twice_) patience_timer_.Set(guarded.patience_micros, [] {});
+  driver_ = &guarded.driver;
+  host_.peers.SetReceiver(host_.group, this);
+}
+
+// ---- Raft messages -------------------------------------------------------------------------------------
+
+bool RollbackDetector::Admits(NodeId peer) {
+  if (refused_) return false;
+  Contact& contact = contacts_[peer];
+  if (contact.needs_answer || !contact.is_admitted) {
+    // The first release has no handshake.
+    if (contact.objection.ok() && host_.peers.ApplicationVersionOf(peer) == 1U) {
+      contact.is_admitted = contact.was_admitted = true;
+    }
+    if (!contact.was_asked) Greet(peer, /*asks=*/true);
+  }
+  return contact.is_admitted;
+}
+
+absl::Status RollbackDetector::CheckAdmitted(NodeId peer) {
+  if (Admits(peer)) return absl::OkStatus();
+  const absl::Status& objection = contacts_[peer].objection;
+  return objection.ok() ? absl::UnavailableError("the handshake is not complete") : objection;
+}
+
+// Right after a start, a vote also waits for the other members' rosters. Otherwise a member that has not seen what
+// this node has forgotten could win its vote before a member that has seen it answers.
+bool RollbackDetector::Passes(NodeId peer, const Message& message) {
+  if (!Admits(peer)) return false;
+  if (!patience_timer_.is_set() || !std::holds_alternative<RequestVote>(message.body)) return true;
+  const State& state = host_.state();
+  const auto has_answered = [&](NodeId member) { return member == state.id || Admits(member); };
+  return state.leader != kNoNode || std::ranges::all_of(state.configuration().Members(), has_answered);
+}
+
+void RollbackDetector::Send(Envelope envelope) {
+  if (driver_ != nullptr && Passes(envelope.message.dest, envelope.message)) host_.peers.Send(std::move(envelope));
+}
+
+void RollbackDetector::Receive(Envelope envelope) {
+  if (!Passes(envelope.message.source, envelope.message)) return;
+  if (std::holds_alternative<Heartbeat>(envelope.message.body)) patience_timer_.Stop();
+  driver_->Receive(std::move(envelope));
+}
+
+// A report may have been lost, or this process may have been resumed from a snapshot of its virtual machine.
+void RollbackDetector::LoseContact(NodeId peer) {
+  if (const auto contact = contacts_.find(peer); contact != contacts_.end()) contact->second.needs_answer = true;
+  if (!refused_) driver_->LoseContact(peer);
+}
+
+// ---- The roster ----------------------------------------------------------------------------------------
+
+void RollbackDetector::Poll() {
+  if (refused_) return;
+  poll_timer_.Set(host_.poll_micros, [this] { Poll(); });
+  if (!load_error_.ok()) callbacks_.news(std::exchange(load_error_, absl::OkStatus()));
+  LearnAsLeader();
+  Prune();
+  const State& state = host_.state();
+  const AcknowledgedPosition position = roster::PositionOf(state);
+  const bool has_news = position != reported_ || roster_.group != reported_group_;
+  reported_ = position;
+  reported_group_ = roster_.group;
+  for (auto& [peer, contact] : contacts_) contact.was_asked = false;
+  for (const NodeId member : state.configuration().Members()) {
+    if (member == state.id) continue;
+    const bool asks = contacts_[member].needs_answer;
+    if (asks || has_news) Greet(member, asks);
+  }
+  if (polls_until_save_ > 0) --polls_until_save_;
+  if (polls_until_save_ == 0) Save();
+}
+
+void RollbackDetector::LearnAsLeader() {
+  const State& state = host_.state();
+  if (state.role != Role::kLeader) return;
+  AcknowledgedPositions positions;
+  Learn(state, positions);
+  for (const auto& [peer, position] : positions) {
+    const bool was_known = roster_.Find(peer).identity.value != 0;
+    if (!roster::Record(roster_, peer, contacts_[peer].identity, position)) continue;
+    unsaved_ = true;
+    if (!was_known && contacts_[peer].identity.value != 0) polls_until_save_ = 0;
+  }
+  if (roster_.group != 0) return;
+  // No member has a bootstrap record, so the group gets its identity once all of its members have theirs.
+  std::map<NodeId, DiskId> replicas;
+  for (const NodeId member : state.configuration().Members()) {
+    replicas[member] = roster_.Find(member).identity.value;
+    if (replicas[member] == 0) return;
+  }
+  roster_.group = roster::GroupIdentityOf(replicas);
+  unsaved_ = true;
+}
+
+void RollbackDetector::Prune() {
+  const State& state = host_.state();
+  if (std::max(roster_.members.size(), contacts_.size()) <= kOutsidersMax) return;
+  const size_t size_max = state.configuration().Members().size() + kOutsidersMax;
+  const auto trim = [&](auto& nodes) {
+    for (auto at = nodes.begin(); at != nodes.end() && nodes.size() > size_max;) {
+      at = at->first == state.id || state.configuration().IsMember(at->first) ? std::next(at) : nodes.erase(at);
+    }
+  };
+  // A peer whose contact is dropped may have seen positions of this run.
+  if (contacts_.size() > size_max) at_start_.reset();
+  trim(contacts_);
+  trim(roster_.members);
 }
 
 void RollbackDetector::Save() {
   if (!unsaved_ || saving_) return;
   unsaved_ = false;
   saving_ = true;
+  polls_until_save_ = kPollsPerSave;
   const auto saved = lifetime_.Guard([this](const absl::Status& status) {
     saving_ = false;
     unsaved_ = unsaved_ || !status.ok();
   });
-  if (host_.store != nullptr) return host_.store->SavePositions(ToText(positions_), saved);
+  if (host_.store != nullptr) return host_.store->SavePositions(roster::Encode(roster_), saved);
   host_.files.RunInBackground(
-      [&files = host_.files, text = ToText(positions_)] { return ReplaceFile(files, "", kName, text); }, saved);
+      [&files = host_.files, text = roster::Encode(roster_)] { return ReplaceFile(files, "", kName, text); }, saved);
 }
 
 void RollbackDetector::Flush() {
-  unsaved_ = Learn(host_.state(), positions_) || unsaved_;
-  if (!unsaved_) return;
-  if (host_.store != nullptr) return host_.store->SavePositions(ToText(positions_), [](const absl::Status&) {});
-  (void)ReplaceFile(host_.files, "", kName, ToText(positions_));
-}
-
-void RollbackDetector::SendPositions(NodeId dest, char kind) {
-  const auto known = positions_.find(dest);
-  const std::string text = known == positions_.end() ? "" : ToText(AcknowledgedPositions{*known});
-  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest, absl::StrCat(std::string(1, kind), text));
-}
-
-void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
-  if (bytes.empty()) return;
-  if (bytes[0] == kRefused) {
-    return callbacks_.news(absl::DataLossError(
-        absl::StrCat("node ", ToString(source), " was started with an older copy of its files, and has stopped")));
+  if (refused_) return;
+  LearnAsLeader();
+  if (!unsaved_ && !saving_) return;
+  const std::string text = roster::Encode(roster_);
+  if (host_.store != nullptr) return host_.store->SavePositions(text, [](const absl::Status&) {});
+  // A save in the background may be using the temporary file of `kName`.
+  if (ReplaceFile(host_.files, "", kLastName, text).ok() && host_.files.Rename(kLastName, kName).ok()) {
+    host_.files.SyncDirectory("").IgnoreError();
   }
-  answered_.insert(source);
-  if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
-  const auto received = ParseAcknowledgedPositions(bytes.substr(1));
+}
+
+// ---- The handshake -------------------------------------------------------------------------------------
+
+void RollbackDetector::Greet(NodeId dest, bool asks) {
   const State& state = host_.state();
-  // The sender reports how far this node once acknowledged the log. Check this node's log against that position even if
-  // the sender is outside this node's configuration: if this node's disk was rolled back to an older copy, the node
-  // does not know the members that joined afterwards.
-  if (!received.ok() || !received->contains(state.id) || refused_) return;
-  const absl::Status examined = Examine(state, source, received->at(state.id));
-  if (examined.ok()) return;
-  refused_ = true;
-  SendPositions(source, kRefused);
-  refuse_timer_.Set(0, [this, examined] { callbacks_.refused(examined); });
+  Contact& contact = contacts_[dest];
+  contact.was_asked = contact.was_asked || asks;
+  roster::Roster told{roster_.group, roster_.replaces, {}};
+  for (const auto& [node, entry] : roster_.members) {
+    if (node == dest || node == state.id || state.configuration().IsMember(node)) told.members.emplace(node, entry);
+  }
+  // Until this node has admitted the peer, the peer must see only positions of earlier runs.
+  if (contact.is_admitted) told.members[state.id].seen = roster::PositionOf(state);
+  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
+                       (asks ? kRosterRequest : kRosterReport) + roster::Encode(told));
+  if (asks) SendPosition(dest, kPositionRequestToEarlierRelease);
+}
+
+void RollbackDetector::SendPosition(NodeId dest, std::string_view prefix) {
+  host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
+                       std::string(prefix) + ToText(AcknowledgedPositions{{dest, roster_.Find(dest).heard}}));
+}
+
+void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
+  if (bytes.empty() || refused_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
+  if (bytes[0] == kRefused) {
+    return callbacks_.news(absl::DataLossError(absl::StrCat(
+        "node ", ToString(source), " was started with an older copy of its files or without them, and has stopped")));
+  }
+  const absl::StatusOr<roster::Roster> theirs = roster::Decode(bytes.substr(1));
+  if (!theirs.ok()) {
+    return callbacks_.news({theirs.status().code(),
+                            absl::StrCat("the handshake of node ", ToString(source), ": ", theirs.status().message())});
+  }
+  LearnAsLeader();
+  const bool was_admitted = contacts_[source].is_admitted;
+  Hear(source, *theirs);
+  if (refused_) return;
+  if (bytes.starts_with(kPositionRequest)) return SendPosition(source, kPositionResponse);
+  const bool is_admitted_now = !was_admitted && contacts_[source].is_admitted;
+  if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
+}
+
+// The sender need not be in this node's configuration: an older copy does not know the members that joined later.
+void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
+  const State& state = host_.state();
+  Contact& contact = contacts_[source];
+  const roster::Extent now = ExtentOf(state);
+  const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
+  absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
+  if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
+  contact.needs_answer = false;
+  contact.is_admitted = verdict.ok();
+  const bool is_news = std::exchange(contact.objection, verdict) != verdict;
+  if (absl::IsDataLoss(verdict)) {
+    refused_ = true;
+    host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, std::string(1, kRefused));
+    return refuse_timer_.Set(0, [this, verdict] { callbacks_.refused(verdict); });
+  }
+  if (!verdict.ok()) {
+    if (is_news) callbacks_.news(verdict);
+    return;
+  }
+  contact.was_admitted = true;
+  contact.identity = theirs.Find(source).identity;
+  const std::pair known(roster_.group, roster_.Find(source).identity);
+  unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
+  // A new identity is saved at once, and a new position with the next periodic save.
+  if (known == std::pair(roster_.group, roster_.Find(source).identity)) return;
+  polls_until_save_ = 0;
+  Save();
 }
 
 }  // namespace lockstep::runtime

@@ -1,16 +1,21 @@
-// RollbackDetector detects a data directory that was rolled back to an older copy.
+// RollbackDetector keeps a member that has forgotten its promises from taking part. It performs the handshake of
+// roster.h, and stands between the driver and the transport:
 //
-// A leader records the log positions that the other members have acknowledged to it. It saves them to a small file
-// every few seconds in the background, so log writes never wait for that file. After a start, a node asks each peer for
-// the position that the peer has recorded for it. If the node's own log is behind that position, it was rolled back.
-// This works even if all members were restarted, as long as a peer that has recorded such a position is reachable.
+//     Driver <--> RollbackDetector <--> GroupTransport
+//
+// After a start, no Raft message passes to or from a peer until that peer's roster has been compared with this node's.
+// A member also sends its roster to the other members whenever its position has changed, and after a lost connection.
+// It saves the roster in the background, so log writes never wait for it.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -18,12 +23,13 @@
 #include "runtime/files.h"
 #include "runtime/group/bootstrap/acknowledged_position.h"
 #include "runtime/group/bootstrap/position_store.h"
+#include "runtime/group/bootstrap/roster.h"
 #include "runtime/lifetime.h"
 #include "runtime/peers/peers.h"
 
 namespace lockstep::runtime {
 
-class RollbackDetector final {
+class RollbackDetector final : public MessageSender, private MessageReceiver {
  public:
   struct Host {
     Scheduler& scheduler;
@@ -32,42 +38,87 @@ class RollbackDetector final {
     uint64_t group = 0;
     // Returns the Raft core's current state.
     std::function<const State&()> state;
-    // If `store` is not null, the members' acknowledged log positions are saved there, and `files` is not used.
+    // If `store` is not null, the roster is saved there, and `files` is not used.
     PositionStore* store = nullptr;
+    // Positions are reported and handshakes are repeated at this interval. The roster is saved every ten intervals.
+    int64_t poll_micros = 100'000;
   };
-  // `refused` is called if this node's disk was rolled back to an older copy; the node must then stop. It is called at
-  // most once, and never from within a method of Peers. `news` is called if another node's disk was rolled back.
+  // `refused` is called if this node has forgotten its promises; the node must then stop. It is called at most once,
+  // and never from within a method of Peers. `news` is called if this node refuses another one, or its roster is lost.
   struct Callbacks {
     std::function<void(const absl::Status&)> refused;
     std::function<void(const absl::Status&)> news;
   };
+  struct Guarded {
+    MessageReceiver& driver;
+    const FoundingRecord& founding;
+    Entropy& entropy;
+    // For this long, a node that knows no leader waits for every member's roster before it takes part in an election.
+    int64_t patience_micros = 0;
+    bool may_vote_twice = false;  // See GroupOptions::unsafe_may_vote_twice.
+  };
   RollbackDetector(const Host& host, Callbacks callbacks);
-  ~RollbackDetector();
+  ~RollbackDetector() override;
   RollbackDetector(const RollbackDetector&) = delete;
   RollbackDetector& operator=(const RollbackDetector&) = delete;
 
-  // Saves the log positions that the members have acknowledged, if they have changed. Call on clean shutdown.
+  // Gives this node its identity, and passes the admitted peers' messages to the driver from now on. Call it in the
+  // task that has constructed this object and started the driver. Without it, only positions are compared.
+  void Guard(const Guarded& guarded);
+  // Sends the message if its destination has been admitted, and drops it otherwise.
+  void Send(Envelope envelope) override;
+  bool DefersCatchUp(NodeId peer) override { return host_.peers.DefersCatchUp(peer); }
+  // Returns OK if `peer` has been admitted. Otherwise it begins a handshake, and returns Unavailable, or
+  // FailedPrecondition with the reason if this node has refused the peer.
+  absl::Status CheckAdmitted(NodeId peer);
+
+  // Saves the roster if it has changed. Call on clean shutdown.
   void Flush();
   void Rest() { Flush(); }  // Earlier releases used this name.
 
  private:
+  // A Contact holds the state of the handshake with one peer since this node's start.
+  struct Contact {
+    bool is_admitted = false;
+    bool was_admitted = false;
+    bool needs_answer = true;  // The peer's roster has not arrived since the start, or since a lost connection.
+    bool was_asked = false;    // The peer has been asked for its roster since the last poll.
+    roster::Identity identity;
+    absl::Status objection;
+  };
+
+  void Receive(Envelope envelope) override;
+  void LoseContact(NodeId peer) override;
+  bool Admits(NodeId peer);
+  bool Passes(NodeId peer, const Message& message);
+  void Load();
   void Poll();
+  void LearnAsLeader();
+  void Prune();
   void Save();
-  void SendPositions(NodeId dest, char kind);
-  void Receive(NodeId source, std::string_view bytes);
+  void Greet(NodeId dest, bool asks);
+  void SendPosition(NodeId dest, std::string_view prefix);
+  void ReceiveNote(NodeId source, std::string_view bytes);
+  void Hear(NodeId source, const roster::Roster& theirs);
 
   const Host host_;
   const Callbacks callbacks_;
-  Lifetime lifetime_;
-  AcknowledgedPositions positions_;
-  // These peers have sent a rollback check message since this node started, so they are no longer polled.
-  std::set<NodeId> answered_;
-  int polls_ = 0;
+  MessageReceiver* driver_ = nullptr;
+  bool refused_ = false;
+  bool may_vote_twice_ = false;
+  std::map<NodeId, Contact> contacts_;
+  Timer patience_timer_;  // This timer is set while the node stays out of elections for lack of some member's roster.
+  roster::Roster roster_;
+  std::optional<roster::Extent> at_start_;
+  AcknowledgedPosition reported_;
+  uint64_t reported_group_ = 0;
+  absl::Status load_error_;
+  int polls_until_save_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;
-  bool refused_ = false;
   Timer poll_timer_;
   Timer refuse_timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace lockstep::runtime

@@ -1,0 +1,175 @@
+#include "runtime/group/bootstrap/roster.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/crc32c.h"
+
+namespace lockstep::runtime::roster {
+namespace {
+
+constexpr std::string_view kFormatLine = "lockstep roster, format 2\n";
+constexpr const char* kReplaceAdvice = " from the cluster and add it again, as after the loss of a disk";
+
+bool AreSame(Identity a, Identity b) { return a.value != 0 && a.value == b.value; }
+
+bool Contradict(Identity a, Identity b) {
+  return a.value != 0 && b.value != 0 && a.value != b.value && !(a.is_migrated && b.is_migrated);
+}
+
+void Raise(AcknowledgedPosition& known, const AcknowledgedPosition& shown) {
+  if (std::tie(shown.term, shown.index) > std::tie(known.term, known.index)) {
+    known.term = shown.term;
+    known.index = shown.index;
+  }
+  known.committed = std::max(known.committed, shown.committed);
+}
+
+// Consumes a line of `label` and as many decimal numbers as `numbers` holds. Returns false if there is no such line.
+template <size_t kCount>
+bool TakeLine(std::string_view& text, std::string_view label, std::array<uint64_t, kCount>& numbers) {
+  if (!text.starts_with(label)) return false;
+  const char* at = text.data() + label.size();
+  const char* const end = text.data() + text.size();
+  for (uint64_t& number : numbers) {
+    if (at == end || *at != ' ') return false;
+    const auto [next, error] = std::from_chars(at + 1, end, number);
+    if (error != std::errc()) return false;
+    at = next;
+  }
+  if (at == end || *at != '\n') return false;
+  text = std::string_view(at + 1, end);
+  return true;
+}
+
+absl::StatusOr<Roster> DecodePositions(std::string_view text) {
+  const auto positions = ParseAcknowledgedPositions(text);
+  if (!positions.ok()) return positions.status();
+  Roster roster;
+  for (const auto& [node, position] : *positions) roster.members[node] = {{}, position, position};
+  return roster;
+}
+
+}  // namespace
+
+Entry Roster::Find(NodeId node) const {
+  const auto at = members.find(node);
+  return at == members.end() ? Entry() : at->second;
+}
+
+// Founders that run different releases must get the same result, so this function must never change.
+uint64_t GroupIdentityOf(const std::map<NodeId, DiskId>& replicas) {
+  if (replicas.empty()) return 0;
+  uint64_t hash = 0;
+  for (const auto& [node, identity] : replicas) hash = (hash ^ (hash >> 32) ^ identity) * 0x9e3779b97f4a7c15;
+  return std::max<uint64_t>(hash, 1);
+}
+
+AcknowledgedPosition PositionOf(const State& state) {
+  const Storage& storage = state.storage;
+  const bool has_entries_of_term =
+      storage.durable_term == state.current_term && state.log.Matches({storage.durable_index, state.current_term});
+  return {storage.durable_term, has_entries_of_term ? storage.durable_index : 0,
+          std::min(state.commit_index, storage.durable_index)};
+}
+
+absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs) {
+  const Identity own = mine.Find(self).identity;
+  const Identity shown = theirs.Find(source).identity;
+  const Identity expected = mine.Find(source).identity;
+  const Entry known = theirs.Find(self);
+  // This check comes first, because a node that has lost its disk must not be able to stop one that has not.
+  if (Contradict(expected, shown) && !theirs.replaces) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "node ", ToString(source), " has lost its disk, or has another one. Remove that member", kReplaceAdvice));
+  }
+  const bool is_other_disk = Contradict(known.identity, own);
+  if (is_other_disk && !mine.replaces) {
+    return absl::DataLossError(absl::StrCat("node ", ToString(source),
+                                            " knows this node with a different disk, whose votes and entries are not "
+                                            "here. Put that disk back, or remove this member",
+                                            kReplaceAdvice));
+  }
+  const bool are_strangers = !AreSame(expected, shown) && !AreSame(known.identity, own);
+  if (are_strangers && mine.group != 0 && theirs.group != 0 && mine.group != theirs.group) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("node ", ToString(source),
+                     " belongs to another group or cluster that was created with the same id. Delete the data of the "
+                     "one that is no longer in use"));
+  }
+  if (is_other_disk) return absl::OkStatus();
+  absl::Status status = ExamineExtent(before.term, before.last_index, source, known.seen);
+  return status.ok() ? ExamineExtent(now.term, now.last_index, source, known.heard) : status;
+}
+
+bool Record(Roster& roster, NodeId node, Identity identity, const AcknowledgedPosition& position) {
+  // A node that has promised nothing has nothing to forget.
+  if (position == AcknowledgedPosition()) return false;
+  Entry& entry = roster.members[node];
+  const Entry old = entry;
+  if (Contradict(entry.identity, identity)) entry = {};
+  if (identity.value != 0) entry.identity = identity;
+  Raise(entry.seen, position);
+  Raise(entry.heard, position);
+  return entry != old;
+}
+
+bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs) {
+  const Entry sender = theirs.Find(source);
+  // A sender that shows no position has not yet checked itself against this node's roster.
+  if (sender.seen == AcknowledgedPosition()) return false;
+  bool changed = Record(mine, source, sender.identity, sender.seen);
+  // Members that know each other have different group identities only if two leaders have migrated their group.
+  if (theirs.group != 0 && (mine.group == 0 || theirs.group < mine.group)) {
+    mine.group = theirs.group;
+    changed = true;
+  }
+  for (const auto& [node, told] : theirs.members) {
+    if (node == self || node == source) continue;
+    Entry& entry = mine.members[node];
+    if (Contradict(entry.identity, told.identity)) continue;
+    const Entry old = entry;
+    if (entry.identity.value == 0) entry.identity = told.identity;
+    Raise(entry.heard, told.heard);
+    changed = changed || entry != old;
+  }
+  return changed;
+}
+
+std::string Encode(const Roster& roster) {
+  std::string text(kFormatLine);
+  absl::StrAppend(&text, "group ", roster.group, roster.replaces ? " 1\n" : " 0\n");
+  for (const auto& [node, entry] : roster.members) {
+    absl::StrAppend(&text, "member ", node.number, " ", node.incarnation, " ", entry.identity.value,
+                    entry.identity.is_migrated ? " 1" : " 0");
+    for (const AcknowledgedPosition& position : {entry.seen, entry.heard}) {
+      absl::StrAppend(&text, " ", position.term, " ", position.index, " ", position.committed);
+    }
+    text += '\n';
+  }
+  absl::StrAppend(&text, "crc32c ", Crc32c(text), "\n");
+  return text;
+}
+
+absl::StatusOr<Roster> Decode(std::string_view text) {
+  if (!text.starts_with(kFormatLine)) return DecodePositions(text);
+  std::string_view rest = text.substr(kFormatLine.size());
+  std::array<uint64_t, 2> group{};
+  bool is_intact = TakeLine(rest, "group", group);
+  Roster roster{group[0], group[1] != 0, {}};
+  for (std::array<uint64_t, 10> n{}; is_intact && TakeLine(rest, "member", n);) {
+    const NodeId node{static_cast<uint32_t>(n[0]), static_cast<uint32_t>(n[1])};
+    const Entry entry{{n[2], n[3] != 0}, {n[4], n[5], n[6]}, {n[7], n[8], n[9]}};
+    is_intact = n[0] <= UINT32_MAX && n[1] <= UINT32_MAX && roster.members.emplace(node, entry).second;
+  }
+  const uint32_t expected = Crc32c(text.substr(0, text.size() - rest.size()));
+  std::array<uint64_t, 1> checksum{};
+  if (is_intact && TakeLine(rest, "crc32c", checksum) && checksum[0] == expected && rest.empty()) return roster;
+  return absl::InvalidArgumentError("the roster is malformed or does not match its checksum");
+}
+
+}  // namespace lockstep::runtime::roster

@@ -1,0 +1,85 @@
+// This header defines the rule that keeps a member that has forgotten its promises from taking part.
+//
+// Every replica and every group has a random identity. Each member keeps a roster: the group's identity, and every
+// member's identity and latest known position. Two members send each other their rosters before any Raft message:
+//
+//     I know you with another identity                    I refuse you
+//     you know me with another identity, or further on    I stop
+//     we are strangers, and our groups differ             we refuse each other
+//
+// These functions perform no I/O. rollback_detector.h drives them, and /spec/Identity.tla specifies the rule.
+#ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_
+#define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "core/state.h"
+#include "runtime/group/bootstrap/acknowledged_position.h"
+#include "runtime/group/bootstrap/founding.h"
+
+namespace lockstep::runtime::roster {
+
+struct Identity {
+  DiskId value = 0;  // The value is 0 if the identity is unknown.
+  // This flag marks the identity of a directory that was created without one. Such a directory draws again after a
+  // rollback to an earlier release, so two of these identities never contradict each other.
+  bool is_migrated = false;
+
+  friend bool operator==(const Identity&, const Identity&) = default;
+};
+
+struct Entry {
+  Identity identity;
+  AcknowledgedPosition seen;   // The member itself has shown this position to the roster's owner.
+  AcknowledgedPosition heard;  // This position also includes what other members have reported.
+
+  friend bool operator==(const Entry&, const Entry&) = default;
+};
+
+struct Roster {
+  uint64_t group = 0;     // Holds the group's random identity, or 0 while it is unknown.
+  bool replaces = false;  // The operator lets the owner take the place of a lost disk (`unsafe_may_vote_twice`).
+  // The owner has an entry too. In a handshake, that entry has a position once the owner has admitted the receiver.
+  std::map<NodeId, Entry> members;
+
+  // Returns the entry of `node`, or an empty one.
+  Entry Find(NodeId node) const;
+  friend bool operator==(const Roster&, const Roster&) = default;
+};
+
+// Extent says how far a node's own term and log reach.
+struct Extent {
+  Term term = 0;
+  Index last_index = 0;
+};
+
+// Returns the identity of the group that the replicas with these identities form, or 0 if there are none.
+uint64_t GroupIdentityOf(const std::map<NodeId, DiskId>& replicas);
+
+// Returns the position that `state` has made durable.
+AcknowledgedPosition PositionOf(const State& state);
+
+// Compares the roster of `self` with that of `source`. `before` is the extent of `self` before it first admitted
+// `source` in this run, so that nothing written since hides a loss. If it has admitted `source`, `before` equals `now`.
+// Errors: FailedPrecondition if `self` must refuse `source`; DataLoss if `self` has forgotten and must stop.
+absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs);
+
+// Records that `node` has shown `position`. Returns true if `roster` changed.
+bool Record(Roster& roster, NodeId node, Identity identity, const AcknowledgedPosition& position);
+
+// Adds what `source` knows to `mine`. Returns true if `mine` changed. Requires: Compare has accepted `theirs`.
+bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs);
+
+// Encodes a roster as lines of text with a checksum, for files and messages.
+std::string Encode(const Roster& roster);
+// Parses the result of Encode, or the positions of an earlier release. Errors: InvalidArgument.
+absl::StatusOr<Roster> Decode(std::string_view text);
+
+}  // namespace lockstep::runtime::roster
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_

@@ -1,0 +1,146 @@
+// Tests the roster's encoding, and searches the states of /spec/Identity.tla with the production functions.
+#include "runtime/group/bootstrap/roster.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime::roster {
+namespace {
+
+TEST(RosterTest, EveryDamagedByteIsNoticed) {
+  const Roster roster{7, true, {{{1, 2}, {{UINT64_MAX, true}, {3, 4, 5}, {6, 7, 8}}}, {{2, 0}, {}}}};
+  const std::string text = Encode(roster);
+  EXPECT_EQ(Decode(text).value_or(Roster()), roster);
+  for (size_t at = 1; at < text.size(); ++at) {
+    std::string damaged = text;
+    damaged[at] ^= 1;
+    EXPECT_FALSE(Decode(damaged).ok()) << at;
+    EXPECT_FALSE(Decode(text.substr(0, at)).ok()) << at;
+  }
+}
+
+TEST(RosterTest, ThePositionsOfAnEarlierReleaseAreKept) {
+  EXPECT_EQ(Decode("testimony 2 0 3 9 8\n").value_or(Roster()).Find({2, 0}), (Entry{{}, {3, 9, 8}, {3, 9, 8}}));
+}
+
+TEST(RosterTest, ANodeThatLostItsDiskCannotStopAnother) {
+  const Roster intact{7, false, {{{1, 0}, {{11}, {}, {}}}, {{2, 0}, {{12}, {}, {}}}}};
+  const Roster emptied{8, false, {{{1, 0}, {{21}, {}, {}}}, {{2, 0}, {{22}, {}, {}}}}};
+  EXPECT_TRUE(absl::IsFailedPrecondition(Compare({2, 0}, intact, {}, {}, {1, 0}, emptied)));
+}
+
+constexpr uint32_t kServers = 3;
+constexpr Index kPositionMax = 2;
+
+struct ModelServer {
+  Roster roster;
+  Index position = 0;
+  Index at_start = 0;
+  uint32_t admitted = 0;  // Holds one bit for each server.
+};
+
+// Server 0 is the one that writes, restarts and forgets. The others hold the first position throughout.
+struct ModelState {
+  std::array<ModelServer, kServers> servers;
+  std::optional<ModelServer> copy;
+  Index lost = 0;  // Holds the highest position of server 0 before it forgot, or 0.
+  bool was_emptied = false;
+  std::set<uint32_t> knowing;  // These servers knew of the loss when it happened.
+};
+
+NodeId ModelId(uint32_t server) { return {server + 1, 0}; }
+
+class RosterSearch : public testing::Test {
+ protected:
+  void Visit(const ModelState& state) {
+    std::string key = absl::StrCat(state.lost, state.was_emptied ? "e" : "-");
+    const auto add = [&key](const ModelServer& server) {
+      absl::StrAppend(&key, Encode(server.roster), server.position, " ", server.at_start, " ", server.admitted);
+    };
+    for (const ModelServer& server : state.servers) add(server);
+    if (state.copy.has_value()) add(*state.copy);
+    for (const uint32_t server : state.knowing) absl::StrAppend(&key, " ", server);
+    if (seen_.insert(std::hash<std::string>()(key)).second) waiting_.push_back(state);
+  }
+
+  void Restart(ModelState state) {
+    state.servers[0].admitted = 0;
+    state.servers[0].at_start = state.servers[0].position;
+    // An older copy hides its loss if it writes as much as it has lost, and then restarts (docs/limits.md).
+    if (!state.was_emptied && state.servers[0].position >= state.lost) state.knowing.clear();
+    Visit(state);
+  }
+
+  void Forget(ModelState state, const ModelServer& disk, bool is_empty) {
+    for (uint32_t other = 1; other < kServers; ++other) {
+      const Entry entry = state.servers[other].roster.Find(ModelId(0));
+      if (is_empty ? entry.identity.value != 0 : entry.seen.committed > disk.position) state.knowing.insert(other);
+    }
+    state.lost = state.servers[0].position;
+    state.was_emptied = is_empty;
+    state.servers[0] = disk;
+    state.copy.reset();
+    Restart(state);
+  }
+
+  void Greet(ModelState state, uint32_t from, uint32_t to) {
+    const ModelServer& sender = state.servers[from];
+    ModelServer& receiver = state.servers[to];
+    Roster told = sender.roster;
+    if ((sender.admitted >> to & 1) != 0) told.members[ModelId(from)].seen = {0, 0, sender.position};
+    const Index before = (receiver.admitted >> from & 1) != 0 ? receiver.position : receiver.at_start;
+    const absl::Status verdict =
+        Compare(ModelId(to), receiver.roster, {0, before}, {0, receiver.position}, ModelId(from), told);
+    if (to == 0 && state.knowing.contains(from)) {
+      ++refusals_;
+      EXPECT_TRUE(absl::IsDataLoss(verdict)) << "KnownLossStops";
+    }
+    if (absl::IsDataLoss(verdict)) {
+      EXPECT_TRUE(to == 0 && state.lost != 0) << "OnlyTheForgetfulStop";
+    }
+    if (!verdict.ok()) return;
+    receiver.admitted |= 1U << from;
+    Absorb(ModelId(to), receiver.roster, ModelId(from), told);
+    Visit(state);
+  }
+
+  void Expand(const ModelState& state) {
+    for (uint32_t from = 0; from < kServers; ++from) {
+      for (uint32_t to = 0; to < kServers; ++to) {
+        if (from != to) Greet(state, from, to);
+      }
+    }
+    Restart(state);
+    if (ModelState next = state; ++next.servers[0].position <= kPositionMax) Visit(next);
+    if (state.lost != 0) return;
+    if (state.copy.has_value()) return Forget(state, *state.copy, /*is_empty=*/false);
+    Forget(state, {{0, false, {{ModelId(0), {{99}, {}, {}}}}}}, /*is_empty=*/true);
+  }
+
+  std::set<size_t> seen_;
+  std::deque<ModelState> waiting_;
+  int refusals_ = 0;
+};
+
+TEST_F(RosterSearch, AKnownLossStopsItsServerAndNoOtherServerStops) {
+  ModelState first;
+  for (uint32_t server = 0; server < kServers; ++server) {
+    first.servers[server] = {{7, false, {{ModelId(server), {{server + 1}, {}, {}}}}}, 1, 1, 0};
+  }
+  Visit(first);
+  first.copy = first.servers[0];
+  Visit(first);
+  for (; !waiting_.empty() && !HasFailure(); waiting_.pop_front()) Expand(waiting_.front());
+  EXPECT_GT(refusals_, 0);
+  RecordProperty("states", static_cast<int>(seen_.size()));
+}
+
+}  // namespace
+}  // namespace lockstep::runtime::roster

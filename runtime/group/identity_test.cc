@@ -1,0 +1,178 @@
+// Tests that a member that has forgotten its promises never votes (bootstrap/roster.h).
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/strings/str_format.h"
+#include "runtime/crc32c.h"
+#include "runtime/group/testing/group_fixture.h"
+
+namespace lockstep::runtime {
+namespace {
+
+class IdentityTest : public GroupFixture {
+ protected:
+  void LosePower(uint32_t number) {
+    processes_.erase(number);
+    disks_[number].Crash([] { return false; });
+  }
+  void ExpectStopped(uint32_t number, const std::string& why) {
+    EXPECT_THAT(std::string(ProcessOf(number).stopped.message()), testing::HasSubstr(why));
+  }
+  // Starts node 4 as the only founder of a cluster, or as it is on its disk.
+  void StartSoleFounder() {
+    options_.founding.emplace().voters.insert(Id(4));
+    Start(4);
+    options_.founding.reset();
+  }
+  void Join(uint32_t leader, uint32_t number) {
+    Start(number);
+    ASSERT_EQ(Add(leader, number, AddressOf(number)), absl::OkStatus());
+    clock_.Advance(kSecond);
+    ASSERT_EQ(Await([&](const AnswerDone& done) { At(leader).Promote(Id(number), done); }), absl::OkStatus());
+    clock_.Advance(2 * kSecond);
+  }
+};
+
+TEST_F(IdentityTest, AFollowerStopsAnOlderCopyOfItsLeader) {
+  Bootstrap();
+  const MemoryDisk older = disks_[1].Durable();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  LosePower(3);
+  ASSERT_EQ(Propose(1, "paid=yes").status, absl::OkStatus());
+  LosePower(1);
+  LosePower(2);
+  disks_[1] = older.Clone();
+  Start(3);
+  Start(1);
+  clock_.Advance(5 * kSecond);
+  ExpectStopped(1, "older copy");
+  Start(2);
+  clock_.Advance(5 * kSecond);
+  EXPECT_EQ(Read(2, "paid").reply, "yes");
+}
+
+TEST_F(IdentityTest, AFollowerStopsAnOlderCopyOfAnotherFollowerBeforeItVotes) {
+  Bootstrap();
+  const MemoryDisk older = disks_[2].Durable();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  const Term term = At(3).state().current_term;
+  LosePower(1);
+  LosePower(2);
+  clock_.Advance(5 * kSecond);
+  disks_[2] = older.Clone();
+  Start(2);
+  clock_.Advance(5 * kSecond);
+  ExpectStopped(2, "older copy");
+  EXPECT_EQ(At(3).state().current_term, term);
+}
+
+TEST_F(IdentityTest, AMemberPassesOnWhatItHasSeen) {
+  Bootstrap();
+  LosePower(3);
+  const MemoryDisk older = disks_[2].Durable();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  LosePower(2);
+  Start(3);
+  clock_.Advance(5 * kSecond);
+  LosePower(1);
+  disks_[2] = older.Clone();
+  Start(2);
+  clock_.Advance(kSecond / 2);
+  ExpectStopped(2, "older copy");
+}
+
+TEST_F(IdentityTest, ASoleFounderThatLostItsDiskStopsWhenTheOthersReachIt) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Join(4, 5);
+  Join(4, 6);
+  ASSERT_EQ(Put(4), absl::OkStatus());
+  processes_.erase(4);
+  disks_.erase(4);
+  StartSoleFounder();
+  clock_.Advance(5 * kSecond);
+  ExpectStopped(4, "knows this node with a different disk");
+  EXPECT_EQ(Read(5, "k").reply, "v");
+  EXPECT_TRUE(absl::IsDataLoss(TryStart(4)));
+}
+
+TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  Join(4, 5);
+  LosePower(4);
+  LosePower(5);
+  disks_[4] = older.Clone();
+  Start(4);
+  clock_.Advance(3 * kSecond);
+  for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+  Start(5);
+  clock_.Advance(kSecond);
+  ExpectStopped(4, "older copy");
+  EXPECT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+}
+
+TEST_F(IdentityTest, AMemberOfAnotherClusterWithTheSameIdIsNotAdded) {
+  Bootstrap();
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  EXPECT_THAT(std::string(Add(1, 4, AddressOf(4)).message()), testing::HasSubstr("created with the same id"));
+  EXPECT_EQ(Put(1), absl::OkStatus());
+  EXPECT_EQ(Put(4), absl::OkStatus());
+}
+
+TEST_F(IdentityTest, AnOperatorMayLetAnEmptyFounderVote) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  processes_.clear();
+  disks_.erase(3);
+  Start(1);
+  options_.unsafe_may_vote_twice = true;
+  Start(3);
+  options_.unsafe_may_vote_twice = false;
+  clock_.Advance(10 * kSecond);
+  Start(3);
+  Start(2);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(Read(3, "k").reply, "v");
+}
+
+TEST_F(IdentityTest, DirectoriesOfTheFirstReleaseGetIdentities) {
+  Bootstrap();
+  for (uint32_t number = 1; number <= 3; ++number) {
+    std::string text =
+        absl::StrFormat("lockstep node, format 1\ncluster %016x\ngroup 0\nnode %d\nincarnation 0\n", 42, number);
+    absl::StrAppendFormat(&text, "crc32c %08x\n", Crc32c(text));
+    ASSERT_EQ(ReplaceFile(ProcessOf(number).files, "", "identity", text), absl::OkStatus());
+    ASSERT_EQ(ProcessOf(number).files.Remove("testimonies"), absl::OkStatus());
+    processes_.erase(number);
+  }
+  Bootstrap();
+  clock_.Advance(3 * kSecond);
+  // A rollback to an earlier release loses the roster, and with it the identity.
+  ASSERT_EQ(ProcessOf(2).files.Remove("testimonies"), absl::OkStatus());
+  Start(2);
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  MakeLeader(2);
+  EXPECT_THAT(std::string(Add(2, 4, AddressOf(4)).message()), testing::HasSubstr("created with the same id"));
+}
+
+TEST_F(IdentityTest, ADamagedRosterIsMovedAsideAndLearnedAgain) {
+  Bootstrap();
+  clock_.Advance(2 * kSecond);
+  ASSERT_EQ(ReplaceFile(ProcessOf(2).files, "", "testimonies", "damaged"), absl::OkStatus());
+  Start(2);
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  EXPECT_EQ(ReadWholeFile(ProcessOf(2).files, "testimonies.damaged", 100).value_or(""), "damaged");
+  EXPECT_THAT(ReadWholeFile(ProcessOf(2).files, "testimonies", 1000).value_or(""), testing::HasSubstr("member 3 0"));
+}
+
+}  // namespace
+}  // namespace lockstep::runtime

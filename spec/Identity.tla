@@ -1,0 +1,124 @@
+------------------------------ MODULE Identity ------------------------------
+(***************************************************************************)
+(* A member that has forgotten never votes: the rule of                    *)
+(* runtime/group/bootstrap/roster.h. Founding.tla says how the founders    *)
+(* agree on their identities, from which the group's identity follows.     *)
+(*                                                                         *)
+(* A position is one number here, which only grows on an intact disk.      *)
+(* Server i exchanges Raft messages with j only while j \in admitted[i].   *)
+(* One server, Victim, writes, restarts, and once gets an empty disk or    *)
+(* its first disk back.                                                    *)
+(***************************************************************************)
+EXTENDS Integers
+
+CONSTANTS Server, Victim, PositionMax
+
+ASSUME Victim \in Server /\ Server \subseteq 1..98
+
+VARIABLES
+  disk,      \* Each server's position, and its roster: the identities of the group and of the members, and positions.
+  atStart,   \* The position with which each server has started.
+  admitted,  \* The peers whose rosters each server has accepted since its start.
+  stopped,   \* The servers that have found that they have forgotten.
+  forgot,    \* History: whether Victim has forgotten.
+  knowing    \* History: the servers that knew of the loss when it happened.
+
+vars == <<disk, atStart, admitted, stopped, forgot, knowing>>
+
+Max(a, b) == IF a > b THEN a ELSE b
+Contradict(a, b) == a # 0 /\ b # 0 /\ a # b
+Same(a, b) == a # 0 /\ a = b
+
+\* 0 is an unknown identity. `seen` is first-hand knowledge, and `heard` includes what others have reported.
+Disk(i, identity, group, position) ==
+  [position |-> position, group |-> group, id |-> [j \in Server |-> IF j = i THEN identity ELSE 0],
+   seen |-> [j \in Server |-> 0], heard |-> [j \in Server |-> 0]]
+FirstDisk(i) == Disk(i, i, 7, 1)
+EmptyDisk == Disk(Victim, 99, 0, 0)
+
+Init ==
+  /\ disk = [i \in Server |-> FirstDisk(i)]
+  /\ atStart = [i \in Server |-> 1]
+  /\ admitted = [i \in Server |-> {}]
+  /\ stopped = {}
+  /\ forgot = FALSE
+  /\ knowing = {}
+
+Write ==
+  /\ disk[Victim].position < PositionMax
+  /\ disk' = [disk EXCEPT ![Victim].position = @ + 1]
+  /\ UNCHANGED <<atStart, admitted, stopped, forgot, knowing>>
+
+StartOn(d) ==
+  /\ disk' = [disk EXCEPT ![Victim] = d]
+  /\ atStart' = [atStart EXCEPT ![Victim] = d.position]
+  /\ admitted' = [admitted EXCEPT ![Victim] = {}]
+  /\ UNCHANGED stopped
+
+Knows(j, d) == Contradict(disk[j].id[Victim], d.id[Victim]) \/ disk[j].seen[Victim] > d.position
+
+\* An older copy hides its loss if it writes as much as it has lost, and then restarts (docs/limits.md).
+Restart ==
+  /\ StartOn(disk[Victim])
+  /\ knowing' = {j \in knowing : Knows(j, disk[Victim])}
+  /\ UNCHANGED forgot
+
+Forget(d) ==
+  /\ ~forgot
+  /\ forgot' = TRUE
+  /\ knowing' = {j \in Server \ {Victim} : Knows(j, d)}
+  /\ StartOn(d)
+
+\* The function Compare: what i concludes from the roster of j.
+Verdict(i, j) ==
+  LET mine == disk[i]
+      theirs == disk[j]
+      before == IF j \in admitted[i] THEN mine.position ELSE atStart[i]
+      strangers == ~Same(mine.id[j], theirs.id[j]) /\ ~Same(theirs.id[i], mine.id[i])
+  IN  IF Contradict(mine.id[j], theirs.id[j]) THEN "refuse"
+      ELSE IF Contradict(theirs.id[i], mine.id[i]) THEN "stop"
+      ELSE IF strangers /\ Contradict(mine.group, theirs.group) THEN "refuse"
+      ELSE IF theirs.seen[i] > before \/ theirs.heard[i] > mine.position THEN "stop"
+      ELSE "admit"
+
+\* The function Absorb. Server j shows its position only to a peer that it has admitted.
+Absorb(i, j) ==
+  LET mine == disk[i]
+      theirs == disk[j]
+      told(k) == k # i /\ ~Contradict(mine.id[k], theirs.id[k])
+  IN  IF i \notin admitted[j] \/ theirs.position = 0 THEN mine
+      ELSE [mine EXCEPT
+              !.group = IF @ = 0 THEN theirs.group ELSE @,
+              !.id = [k \in Server |-> IF mine.id[k] = 0 THEN theirs.id[k] ELSE mine.id[k]],
+              !.seen[j] = Max(@, theirs.position),
+              !.heard = [k \in Server |->
+                           IF told(k) THEN Max(mine.heard[k], IF k = j THEN theirs.position ELSE theirs.heard[k])
+                           ELSE mine.heard[k]]]
+
+Greet(j, i) ==
+  /\ i # j /\ {i, j} \cap stopped = {}
+  /\ Verdict(i, j) # "refuse"
+  /\ IF Verdict(i, j) = "stop"
+     THEN stopped' = stopped \cup {i} /\ UNCHANGED <<disk, admitted>>
+     ELSE /\ admitted' = [admitted EXCEPT ![i] = @ \cup {j}]
+          /\ disk' = [disk EXCEPT ![i] = Absorb(i, j)]
+          /\ UNCHANGED stopped
+  /\ UNCHANGED <<atStart, forgot, knowing>>
+
+Next ==
+  \/ Write
+  \/ Restart
+  \/ \E d \in {FirstDisk(Victim), EmptyDisk} : Forget(d)
+  \/ \E i, j \in Server : Greet(j, i)
+
+Spec == Init /\ [][Next]_vars
+
+-----------------------------------------------------------------------------
+\* Properties.
+
+\* A server that knew of the loss stops Victim at their next handshake, whatever Victim has written in this run.
+KnownLossStops == \A j \in knowing : j \notin admitted[Victim] /\ Verdict(Victim, j) = "stop"
+
+\* No server with an intact disk is stopped.
+OnlyTheForgetfulStop == stopped \subseteq (IF forgot THEN {Victim} ELSE {})
+=============================================================================

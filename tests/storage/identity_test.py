@@ -1,0 +1,100 @@
+#!/usr/bin/env -S python3 -B
+"""A member that has forgotten its promises stops, and the directories of the releases get their identities."""
+import pathlib
+import re
+import shutil
+import tarfile
+import unittest
+
+from members import MemberTest, wait_for
+
+TESTDATA = pathlib.Path(__file__).parent / 'testdata'
+
+
+def roster_of(member):
+    path = member.directory / 'member/testimonies'
+    return path.read_text() if path.exists() else ''
+
+
+def group_of(member):
+    """Returns the group's identity that `member` has stored, or None."""
+    found = re.search(r'^group ([1-9]\d*)', roster_of(member), re.MULTILINE)
+    return found and found[1]
+
+
+def committed_at(member, other):
+    """Returns the committed index that `member` has stored as the position of `other`."""
+    found = re.search(rf'^member {other.number} 0 [1-9]\d*( \d+){{3}} (\d+)', roster_of(member), re.MULTILINE)
+    return int(found[2]) if found else 0
+
+
+class IdentityTest(MemberTest):
+    def expect_exit(self, member, why):
+        wait_for(lambda: not member.is_running(), 'the member to stop')
+        self.assertIn(why, member.log())
+
+    def test_an_older_copy_of_the_leader_stops(self):
+        members = [self.member('disk', number, [1, 2, 3]) for number in (1, 2, 3)]
+        leader = self.start_all(members)
+        follower, other = (member for member in members if member is not leader)
+        leader.kill()
+        shutil.copytree(leader.directory, self.scratch / 'copy')
+        leader.start()
+
+        def leads_again():
+            for member in follower, other:
+                member.call('maintenance/transfer-leadership', targetID=leader.id())
+            return leader.leads()
+        wait_for(leads_again, 'the transfer of leadership')
+        leader.fill(50)
+        wait_for(lambda: committed_at(follower, leader) > 50, "the follower to store the leader's position")
+        follower.kill()
+        wait_for(lambda: 'header' in leader.put('paid', 'yes'), 'the last write')
+        other.kill()
+        leader.kill()
+        shutil.rmtree(leader.directory)
+        (self.scratch / 'copy').rename(leader.directory)
+        follower.launch()
+        leader.launch()
+        self.expect_exit(leader, 'these files are an older copy')
+        self.assertEqual(other.start().contents()['paid'], b'yes')
+
+    def test_a_sole_founder_that_lost_its_disk_stops(self):
+        founder = self.member('memory', flags=['--election-timeout=1000']).start()
+        founder.fill(5)
+        second = self.add_member(founder, 'memory', 2, [1, 2])
+        wait_for(lambda: committed_at(second, founder), "the second member to store the founder's identity")
+        founder.kill()
+        shutil.rmtree(founder.directory)
+        founder.launch()
+        self.expect_exit(founder, 'knows this node with a different disk')
+        self.assertTrue(second.is_running(), second.log())
+
+    def check_migration(self, name, number, engine, keys):
+        with tarfile.open(TESTDATA / f'{name}.tar.xz') as archive:
+            archive.extractall(self.scratch)
+        member = self.member(engine, number).start()
+        self.assertEqual(member.count(), keys)
+        group = wait_for(lambda: group_of(member), "the group's identity")
+        member.kill()
+        self.assertEqual(member.start().count(), keys)
+        member.stop()
+        self.assertEqual(group_of(member), group)
+        return member
+
+    def test_a_founder_of_the_second_release(self):
+        self.check_migration('3eb15a3-memory', 1, 'memory', 5000)
+
+    def test_a_later_member_of_the_second_release(self):
+        self.check_migration('3eb15a3-checkpoint', 2, 'disk', 5000)
+
+    def test_a_founder_of_the_third_release(self):
+        self.check_migration('77c0248-founder', 1, 'memory', 20)
+
+    def test_a_later_member_of_the_third_release_keeps_the_positions(self):
+        member = self.check_migration('77c0248-joiner', 2, 'disk', 20)
+        self.assertIn('member 1 0 0 0 3 36 36', roster_of(member))
+
+
+if __name__ == '__main__':
+    unittest.main()
