@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <cstdio>
 #include <string>
 #include <vector>
 
@@ -21,50 +20,76 @@
 namespace lockstep::sim {
 namespace {
 
-// Exports the scenario as the command line does, and parses its text again.
-absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
-  const std::vector<Fault> faults = {Fault::kLoss,  Fault::kDelay,       Fault::kPartition, Fault::kIsolateLeader,
-                                     Fault::kCrash, Fault::kCrashLeader, Fault::kPause,     Fault::kTransfer};
-  const Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull, .faults = faults});
-  Choices choices = Choices::Seeded(seed);
-  RecordedRun recording(256 << 20);
-  Run(scenario, choices, &recording);
-  const std::vector<std::string> directories = recording.Save(::testing::TempDir() + "/schedule");
-  auto incident = Incident::Open(directories);
+// Exports a scenario as the command line does, parses its text again, and expects it to pass. Unless `may_halve` is
+// true, it also expects the scenario to cover the whole interval.
+absl::Status Export(const std::vector<std::string>& paths, int64_t micros, int64_t length_micros,
+                    bool may_halve = false) {
+  auto incident = Incident::Open(paths);
   if (!incident.ok()) return incident.status();
-  Story story([](const StoryLine&) {});
-  Finder finder(story);
-  incident->Run(finder);
-  incident = Incident::Open(directories);
-  Schedules schedules(*incident, finder.micros(), 1'000'000);
+  Schedules schedules(*incident, micros, length_micros);
   incident->Run(schedules);
   const auto written = schedules.Write({});
   if (!written.ok()) return written.status();
-  std::printf("seed %llu, %lld ms:\n%s", static_cast<unsigned long long>(seed),
-              static_cast<long long>(written->schedule.until_micros() - written->schedule.from_micros()) / 1000,
-              ToString(written->script).c_str());
-  return ParseScript(ToString(written->script), "schedule");
+  EXPECT_TRUE(may_halve || written->schedule.until_micros() == micros + length_micros / 2) << "at " << micros;
+  const absl::StatusOr<Script> script = ParseScript(ToString(written->script), "schedule");
+  if (!script.ok()) return script.status();
+  const absl::StatusOr<PlayResult> result = Play(*script, nullptr);
+  if (!result.ok()) return result.status();
+  EXPECT_FALSE(result->violation.has_value());
+  return result->status;
 }
 
-// In these simulations, members crash several times per second, and each crash loses the end of a recording. About one
-// scenario in nine therefore fails to reproduce the recorded outcome, and is not exported.
-TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
-  constexpr int kSeeds = 40;
-  int written = 0;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
-    const absl::StatusOr<Script> script = ScheduleOf(seed);
-    if (!script.ok()) {
-      std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed),
-                  std::string(script.status().message()).c_str());
-      continue;
-    }
-    const auto result = Play(*script, nullptr);
-    ASSERT_TRUE(result.ok()) << result.status();
-    EXPECT_TRUE(result->status.ok()) << result->status;
-    EXPECT_FALSE(result->violation.has_value());
-    ++written;
+// Returns the time that the command line selects by default.
+int64_t DefaultMicros(const std::vector<std::string>& paths) {
+  auto incident = Incident::Open(paths);
+  EXPECT_TRUE(incident.ok()) << incident.status();
+  Story story([](const StoryLine&) {});
+  Finder finder(story);
+  if (incident.ok()) incident->Run(finder);
+  return finder.micros();
+}
+
+std::vector<std::string> Kept(const std::string& name, int members) {
+  std::vector<std::string> paths;
+  for (int member = 1; member <= members; ++member) {
+    paths.push_back("tests/recording/kept/" + name + std::to_string(member) + ".recording");
   }
-  EXPECT_GE(written, kSeeds * 3 / 4);
+  return paths;
+}
+
+// In these simulations, members crash several times per second, and each crash loses the end of a recording. Some
+// intervals therefore have too many unrecorded steps, and only a part of them is exported.
+TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
+  const std::vector<Fault> faults = {Fault::kLoss,  Fault::kDelay,       Fault::kPartition, Fault::kIsolateLeader,
+                                     Fault::kCrash, Fault::kCrashLeader, Fault::kPause,     Fault::kTransfer};
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    Choices choices = Choices::Seeded(seed);
+    RecordedRun recording(256 << 20);
+    lockstep::sim::Run(DrawScenario(seed, {.stack = Stack::kFull, .faults = faults}), choices, &recording);
+    const std::vector<std::string> paths = recording.Save(::testing::TempDir() + "/schedule");
+    const absl::Status status = Export(paths, DefaultMicros(paths), 1'000'000, /*may_halve=*/true);
+    EXPECT_TRUE(status.ok()) << "seed " << seed << ": " << status;
+  }
+}
+
+TEST(ScheduleTest, AKilledLeaderIsExportedWithAnyInterval) {
+  for (const std::string name : {"kill", "night"}) {
+    const std::vector<std::string> paths = Kept(name, 3);
+    for (const int64_t seconds : {1, 2, 4, 64}) {
+      const absl::Status status = Export(paths, DefaultMicros(paths), seconds * 1'000'000);
+      EXPECT_TRUE(status.ok()) << name << ", " << seconds << " s: " << status;
+    }
+  }
+}
+
+// The recordings have kills, pauses, the loss of a majority, and the replacement of a member.
+TEST(ScheduleTest, EveryPartOfANightOfOutagesIsExported) {
+  constexpr int64_t kFirstMicros = 1'798'315'436'300'000;  // This is 2026-12-26 20:03:56.3 UTC.
+  const std::vector<std::string> paths = Kept("outages", 4);
+  for (int64_t second = 0; second <= 100; second += 4) {
+    const absl::Status status = Export(paths, kFirstMicros + second * 1'000'000, 4'000'000);
+    EXPECT_TRUE(status.ok()) << "second " << second << ": " << status;
+  }
 }
 
 }  // namespace
