@@ -56,7 +56,8 @@ constexpr auto kLayers = std::to_array<std::string_view>({
 
 // These headers only keep the include paths of earlier releases working.
 bool IsForwardingHeader(std::string_view path) {
-  return path.starts_with("runtime/service/") || path == "runtime/driver/memory_cluster.h";
+  return path.starts_with("runtime/service/") || path.starts_with("runtime/data/") ||
+         path == "runtime/driver/memory_cluster.h";
 }
 
 bool IsLayered(std::string_view path) { return TopFolder(path) == "runtime" || TopFolder(path) == "server"; }
