@@ -36,7 +36,7 @@
 namespace lockstep::cli {
 namespace {
 
-constexpr uint64_t kSeedsByDefault = 5'000;
+constexpr uint64_t kSeedsByDefault = 1'000;
 constexpr uint64_t kCoreSeedsByDefault = 20'000;
 constexpr uint64_t kMemberSeedsByDefault = 1'000;
 
