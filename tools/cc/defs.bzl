@@ -27,6 +27,22 @@ def cc_library(**arguments):
 def cc_binary(precompiled = "common", **arguments):
     native.cc_binary(**_with_headers(precompiled, arguments))
 
+def with_seed(deps, arguments):
+    """Returns a test's attributes, with RapidCheck's seed taken from --define=property_seed.
+
+    Args:
+      deps: The test's dependencies. A test that uses RapidCheck gets the tag "property".
+      arguments: The test's attributes.
+    """
+    env = arguments.get("env", {})
+    return dict(
+        arguments,
+        env = dict(env, RC_PARAMS = "seed=$(property_seed) " + env.get("RC_PARAMS", "")),
+        tags = arguments.get("tags", []) + (["property"] if "@rapidcheck" in deps else []),
+    )
+
 def cc_test(copts = [], **arguments):
+    arguments = with_seed(arguments.get("deps", []), arguments)
+
     # Test code need not be fast, and -O1 compiles a fifth faster.
     native.cc_test(**_with_headers("common_test", dict(arguments, copts = copts + ["-O1"])))

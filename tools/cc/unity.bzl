@@ -3,7 +3,7 @@
 Declare targets with unity_library and unity_test, and end the BUILD file with unity_build(). See README.md.
 """
 
-load(":defs.bzl", "cc_binary", "cc_library")
+load(":defs.bzl", "cc_binary", "cc_library", "with_seed")
 
 # A unity source combines at most this many files. A higher limit would save little build time, and would slow down the
 # rebuild after every edit.
@@ -60,7 +60,7 @@ def unity_test(name, srcs, deps, **arguments):
         name = name,
         srcs = [name + ".program"],
         args = ["--source=%s/%s" % (native.package_name(), source) for source in srcs],
-        **arguments
+        **with_seed(deps, arguments)
     )
 
 def _part_count(sources):
