@@ -137,11 +137,11 @@ lockstep_library(lockstep.runtime.peers.peers
     lockstep.runtime.peers.outgoing)
 lockstep_library(lockstep.runtime.group.bootstrap.main.group
   DIRECTORY runtime/group/bootstrap
-  SOURCES founding.cc founding_text.cc founder.cc acknowledged_position.cc rollback_detector.cc
+  SOURCES founding.cc founding_text.cc founder.cc acknowledged_position.cc roster.cc rollback_detector.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.files
-    lockstep.runtime.peers.peers)
+    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
+    lockstep.runtime.files lockstep.runtime.peers.peers)
 lockstep_library(lockstep.runtime.buffer_budget
   DIRECTORY runtime
   SOURCES buffer_budget.cc
@@ -287,9 +287,9 @@ lockstep_library(lockstep.runtime.storage.shared_log.main.group
     lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.storage.wal.record)
 lockstep_library(lockstep.runtime.multi.main.group
   DIRECTORY runtime/multi
-  SOURCES group_set_options.cc tick_scheduler.cc log_budget.cc group_set.cc process_directory.cc replica.cc
-    replica_files.cc replica_records.cc replica_removal.cc replica_table.cc
-  PARTS 1
+  SOURCES group_set_options.cc tick_scheduler.cc log_budget.cc group_set.cc bulk_identity.cc kind_guard.cc
+    process_directory.cc replica.cc replica_files.cc replica_records.cc replica_removal.cc replica_table.cc
+  PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
     lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
     lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
@@ -537,8 +537,8 @@ lockstep_library(lockstep.server.zookeeper.files.main.group
     lockstep.server.etcd.files.main.group pkg:snappy pkg:zlib)
 lockstep_library(lockstep.server.member.main.group
   DIRECTORY server/member
-  SOURCES join.cc member_file.cc members_page.cc etcd_advice.cc introduction.cc keys_on_disk.cc survivor.cc
-    member_data.cc service_options.cc networks.cc auth_token.cc auto_compaction.cc full_disk_batch.cc
+  SOURCES join.cc member_file.cc members_page.cc etcd_advice.cc introduction.cc keys_on_disk.cc former_sessions.cc
+    survivor.cc member_data.cc service_options.cc networks.cc auth_token.cc auto_compaction.cc full_disk_batch.cc
     certificate_monitor.cc client_servers.cc daemon.cc bootstrap_monitor.cc health_pages.cc member_book.cc
     member_monitor.cc metrics_page.cc node_monitor.cc pages.cc publication.cc refusals.cc service_monitor.cc
     space_guard.cc zookeeper_port.cc etcd_replay.cc backup_file.cc zookeeper_import.cc restore_finish.cc restore.cc
@@ -690,7 +690,8 @@ lockstep_library(lockstep.runtime.machine.map_machine
 lockstep_library(lockstep.runtime.storage.blobs.file_data_store
   DIRECTORY runtime/storage/blobs
   SOURCES file_data_store.cc
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.log lockstep.runtime.files)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.log lockstep.runtime.crc32c
+    lockstep.runtime.files)
 lockstep_library(lockstep.sim.full.wires.group
   DIRECTORY sim/full
   SOURCES wires.cc
@@ -817,7 +818,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
     runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
     runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
-    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/machine_calls.h
+    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
     runtime/driver/memory_cluster.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
     runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
@@ -837,59 +838,61 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
     runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
     runtime/group/bootstrap/position_store.h runtime/group/bootstrap/rollback_detector.cc
-    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h
-    runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
-    runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
-    runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h runtime/machine/exceptions.h
-    runtime/machine/file_machine.cc runtime/machine/file_machine.h runtime/machine/forwarding_machine.h
-    runtime/machine/map_machine.cc runtime/machine/map_machine.h runtime/machine/position_row.h
-    runtime/machine/rest_of_source.h runtime/machine/retired.h runtime/machine/session_format.cc
-    runtime/machine/session_format.h runtime/machine/sessions.cc runtime/machine/sessions.h
-    runtime/machine/state_machine.h runtime/machine/text_source.h runtime/memory/memory_clock.cc
-    runtime/memory/memory_clock.h runtime/memory/memory_entropy.h runtime/memory/memory_files.cc
-    runtime/memory/memory_files.h runtime/memory/memory_log.cc runtime/memory/memory_log.h
-    runtime/memory/memory_messages.h runtime/memory/memory_network.cc runtime/memory/memory_network.h
-    runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h runtime/multi/environment.h
-    runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
-    runtime/multi/group_set_options.h runtime/multi/log_budget.cc runtime/multi/log_budget.h
-    runtime/multi/process_directory.cc runtime/multi/process_directory.h runtime/multi/replica.cc
-    runtime/multi/replica.h runtime/multi/replica_files.cc runtime/multi/replica_files.h
-    runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
-    runtime/multi/replica_removal.cc runtime/multi/replica_table.cc runtime/multi/replica_table.h
-    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/placement/leader_balancer.cc
-    runtime/multi/placement/leader_balancer.h runtime/multi/placement/placement.cc runtime/multi/placement/placement.h
-    runtime/multi/placement/replica_mover.cc runtime/multi/placement/replica_mover.h
-    runtime/multi/transport/catch_up_limiter.cc runtime/multi/transport/catch_up_limiter.h
-    runtime/multi/transport/multi_transport.cc runtime/multi/transport/multi_transport.h
-    runtime/multi/transport/records.cc runtime/multi/transport/records.h runtime/multi/transport/replica_catch_up.cc
-    runtime/multi/transport/replica_id.h runtime/multi/transport/replica_transport.cc
-    runtime/multi/transport/replica_transport.h runtime/multi/transport/send_queues.cc
-    runtime/multi/transport/send_queues.h runtime/objects/chunk_exchange.cc runtime/objects/chunk_exchange.h
-    runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h runtime/objects/chunk_pins.cc
-    runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc runtime/objects/chunk_store.h runtime/objects/fields.h
-    runtime/objects/object_format.cc runtime/objects/object_format.h runtime/objects/object_machine.cc
-    runtime/objects/object_machine.h runtime/objects/object_options.h runtime/objects/object_reader.cc
-    runtime/objects/object_reader.h runtime/objects/object_replica.cc runtime/objects/object_replica.h
-    runtime/objects/object_snapshots.cc runtime/objects/object_snapshots.h runtime/objects/object_state.cc
-    runtime/objects/object_state.h runtime/objects/object_table.cc runtime/objects/object_table.h
-    runtime/objects/reclaimer.cc runtime/objects/reclaimer.h runtime/objects/replica_host.h
-    runtime/objects/scrubber.cc runtime/objects/scrubber.h runtime/objects/space_guard.cc
-    runtime/objects/space_guard.h runtime/objects/state_encoding.cc runtime/peers/group_transport.h
-    runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
-    runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/topic.h runtime/rocks/background_work.h
-    runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc
-    runtime/rocks/disk_tables.h runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h
-    runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h
-    runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h
-    runtime/rocks/state_files.cc runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc
-    runtime/rocks/state_folders.cc runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc
-    runtime/rocks/storage_environment.h runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h
-    runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc
-    runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h
-    runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc
-    runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h
-    runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h runtime/storage/shared_log/committer.cc
-    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h
+    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/client_addresses.cc
+    runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
+    runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
+    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
+    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
+    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
+    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
+    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
+    runtime/memory/memory_clock.cc runtime/memory/memory_clock.h runtime/memory/memory_entropy.h
+    runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
+    runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
+    runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
+    runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h runtime/multi/environment.h runtime/multi/group_id.h
+    runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
+    runtime/multi/group_set_options.h runtime/multi/kind_guard.cc runtime/multi/kind_guard.h
+    runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/process_directory.cc
+    runtime/multi/process_directory.h runtime/multi/replica.cc runtime/multi/replica.h runtime/multi/replica_files.cc
+    runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
+    runtime/multi/replica_records.h runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
+    runtime/multi/replica_table.h runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h
+    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
+    runtime/multi/placement/replica_mover.h runtime/multi/transport/catch_up_limiter.cc
+    runtime/multi/transport/catch_up_limiter.h runtime/multi/transport/multi_transport.cc
+    runtime/multi/transport/multi_transport.h runtime/multi/transport/records.cc runtime/multi/transport/records.h
+    runtime/multi/transport/replica_catch_up.cc runtime/multi/transport/replica_id.h
+    runtime/multi/transport/replica_transport.cc runtime/multi/transport/replica_transport.h
+    runtime/multi/transport/send_queues.cc runtime/multi/transport/send_queues.h runtime/objects/chunk_exchange.cc
+    runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h
+    runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc
+    runtime/objects/chunk_store.h runtime/objects/fields.h runtime/objects/object_format.cc
+    runtime/objects/object_format.h runtime/objects/object_machine.cc runtime/objects/object_machine.h
+    runtime/objects/object_options.h runtime/objects/object_reader.cc runtime/objects/object_reader.h
+    runtime/objects/object_replica.cc runtime/objects/object_replica.h runtime/objects/object_snapshots.cc
+    runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
+    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/reclaimer.cc
+    runtime/objects/reclaimer.h runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
+    runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
+    runtime/peers/group_transport.h runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h
+    runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
+    runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
+    runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
+    runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h runtime/rocks/rocksdb_options.cc
+    runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
+    runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
+    runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
+    runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
+    runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc
+    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
+    runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
+    runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
+    runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
+    runtime/storage/packs/pack_writer.h runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
+    runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
     runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
     runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc
@@ -964,9 +967,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/certificate_monitor.cc server/member/certificate_monitor.h server/member/client_servers.cc
     server/member/client_servers.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
     server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
-    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/health_pages.cc
-    server/member/health_pages.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
-    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
+    server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
+    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
+    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
     server/member/member_server.cc server/member/member_server.h server/member/members_page.cc
@@ -1213,7 +1217,8 @@ lockstep_library(lockstep.sim.shrink.main.group
   LINKS lockstep.sim.main.group lockstep.sim.run lockstep.sim.script.main.group lockstep.spec.properties.main.group)
 lockstep_library(lockstep.sim.incident.main.group
   DIRECTORY sim/incident
-  SOURCES member.cc incident.cc order.cc window.cc schedule.cc story.cc leadership.cc forced_restart.cc
+  SOURCES member.cc incident.cc order.cc window.cc excerpt.cc reenactment.cc schedule.cc story.cc leadership.cc
+    forced_restart.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.effect
     lockstep.core.fingerprint lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
@@ -1485,7 +1490,7 @@ lockstep_program(lockstep-fuzz
     lockstep.sim.member.main.group)
 lockstep_library(lockstep.server.lockstepd.main.group
   DIRECTORY server/lockstepd
-  SOURCES flag_table.cc flags.cc log_file.cc zookeeper_flags.cc flag_settings.cc restore_flags.cc
+  SOURCES flag_table.cc flags.cc plain_text.cc log_file.cc zookeeper_flags.cc flag_settings.cc restore_flags.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
     lockstep.runtime.codec.main.group lockstep.runtime.posix.main.group lockstep.server.member.posix.main.group
