@@ -142,8 +142,8 @@ class Group final : public Consensus {
 
   // Writes a backup of this node's state to the root of `destination` (see backup.h). The caller must keep
   // `destination` alive until the group is destroyed. If `level` is kStale, the backup needs no quorum and holds
-  // whatever the node has applied. Otherwise it includes everything committed before the call. The answer has the log
-  // index of the saved state.
+  // all that the node has stored: its state, and the later log entries, committed or not. Otherwise it includes
+  // everything committed before the call. The answer has the log index of the saved state.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
   // Makes all members compare their states (state_comparison.h). Only the leader accepts the request. The answer is OK
   // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
