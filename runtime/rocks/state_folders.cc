@@ -40,6 +40,17 @@ bool IsOfCreatedDatabase(std::string_view name) {
          (name.starts_with("MANIFEST-") && name != "MANIFEST-000001");
 }
 
+// Returns true if RocksDB or this file's functions give such a name to a file of a database.
+bool IsDatabaseFile(std::string_view name) {
+  constexpr std::string_view kNames[] = {"CURRENT", "CURRENT.part", "IDENTITY", "LOCK", "LOG"};
+  constexpr std::string_view kPrefixes[] = {"LOG.old.", "MANIFEST-", "OPTIONS-", kUnfinished};
+  constexpr std::string_view kExtensions[] = {".blob", ".dbtmp", ".log", ".sst", ".sst.trash"};
+  const size_t digits = std::min(name.find_first_not_of("0123456789"), name.size());
+  return std::ranges::count(kNames, name) != 0 ||
+         std::ranges::any_of(kPrefixes, [name](std::string_view prefix) { return name.starts_with(prefix); }) ||
+         (digits != 0 && std::ranges::count(kExtensions, name.substr(digits)) != 0);
+}
+
 bool IsCopy(std::string_view name) { return name.starts_with(kCopy); }
 
 bool IsDatabaseOrCheckpoint(std::string_view name) { return NumberOf(name) != 0 || IsCopy(name); }
@@ -110,7 +121,7 @@ rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder) {
   rocksdb::Status status = List(env, folder, names);
   bool is_empty = true;
   for (const std::string& name : names) {
-    if (IsDatabaseOrCheckpoint(name)) {
+    if (!IsDatabaseFile(name)) {
       is_empty = false;
     } else if (status.ok()) {
       status = env.DeleteFile(folder + "/" + name);

@@ -45,7 +45,7 @@ rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);
 // Removes a database or checkpoint directory with all its contents.
 rocksdb::Status RemoveDirectory(rocksdb::Env& env, const std::string& folder);
-// Works like RemoveDirectory, but keeps nested database and checkpoint directories.
+// Removes the files of the database in `folder`. Nested databases, checkpoints and the user's own files stay.
 rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder);
 
 // Copies the first `size` bytes of a file.
