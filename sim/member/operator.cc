@@ -33,8 +33,7 @@ constexpr int64_t kRefusalReportMicros = 1'200'000;
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
-// Once per second, a leader records the log positions that its peers have acknowledged, in order to detect disk
-// rollbacks. This wait is long enough for it to do so.
+// The members report their log positions to each other several times during this wait.
 constexpr int64_t kPositionSampleMicros = 1'200'000;
 
 bool HasStored(const Host& host, const NodeSet& voters) {
@@ -336,10 +335,12 @@ bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
   if (copy.host == nullptr || copy.host->generation() != copy.generation || !fleet_.IsMember(*copy.host)) return false;
   const auto knows_more = [&copy](const Host* leader) {
     const State* const state = leader->state();
-    return leader->is_listening() && state->role == Role::kLeader && state->commit_index > copy.last_index &&
-           std::ranges::any_of(state->leading.peers, [&copy](const Peer& peer) {
-             return peer.id == copy.host->node_id() && peer.progress.match_index > copy.last_index;
-           });
+    if (!leader->is_listening() || state->role != Role::kLeader || state->commit_index <= copy.last_index) return false;
+    // A leader's followers know its position from its reports.
+    const auto has_more = [&copy, leader](const Peer& peer) {
+      return (leader == copy.host || peer.id == copy.host->node_id()) && peer.progress.match_index > copy.last_index;
+    };
+    return state->storage.durable_index > copy.last_index && std::ranges::any_of(state->leading.peers, has_more);
   };
   return copy.host->can_be_stopped() && std::ranges::any_of(fleet_.Members(), knows_more);
 }

@@ -17,9 +17,8 @@ namespace {
 
 // While one group is stalled, the other groups must serve requests within this many election timeouts.
 constexpr int64_t kStallTimeouts = 60;
-// About once a second, a leader records the log positions that its followers have acknowledged, in order to detect
-// disk rollbacks. This wait covers one such update.
-constexpr int64_t kAcknowledgementsRecordedMicros = 1'200'000;
+// The replicas report their log positions to each other once per election timeout. This many cover a report.
+constexpr int64_t kReportTimeouts = 3;
 // To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
 // files.
 constexpr size_t kRotStride = 37;
@@ -292,17 +291,16 @@ bool Recovery::ServeBesideStalledGroup() {
 
 // ---- Rolling a disk back to an older copy.
 
-// Rolls a server's disk back to `copy`, and checks that its outdated replicas stop. Replicas that were leaders
-// before the rollback are exempt, because only a leader records what the other replicas have acknowledged.
+// Rolls a server's disk back to `copy`, and checks that its outdated replicas stop.
 bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   Host& host = hosts_[copy.process.number - 1];
-  steps_.Sleep(kAcknowledgementsRecordedMicros);
   Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
+  steps_.Sleep(kReportTimeouts * context_.election_micros());
   if (!Finish("Liveness")) return false;
   std::map<GroupId, std::pair<NodeId, Index>> acknowledged;
   for (const GroupRecord* group : context_.OpenGroups()) {
     const runtime::Group* const replica = host.FindWorking(group->id);
-    if (replica == nullptr || replica->state().role == Role::kLeader || group->voters.size() < 3) continue;
+    if (replica == nullptr || group->voters.size() < 2) continue;
     acknowledged[group->id] = {replica->state().id, replica->state().applied_index};
   }
   context_.Log(host.number(), "gets an older copy of its disk");
@@ -310,8 +308,8 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   host.ReplaceDisk(copy.disk);
   while (!world_.failed() && host.groups() == nullptr) run_next_task_();
   if (world_.failed()) return false;
-  // Skip groups with fewer than three voters. Also skip groups in which the rolled-back replica is the only voter of
-  // its old configuration, because such a replica elects itself before any peer can detect the rollback.
+  // A group with fewer than three voters has no majority without the rolled-back replica. A replica that is the only
+  // voter of its old configuration must stop too, but may answer clients until a peer reaches it.
   std::vector<GroupRecord*> unaffected = context_.OpenGroups();
   std::erase_if(unaffected, [&host](const GroupRecord* group) {
     const runtime::Group* const replica = host.FindWorking(group->id);
