@@ -45,7 +45,7 @@ absl::StatusOr<SharedBytes> ReadRecord(const File& file, const std::string& path
 struct RecoveredPack {
   std::vector<Record> records;  // The records are in ascending order of offset.
   uint64_t file_bytes = 0;
-  bool needs_index = false;  // If true, a scan has found all of the pack's records, so an index should be written.
+  bool needs_index = false;      // If true, a scan has found all of the pack's records, so an index should be written.
   bool is_accounted_for = true;  // If false, some bytes of the file are not part of a complete record.
   uint64_t written_bytes = 0;
 };
