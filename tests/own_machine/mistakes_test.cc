@@ -22,8 +22,9 @@ using ::testing::AllOf;
 using ::testing::AnyOf;
 using ::testing::HasSubstr;
 
-std::string FailureOf(const auto& application) {
-  return Fuzz(application, {.seeds = 200, .output = testing::TempDir() + "/mistakes"}).failure;
+std::string FailureOf(const auto& application, uint64_t start_seed = 1) {
+  return Fuzz(application, {.start_seed = start_seed, .seeds = 200, .output = testing::TempDir() + "/mistakes"})
+      .failure;
 }
 
 template <typename Machine>
@@ -217,11 +218,14 @@ class ForgetfulApplication : public DiskIdApplication {
 };
 
 TEST(MistakesTest, ACounterThatIsNotReloadedFromDiskTables) {
-  // Either message can appear. The seed decides whether the restarted state machine is first compared with another
-  // node or with its own state on disk.
-  EXPECT_THAT(FailureOf(ForgetfulApplication()),
-              AllOf(testing::AnyOf(HasSubstr("StatesAgreeProp"), HasSubstr("DiskMatchesState")),
-                    HasSubstr("first differ at offset ")));
+  // The seed decides whether the restarted state machine first gives a wrong reply, or is first compared with another
+  // node or with its own state on disk. A comparison must show where the states differ.
+  std::string failure = FailureOf(ForgetfulApplication());
+  for (uint64_t seed = 2; seed <= 20 && failure.find("RepliesAgreeProp") != std::string::npos; ++seed) {
+    failure = FailureOf(ForgetfulApplication(), seed);
+  }
+  EXPECT_THAT(failure, AllOf(AnyOf(HasSubstr("StatesAgreeProp"), HasSubstr("DiskMatchesState")),
+                             HasSubstr("first differ at offset ")));
 }
 
 class OpensARealDirectory final : public DiskIdApplication {
