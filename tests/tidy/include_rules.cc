@@ -100,7 +100,7 @@ const std::vector<IncludeRule>& IncludeRules() {
        {},
        false},
       {"tests/", {""}, {""}, {}, true},
-      {"tools/package/", {}, {}, {}, false},
+      {"tools/package/", {}, {}, {}, true},
       {"tools/cc/", {"tools/cc/"}, {"absl/", "gmock/", "google/protobuf/", "gtest/"}, {}, false},
   };
   return rules;
