@@ -86,8 +86,9 @@ class Reenactment {
   bool Do(const Directive& line) {
     if (stage_.violation().has_value()) return false;
     absl::StatusOr<Directive> done = stage_.Do(line);
-    if (done.ok()) lines_.push_back(*std::move(done));
-    return done.ok();
+    if (!done.ok()) return false;
+    lines_.push_back(*std::move(done));
+    return true;
   }
   bool Do(Verb verb, uint32_t node) { return Do(ScenarioLine(verb, node)); }
 

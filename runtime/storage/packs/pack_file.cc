@@ -207,9 +207,10 @@ absl::StatusOr<RecoveredPack> RecoverPack(Files& files, const std::string& direc
   const auto index = ReadWholeFile(files, index_path, kIndexBytesMax);
   auto records = index.ok() ? DecodeIndex(id, *index) : absl::DataLossError("the index cannot be read");
   if (absl::IsFailedPrecondition(records.status())) return InFile(index_path, records.status());
-  if (records.ok()) pack.records = *std::move(records);
+  const bool has_index = records.ok();
+  if (has_index) pack.records = *std::move(records);
   // An index says nothing about the bytes that it does not cover. It may have been written for a truncated copy.
-  if (!records.ok() || CoveredBytes(pack.records) < pack.file_bytes) {
+  if (!has_index || CoveredBytes(pack.records) < pack.file_bytes) {
     if (absl::Status status = RecoverByScan(**file, path, id, pack); !status.ok()) return status;
   }
   for (Record& record : pack.records) record.torn = record.torn || record.end() > pack.file_bytes;
