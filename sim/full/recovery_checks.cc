@@ -222,9 +222,10 @@ std::string CheckRestore(Application& application, runtime::MemoryDisk backup, r
     std::unique_ptr<runtime::StateMachine> machine = is_durable ? nullptr : application.MakePlainMachine(nullptr);
     return machine != nullptr ? std::move(machine) : application.MakePlainMachine(&own);
   };
-  if (const absl::Status plain = SoloNode(laboratory, disk).Start(options, make, MachineKind::kPlain);
-      !absl::IsFailedPrecondition(plain)) {
-    return Problem("a plain machine on restored data with sessions", plain);
+  // A backup at index 0 has no state, and a directory without any command may be opened by either kind of machine.
+  if (index != 0) {
+    const absl::Status plain = SoloNode(laboratory, disk).Start(options, make, MachineKind::kPlain);
+    if (!absl::IsFailedPrecondition(plain)) return Problem("a plain machine on restored data with sessions", plain);
   }
   SoloNode node(laboratory, disk);
   status = node.Start(options, make, MachineKind::kSessions, version);
