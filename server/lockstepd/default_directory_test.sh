@@ -10,4 +10,4 @@ status=0
 timeout 40 "$lockstepd" --name=m1 --listen-{client,peer}-urls=http://127.0.0.1:0 2>log || status=$?
 cat log
 [[ $status -eq 1 && ! -e m1.lockstep ]]
-grep -q 'lockstepd restore m1.etcd ' log
+grep -q 'lockstepd restore [^ ]*/m1.etcd ' log

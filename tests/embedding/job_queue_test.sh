@@ -32,7 +32,7 @@ expect "$job wash the car" "$(ask take)"
 operate 'backup saved'
 expect ok "$answer"
 operate 'backup saved'
-expect 'saved is not an empty directory: choose a new one' "$answer"
+expect "$(pwd -P)/saved is not an empty directory: choose a new one" "$answer"
 operate compare
 expect ok "$answer"
 expect cleared "$(ask clear)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Znodes and their sessions survive what operators do: restarts, engine switches, new members, backups and recovery."""
+"""Znodes survive restarts, engine switches, new members, backups and recovery. Sessions survive the first three."""
 import json
 import shutil
 import subprocess
@@ -9,6 +9,10 @@ from members import BEYOND_THE_LOG, HOST, PROGRAM, MemberTest, peer_url, wait_fo
 from znodes import EPHEMERAL, QUOTA_EXCEEDED, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
 
 NODES = 200
+
+
+def persistent(nodes):
+    return {path: value for path, value in nodes.items() if path != '/ephemeral'}
 
 
 class ZnodesTest(MemberTest):
@@ -26,6 +30,10 @@ class ZnodesTest(MemberTest):
     def assert_tree(self, member, handshake, expected):
         with resume(member, handshake) as session:
             self.assertEqual(tree(session), expected)
+
+    def assert_has_ended(self, member, handshake, **fields):
+        with self.assertRaisesRegex(AssertionError, 'the session has ended'):
+            resume(member, handshake, **fields)
 
     def etcdctl(self, member, *arguments):
         subprocess.run(['etcdctl', f'--endpoints=http://{HOST}:{member.port}', '--command-timeout=90s', *arguments],
@@ -73,8 +81,9 @@ class ZnodesTest(MemberTest):
         for member in first, new, survivor:
             member.kill()
         survivor.flags.append('--force-new-cluster')
-        with resume(survivor.start(), handshake) as session:
-            self.assertEqual(tree(session), expected)
+        with connect(survivor.start()) as session:
+            self.assert_has_ended(survivor, handshake)
+            self.assertEqual(persistent(tree(session)), persistent(expected))
             self.assertEqual(session.call(Op.GET_DATA, '/zookeeper/config').value[0].count(b'server.'), 1)
 
     def check_backup(self, form, engine):
@@ -97,9 +106,10 @@ class ZnodesTest(MemberTest):
         restore()
         self.assertIsNone(try_connect(member, session=handshake.session, password=handshake.password, zxid=seen))
         restore('--bump-revision=1000', '--mark-compacted')
-        with resume(member, handshake, zxid=seen) as session:
+        self.assert_has_ended(member, handshake, zxid=seen)
+        with connect(member, zxid=seen) as session:
             wait_for(lambda: session.call(Op.EXISTS, '/abandoned').error, 'a restored session to expire')
-            self.assertEqual(tree(session), expected)
+            self.assertEqual(persistent(tree(session)), persistent(expected))
         return member
 
     def test_a_backup_in_etcds_form(self):
