@@ -129,11 +129,13 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
   if (!is_marked.ok()) return is_marked.status();
   // An unmarked directory is refused below, with better advice.
   const auto is_bound = CheckBulkIdentity(environment.files, *data, *has_identity && *is_marked);
-  if (!is_bound.ok() && *has_identity) return is_bound.status();
+  if (!is_bound.ok()) {
+    // If the log's disk is missing, the error must say so instead of blaming the bulk directory.
+    const absl::Status lost = *has_identity ? absl::OkStatus() : CheckProcessIsNew(environment);
+    return lost.ok() ? is_bound.status() : lost;
+  }
   auto log = OpenOrCreateLog(environment, MakeLogOptions(options), /*may_create=*/!*has_identity);
   if (!log.ok()) return log.status();
-  // If the log's disk is missing, the error above says so, and this one would blame the wrong directory.
-  if (!is_bound.ok()) return is_bound.status();
   const bool is_new = !*has_identity && (*log)->LiveGroups().empty();
   if (!is_new && !*is_marked) {
     return absl::FailedPreconditionError(absl::StrCat(
