@@ -5,6 +5,7 @@
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 folder="$3"
+# shellcheck source=/dev/null
 source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 
