@@ -32,13 +32,13 @@ using runtime::RecordingFile;
 
 constexpr int64_t kHttpTimeoutMicros = 10'000'000;
 
-// A Source provides the files of a recording, from a directory or over HTTP.
-struct Source {
+// A RecordingSource provides the files of a recording, from a directory or over HTTP.
+struct RecordingSource {
   std::function<absl::StatusOr<std::vector<RecordingFile>>()> list;
   std::function<absl::StatusOr<std::string>(const std::string& name, uint64_t from)> read;
 };
 
-Source DirectorySource(const std::string& path) {
+RecordingSource DirectorySource(const std::string& path) {
   std::string directory = path;
   for (const char* below : {"/recording", "/member/recording"}) {
     if (std::filesystem::is_directory(path + below)) directory = path + below;
@@ -67,7 +67,7 @@ absl::StatusOr<std::string> Get(const std::string& address, const std::string& p
   return page;
 }
 
-Source UrlSource(const std::string& url) {
+RecordingSource UrlSource(const std::string& url) {
   std::string address = url.substr(url.find("//") + 2);
   address.resize(std::min(address.size(), address.find('/')));
   return {[address]() -> absl::StatusOr<std::vector<RecordingFile>> {
@@ -82,7 +82,7 @@ Source UrlSource(const std::string& url) {
 
 // Concatenates the recording's files that were last modified at or after `since` (Unix seconds) into `output`.
 // Returns the number of bytes saved.
-absl::StatusOr<uint64_t> Save(const Source& source, int64_t since, const std::string& output) {
+absl::StatusOr<uint64_t> Save(const RecordingSource& source, int64_t since, const std::string& output) {
   const auto files = source.list();
   if (!files.ok()) return files.status();
   std::ofstream out(output, std::ios::binary | std::ios::trunc);

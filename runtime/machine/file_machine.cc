@@ -17,7 +17,7 @@ namespace {
 // A file consists of this magic number, a checksum of all that follows, the log position, the metadata rows (Note) and
 // the serialized state.
 constexpr std::string_view kMagic = "LKSTPST1";
-constexpr size_t kHeadBytes = 12;
+constexpr size_t kFileHeadBytes = 12;
 constexpr std::string_view kPrefix = "state-";
 constexpr uint64_t kStateBytesMax = uint64_t{1} << 30;
 constexpr const char* kCheckpointForm = "lockstep.FileMachine 1";
@@ -93,9 +93,9 @@ struct Saved {
 
 // Returns nullopt if the file is incomplete or damaged.
 std::optional<Saved> Decode(std::string_view in) {
-  if (in.size() < kHeadBytes || !in.starts_with(kMagic)) return std::nullopt;
+  if (in.size() < kFileHeadBytes || !in.starts_with(kMagic)) return std::nullopt;
   const auto crc = LoadLittle<uint32_t>(in.data() + kMagic.size());
-  in.remove_prefix(kHeadBytes);
+  in.remove_prefix(kFileHeadBytes);
   if (Crc32c(in) != crc) return std::nullopt;
   Saved saved;
   saved.last.index = TakeNumber(in);

@@ -6,6 +6,8 @@
 namespace lockstep::sim::explore {
 namespace {
 
+using explore::Renamed;  // The overloads below must not hide the public ones in a unity build.
+
 NodeSet Renamed(const NodeSet& set, const Permutation& permutation) {
   NodeSet renamed;
   for (NodeId id : set) renamed.insert(explore::Renamed(id, permutation));

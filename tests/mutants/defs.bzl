@@ -5,11 +5,7 @@ load("//tools/cc:defs.bzl", "cc_binary")
 # In any other package, a unity build would define the patched file's symbols again, and inline the original's code. There
 # a mutant links one object per file, and the linker keeps the first definition of each symbol, which is the patched one.
 _WITHOUT_UNITY_LIBRARIES = [
-    "//client",
     "//core",
-    "//runtime/machine",
-    "//runtime/peers",
-    "//runtime/storage/blobs",
     "//runtime/storage/wal",
     "//server/common",
 ]

@@ -9,34 +9,44 @@ load(":defs.bzl", "cc_binary", "cc_library", "with_seed")
 # rebuild after every edit.
 _SOURCES_PER_PART = 10
 
-_GROUP_TAG = "unity_group="
+_LIBRARY_TAG = "unity_library"
 _TEST_TAG = "unity_test"
 _GTEST_MAIN = "@com_google_googletest//:gtest_main"
 
-def _link_only_impl(ctx):
-    return [CcInfo(linking_context = ctx.attr.library[CcInfo].linking_context)]
+def _part_count(sources):
+    return (len(sources) + _SOURCES_PER_PART - 1) // _SOURCES_PER_PART
 
-# Forwards a library's objects without its headers, so a target still sees only the headers that it depends on.
-_link_only = rule(implementation = _link_only_impl, attrs = {"library": attr.label(providers = [CcInfo])})
+def _join(name, mode, sources, count):
+    """Generates `count` .cc files that together contain `sources`, and returns their names."""
+    parts = ["%s.%d.cc" % (name, i) for i in range(count)]
+    native.genrule(
+        name = name + ".join",
+        srcs = sources,
+        outs = parts,
+        cmd = "$(location //tools/cc:unity) %s $(SRCS) --parts $(OUTS)" % mode,
+        tools = ["//tools/cc:unity"],
+        tags = ["manual"],
+    )
+    return parts
 
-def unity_library(name, srcs = [], deps = [], group = "main", **arguments):
-    """Declares a cc_library whose sources are compiled together with the other libraries of its group.
+def unity_library(name, srcs = [], extra_parts = 0, joined = True, **arguments):
+    """Declares a cc_library whose sources are compiled together.
 
     Args:
       name: The target's name.
       srcs: The library's .cc files and private headers.
-      deps: The library's dependencies.
-      group: The group within the package. A program that links one library of a group links the whole group and its
-        dependencies, so libraries that some program must not link belong in a group of their own.
+      extra_parts: The number of additional translation units. Two sources that declare the same file-local name are
+        never compiled together, and the build says when it needs more units to keep them apart.
+      joined: If false, each source is compiled alone, so that a planted bug can replace its object file.
       **arguments: Other attributes of cc_library.
     """
-    headers = [source for source in srcs if source.endswith(".h")]
-    native.filegroup(name = name + ".srcs", srcs = [source for source in srcs if source not in headers], tags = ["manual"])
-    native.cc_library(
+    sources = [source for source in srcs if not source.endswith(".h")] if joined else []
+    native.filegroup(name = name + ".srcs", srcs = sources, tags = ["manual"])
+    parts = _join(name, "libraries", sources, _part_count(sources) + extra_parts) if sources else []
+    cc_library(
         name = name,
-        srcs = headers,
-        deps = deps + [":%s.link" % group],
-        tags = [_GROUP_TAG + group],
+        srcs = parts + [source for source in srcs if source not in sources],
+        tags = [_LIBRARY_TAG],
         **arguments
     )
 
@@ -63,41 +73,24 @@ def unity_test(name, srcs, deps, **arguments):
         **with_seed(deps, arguments)
     )
 
-def _part_count(sources):
-    return (len(sources) + _SOURCES_PER_PART - 1) // _SOURCES_PER_PART
-
-def _join(name, mode, sources, count):
-    """Generates `count` .cc files that together contain `sources`, and returns their names."""
-    parts = ["%s.%d.cc" % (name, i) for i in range(count)]
-    native.genrule(
-        name = name + ".join",
-        srcs = sources,
-        outs = parts,
-        cmd = "$(location //tools/cc:unity) %s $(SRCS) --parts $(OUTS)" % mode,
-        tools = ["//tools/cc:unity"],
-        tags = ["manual"],
-    )
-    return parts
-
 def _union(rules, attribute):
     return {value: None for rule in rules for value in rule.get(attribute, [])}.keys()
 
 def _sources(libraries):
     return _union([native.existing_rule(library["name"] + ".srcs") for library in libraries], "srcs")
 
-def _build_group(group, libraries, extra_parts):
-    inside = [":" + library["name"] for library in libraries] + [":%s.link" % group]
-    testonly = any([library.get("testonly") for library in libraries])
-    sources = _sources(libraries)
-    parts = _join(group, "libraries", sources, _part_count(sources) + extra_parts)
-    cc_library(
-        name = group + ".objects",
-        testonly = testonly,
-        srcs = parts + _union(libraries, "srcs") + _union(libraries, "hdrs"),
-        linkopts = _union(libraries, "linkopts"),
-        deps = [dep for dep in _union(libraries, "deps") if dep not in inside],
-    )
-    _link_only(name = group + ".link", testonly = testonly, library = group + ".objects")
+def _alias_headers(library):
+    """Makes the label :NAME stand for the library that has NAME.h, as it did in earlier releases."""
+    for header in library.get("hdrs", []):
+        name = header.lstrip(":")[:-len(".h")]
+        if not native.existing_rule(name):
+            native.alias(
+                name = name,
+                testonly = library.get("testonly", False),
+                actual = library["name"],
+                tags = ["manual"],
+                visibility = library.get("visibility") or None,
+            )
 
 def _build_tests(name, tests):
     cc_binary(
@@ -111,29 +104,19 @@ def _build_tests(name, tests):
     for test in tests:
         native.alias(name = test["name"][:-len(".deps")] + ".program", testonly = True, actual = name)
 
-def unity_build(extra_parts = {}):
-    """Compiles the unity_library and unity_test targets that the package has declared. Call it last.
-
-    Args:
-      extra_parts: The number of additional translation units, by group. Two sources that declare the same file-local
-        name are never compiled together, and the build says when a group needs more units to keep them apart.
-    """
-    groups = {}
-    tests = []
-    for rule in native.existing_rules().values():
-        for tag in rule.get("tags", []):
-            if tag.startswith(_GROUP_TAG):
-                groups.setdefault(tag[len(_GROUP_TAG):], []).append(rule)
-            elif tag == _TEST_TAG:
-                tests.append(rule)
-    for group, libraries in groups.items():
-        _build_group(group, libraries, extra_parts.get(group, 0))
+def unity_build():
+    """Completes the unity_library and unity_test targets that the package has declared. Call it last."""
+    rules = native.existing_rules().values()
+    libraries = [rule for rule in rules if _LIBRARY_TAG in rule.get("tags", [])]
+    tests = [rule for rule in rules if _TEST_TAG in rule.get("tags", [])]
+    for library in libraries:
+        _alias_headers(library)
     count = _part_count(tests)
     for i in range(count):
         _build_tests("tests%d" % i, tests[i * len(tests) // count:(i + 1) * len(tests) // count])
 
     # A mutation test replaces single source files, so it needs one object file per source.
-    shipped = [library for libraries in groups.values() for library in libraries if not library.get("testonly")]
+    shipped = [library for library in libraries if not library.get("testonly")]
     cc_library(
         name = "separate_objects",
         srcs = _sources(shipped),

@@ -81,8 +81,8 @@ def main() -> None:
     for path in (path for part in parts[len(arguments.parts):] for path in part):
         names = {name for other in texts if other != path for name in clashing_names(texts[path], texts[other])}
         shared = ", ".join(sorted(names))
-        sys.exit(f"{path}: other sources of its unity group also declare {shared}; rename these, or raise the "
-                 "group's extra_parts in unity_build()")
+        sys.exit(f"{path}: other sources of its library also declare {shared}; rename these, or raise the "
+                 "library's extra_parts")
     for output, part in zip(arguments.parts, parts):
         Path(output).write_text(join(texts, part), encoding="utf-8")
 

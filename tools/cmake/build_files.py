@@ -11,7 +11,7 @@ RULES = ("alias", "cc_binary", "cc_library", "cc_proto_library", "component", "f
          "unity_library")
 # These functions declare nothing that CMake needs. Any unlisted function is an error, so none is skipped by mistake.
 IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "package_group", "precompiled_header",
-           "sh_binary", "sh_test", "test_suite", "unity_test")
+           "sh_binary", "sh_test", "test_suite", "unity_build", "unity_test")
 # The select() conditions with these names depend on the CPU architecture. Every other condition is treated as false.
 PROCESSORS = ("x86_64", "aarch64")
 
@@ -35,14 +35,6 @@ class Rule:
 
     def values(self, attribute: str) -> list[Any]:
         return list(self.attributes.get(attribute, []))
-
-
-@dataclasses.dataclass
-class Package:
-    """The rules of one BUILD.bazel file, and the arguments of its unity_build()."""
-
-    rules: dict[str, Rule] = dataclasses.field(default_factory=dict)
-    extra_parts: dict[str, int] = dataclasses.field(default_factory=dict)
 
 
 def select(branches: dict[str, list[str]]) -> Sequence[str | ForProcessor]:
@@ -72,11 +64,11 @@ class BuildFiles:
     def find(self, label: str, package: str) -> Rule | None:
         """Returns the rule that a label names, following aliases, or None if it names a file."""
         path, name = split_label(label, package)
-        rule = self.package(path).rules.get(name)
+        rule = self.package(path).get(name)
         return self.find(rule.attributes["actual"], path) if rule and rule.kind == "alias" else rule
 
-    def _read(self, path: str) -> Package:
-        package = Package()
+    def _read(self, path: str) -> dict[str, Rule]:
+        package: dict[str, Rule] = {}
         directory = self.root / path
 
         def glob(include: Sequence[str], exclude: Sequence[str] = (), allow_empty: bool = True) -> list[str]:
@@ -87,14 +79,13 @@ class BuildFiles:
 
         def rule(kind: str) -> Callable[..., None]:
             def declare(name: str, **attributes: Any) -> None:
-                package.rules[name] = Rule(kind, path, name, attributes)
+                package[name] = Rule(kind, path, name, attributes)
 
             return declare
 
         names: dict[str, Any] = {kind: rule(kind) for kind in RULES}
         names |= dict.fromkeys(IGNORED, lambda *arguments, **attributes: None)
         names |= {"glob": glob, "select": select}
-        names["unity_build"] = lambda extra_parts={}: package.extra_parts.update(extra_parts)
         macros = {"native": type("Native", (), {"filegroup": staticmethod(names["filegroup"]), "glob": glob})}
         exec((self.root / "tools/deciding_sources.bzl").read_text(), macros)
         names["deciding_sources"] = macros["deciding_sources"]

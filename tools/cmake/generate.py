@@ -71,17 +71,16 @@ class Generator:
         members = (member.partition("=") for member in self.abseil[path.removeprefix("absl/")].split())
         return [f"absl::{module or member}" for member, _, module in members if member == name]
 
-    def dependencies(self, rules: list[Rule]) -> list[str]:
-        """Translates what `rules` depend on, apart from each other, and returns the items to link."""
-        items = [option for rule in rules for option in rule.values("linkopts")]
-        for rule in rules:
-            for label in rule.values("deps") + rule.values("needs"):
-                if label.startswith("@"):
-                    items += self.external(label)
-                elif (dependency := self.build_files.find(label, rule.package)) is None:
-                    raise KeyError(f"//{rule.package}:{rule.name} depends on {label}, which is not a known rule")
-                elif dependency not in rules:
-                    items += self.translate(dependency)
+    def dependencies(self, rule: Rule) -> list[str]:
+        """Translates what `rule` depends on, and returns the items to link."""
+        items = rule.values("linkopts")
+        for label in rule.values("deps") + rule.values("needs"):
+            if label.startswith("@"):
+                items += self.external(label)
+            elif (dependency := self.build_files.find(label, rule.package)) is None:
+                raise KeyError(f"//{rule.package}:{rule.name} depends on {label}, which is not a known rule")
+            else:
+                items += self.translate(dependency)
         return sorted(set(items))
 
     def files(self, label: str, package: str) -> list[str]:
@@ -94,29 +93,21 @@ class Generator:
     def generator_of(self, label: str, package: str) -> Rule | None:
         """Returns the genrule that produces a source, which is named by its rule or by its output."""
         path, name = split_label(label, package)
-        rules = self.build_files.package(path).rules.values()
+        rules = self.build_files.package(path).values()
         return next((rule for rule in rules if rule.kind == "genrule" and name in [rule.name, *rule.values("outs")]),
                     None)
 
     def translate(self, rule: Rule) -> list[str]:
         """Emits a rule's commands once, and returns the items that its dependents link."""
-        group = [rule]
-        name = rule.name
-        if rule.kind == "unity_library":
-            name = rule.attributes.get("group", "main")
-            group = [other for other in self.build_files.package(rule.package).rules.values()
-                     if other.kind == rule.kind and other.attributes.get("group", "main") == name]
-            name += ".group"
-        target = "lockstep." + posixpath.join(rule.package, name).replace("/", ".")
+        target = "lockstep." + posixpath.join(rule.package, rule.name).replace("/", ".")
         if target not in self.translated:
-            self.translated[target] = self.emit(target, group)
+            self.translated[target] = self.emit(target, rule)
         return self.translated[target]
 
-    def emit(self, target: str, rules: list[Rule]) -> list[str]:
-        rule = rules[0]
+    def emit(self, target: str, rule: Rule) -> list[str]:
         if rule.kind == "genrule":
             return self.emit_genrule(target, rule)
-        links = self.dependencies(rules)
+        links = self.dependencies(rule)
         if rule.kind == "component":
             self.commands.append(command("lockstep_component", rule.name, {"LINKS": links}))
             return [f"Lockstep::{rule.name}"]
@@ -126,7 +117,7 @@ class Generator:
             return [target]
 
         arguments: dict[str, list[str]] = {"DIRECTORY": [rule.package], "SOURCES": []}
-        for source in (source for member in rules for source in member.values("srcs") + member.values("hdrs")):
+        for source in rule.values("srcs") + rule.values("hdrs"):
             if isinstance(source, ForProcessor):
                 arguments.setdefault(f"SOURCES_{source.processor}", []).append(source.value)
             elif generator := self.generator_of(source, rule.package):
@@ -135,8 +126,8 @@ class Generator:
                 arguments["SOURCES"].append(source)
         if not arguments["SOURCES"] and rule.kind != "cc_binary":
             return links
-        if rule.kind == "unity_library":
-            extra = self.build_files.package(rule.package).extra_parts.get(rule.attributes.get("group", "main"), 0)
+        if rule.kind == "unity_library" and rule.attributes.get("joined", True):
+            extra = rule.attributes.get("extra_parts", 0)
             arguments["PARTS"] = [str(-(-len(arguments["SOURCES"]) // SOURCES_PER_PART) + extra)]
         arguments |= {"DEFINES": rule.values("local_defines"), "LINKS": links}
         if rule.kind == "cc_binary":
@@ -159,7 +150,7 @@ class Generator:
         return [target]
 
     def generate(self) -> str:
-        roots = [rule for rule in self.build_files.package("").rules.values() if rule.kind == "component"]
+        roots = [rule for rule in self.build_files.package("").values() if rule.kind == "component"]
         for rule in roots + [self.build_files.find(label, "") for label in PROGRAMS]:
             assert rule is not None
             self.translate(rule)

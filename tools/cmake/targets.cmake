@@ -1,197 +1,97 @@
 # tools/cmake/generate.py generated this file from the BUILD.bazel files.
-lockstep_library(lockstep.core.types
+lockstep_library(lockstep.core.core
   DIRECTORY core
-  SOURCES types.cc)
-lockstep_library(lockstep.core.node_set
-  DIRECTORY core
-  SOURCES node_set.cc
-  LINKS absl::inlined_vector lockstep.core.types)
-lockstep_library(lockstep.core.quorum
-  DIRECTORY core
-  SOURCES quorum.cc
-  LINKS absl::inlined_vector lockstep.core.node_set)
-lockstep_library(lockstep.core.configuration
-  DIRECTORY core
-  SOURCES configuration.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.node_set lockstep.core.quorum)
-lockstep_library(lockstep.core.check
-  DIRECTORY core
-  SOURCES check.cc)
-lockstep_library(lockstep.core.log
-  DIRECTORY core
-  SOURCES log.cc
-  LINKS lockstep.core.check lockstep.core.configuration lockstep.core.types)
-lockstep_library(lockstep.core.message
-  DIRECTORY core
-  SOURCES message.cc
-  LINKS absl::status absl::strings lockstep.core.configuration lockstep.core.log lockstep.core.types)
-lockstep_library(lockstep.core.effect
-  DIRECTORY core
-  SOURCES effect.cc
-  LINKS absl::strings lockstep.core.configuration lockstep.core.message lockstep.core.types)
-lockstep_library(lockstep.core.options
-  DIRECTORY core
-  SOURCES options.cc
-  LINKS absl::status)
-lockstep_library(lockstep.core.start
-  DIRECTORY core
-  SOURCES start.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types)
-lockstep_library(lockstep.core.input
-  DIRECTORY core
-  SOURCES input.cc
-  LINKS absl::strings lockstep.core.configuration lockstep.core.message lockstep.core.types)
-lockstep_library(lockstep.core.progress
-  DIRECTORY core
-  SOURCES progress.cc
-  LINKS lockstep.core.configuration lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types)
-lockstep_library(lockstep.core.actions
-  DIRECTORY core
-  SOURCES action.cc apply.cc election.cc following.cc membership.cc read.cc replication.cc snapshot.cc
-    stalled_peers.cc storage.cc transfer.cc
-  LINKS absl::statusor lockstep.core.check lockstep.core.configuration lockstep.core.effect lockstep.core.input
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.progress lockstep.core.types)
-lockstep_library(lockstep.core.step
-  DIRECTORY core
-  SOURCES step.cc
-  LINKS lockstep.core.actions lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types)
+  SOURCES action.cc apply.cc check.cc configuration.cc effect.cc election.cc fingerprint.cc following.cc input.cc
+    log.cc membership.cc message.cc node_set.cc options.cc progress.cc quorum.cc read.cc replication.cc snapshot.cc
+    stalled_peers.cc start.cc step.cc storage.cc transfer.cc types.cc
+  LINKS absl::inlined_vector absl::status absl::statusor absl::strings)
 lockstep_component(core
-  LINKS lockstep.core.start lockstep.core.step)
-lockstep_library(lockstep.spec.linearizability.main.group
+  LINKS lockstep.core.core)
+lockstep_library(lockstep.spec.linearizability.linearizability
   DIRECTORY spec/linearizability
-  SOURCES value.cc history.cc model.cc models/abstract_types.cc models/store.cc access.cc certificate_checker.cc
-    validate.cc witness.cc partition.cc zones.cc frontier.cc frontier_check.cc search.cc state_frontier.cc contest.cc
-    conflict.cc check.cc explain.cc own_history.cc model_check.cc queue.cc
+  SOURCES access.cc certificate_checker.cc check.cc conflict.cc contest.cc explain.cc frontier.cc frontier_check.cc
+    history.cc model.cc model_check.cc models/abstract_types.cc models/store.cc online.cc own_history.cc partition.cc
+    queue.cc revisions.cc search.cc state_frontier.cc validate.cc value.cc witness.cc zones.cc
   PARTS 4
   LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor absl::strings)
 lockstep_component(check
-  LINKS lockstep.spec.linearizability.main.group)
-lockstep_library(lockstep.runtime.files
-  DIRECTORY runtime
-  SOURCES files.cc
-  LINKS absl::status absl::statusor absl::strings)
+  LINKS lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.runtime.crc32c
   DIRECTORY runtime
   SOURCES crc32c_portable.cc
   SOURCES_x86_64 crc32c_x86.cc
   SOURCES_aarch64 crc32c_arm.cc
   SOURCES_other crc32c_any.cc)
-lockstep_library(lockstep.runtime.machine.sessions
-  DIRECTORY runtime/machine
-  SOURCES session_format.cc sessions.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.prometheus_text
+lockstep_library(lockstep.runtime.runtime
   DIRECTORY runtime
-  SOURCES prometheus_text.cc
-  LINKS absl::strings)
+  SOURCES buffer_budget.cc files.cc prometheus_text.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c)
+lockstep_library(lockstep.runtime.machine.machine
+  DIRECTORY runtime/machine
+  SOURCES file_machine.cc map_machine.cc session_format.cc sessions.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.runtime)
 lockstep_protos(lockstep.runtime.codec.codec_proto
   PROTOS runtime/codec/codec.proto)
-lockstep_library(lockstep.runtime.codec.main.group
+lockstep_library(lockstep.runtime.codec.codec
   DIRECTORY runtime/codec
   SOURCES configuration_codec.cc frame.cc hello.cc message_codec.cc
   PARTS 2
-  LINKS absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.log lockstep.core.message lockstep.core.types lockstep.runtime.codec.codec_proto
-    lockstep.runtime.crc32c)
-lockstep_library(lockstep.runtime.storage.blobs.data_log
+  LINKS absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec_proto
+    lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.storage.blobs.blobs
   DIRECTORY runtime/storage/blobs
-  SOURCES data_log.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.storage.snapshots.main.group
-  DIRECTORY runtime/storage/snapshots
-  SOURCES image.cc checkpoint_image.cc file_snapshot_store.cc incoming_image.cc read_ahead.cc stored_checkpoint.cc
+  SOURCES data_log.cc file_data_store.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.runtime.codec.codec_proto lockstep.runtime.codec.main.group lockstep.runtime.crc32c
-    lockstep.runtime.files)
-lockstep_library(lockstep.runtime.driver.main.group
+  LINKS absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.storage.snapshots.snapshots
+  DIRECTORY runtime/storage/snapshots
+  SOURCES checkpoint_image.cc file_snapshot_store.cc image.cc incoming_image.cc read_ahead.cc stored_checkpoint.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.codec.codec_proto lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
-  SOURCES payload_cache.cc requests.cc writes.cc limits.cc applier.cc state_at_start.cc cluster_note.cc
-    restore_machine.cc snapshotter.cc state_exporter.cc log_clock.cc driver.cc driver_effects.cc driver_handover.cc
-    driver_requests.cc
+  SOURCES applier.cc cluster_note.cc driver.cc driver_effects.cc driver_handover.cc driver_requests.cc limits.cc
+    log_clock.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc state_at_start.cc state_exporter.cc
+    writes.cc
   PARTS 2
-  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.start lockstep.core.step lockstep.core.types lockstep.runtime.codec.main.group
-    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.machine.sessions
-    lockstep.runtime.storage.blobs.data_log lockstep.runtime.storage.snapshots.main.group)
-lockstep_library(lockstep.runtime.peers.notice_buffer
-  DIRECTORY runtime/peers
-  SOURCES notice_buffer.cc
-  LINKS lockstep.core.message lockstep.core.types lockstep.runtime.crc32c)
-lockstep_library(lockstep.runtime.peers.outgoing
-  DIRECTORY runtime/peers
-  SOURCES outgoing.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.types lockstep.runtime.codec.main.group)
+  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
+    lockstep.runtime.storage.snapshots.snapshots)
 lockstep_library(lockstep.runtime.peers.peers
   DIRECTORY runtime/peers
-  SOURCES peers.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.message lockstep.core.types
-    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.notice_buffer
-    lockstep.runtime.peers.outgoing)
-lockstep_library(lockstep.runtime.group.bootstrap.main.group
-  DIRECTORY runtime/group/bootstrap
-  SOURCES founding.cc founding_text.cc founder.cc acknowledged_position.cc roster.cc rollback_detector.cc
-  PARTS 2
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.peers.peers)
-lockstep_library(lockstep.runtime.buffer_budget
-  DIRECTORY runtime
-  SOURCES buffer_budget.cc
-  LINKS lockstep.core.types)
-lockstep_library(lockstep.runtime.group.clients.main.group
-  DIRECTORY runtime/group/clients
-  SOURCES client_protocol.cc client_port.cc client_addresses.cc
+  SOURCES notice_buffer.cc outgoing.cc peers.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.buffer_budget
-    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.peers.peers)
-lockstep_library(lockstep.runtime.storage.wal.record
+  LINKS absl::status absl::strings lockstep.runtime.codec.codec lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
+  DIRECTORY runtime/group/bootstrap
+  SOURCES acknowledged_position.cc founder.cc founding.cc founding_text.cc rollback_detector.cc roster.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.group.clients.clients
+  DIRECTORY runtime/group/clients
+  SOURCES client_addresses.cc client_port.cc client_protocol.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.storage.wal.wal
   DIRECTORY runtime/storage/wal
-  SOURCES record.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.log lockstep.core.message
-    lockstep.core.types lockstep.runtime.codec.main.group lockstep.runtime.crc32c)
-lockstep_library(lockstep.runtime.storage.wal.log_index
-  DIRECTORY runtime/storage/wal
-  SOURCES log_index.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.runtime.storage.wal.record)
-lockstep_library(lockstep.runtime.storage.wal.newest_segment
-  DIRECTORY runtime/storage/wal
-  SOURCES newest_segment.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.storage.wal.replay
-  DIRECTORY runtime/storage/wal
-  SOURCES replay.cc
-  LINKS absl::statusor absl::str_format absl::strings lockstep.runtime.files lockstep.runtime.storage.wal.log_index
-    lockstep.runtime.storage.wal.record)
-lockstep_library(lockstep.runtime.storage.wal.log
-  DIRECTORY runtime/storage/wal
-  SOURCES log.cc log_read.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.runtime.storage.wal.log_index lockstep.runtime.storage.wal.newest_segment
-    lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay)
-lockstep_library(lockstep.runtime.group.main.group
+  SOURCES log.cc log_index.cc log_read.cc newest_segment.cc record.cc replay.cc
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.group.group
   DIRECTORY runtime/group
-  SOURCES group_options.cc group.cc group_requests.cc machine_kind.cc kind_exchange.cc cluster_version.cc
-    state_comparison.cc backup.cc members.cc offline_files.cc data_directory.cc new_cluster.cc
-  PARTS 3
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.start
-    lockstep.core.types lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.clients.main.group
-    lockstep.runtime.machine.sessions lockstep.runtime.peers.peers lockstep.runtime.storage.snapshots.main.group
-    lockstep.runtime.storage.wal.log lockstep.runtime.storage.wal.replay)
+  SOURCES backup.cc cluster_version.cc data_directory.cc group.cc group_options.cc group_requests.cc kind_exchange.cc
+    machine_kind.cc members.cc new_cluster.cc offline_files.cc save_snapshot.cc state_comparison.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.peers.peers
+    lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal)
 set(lockstep_script [==[
 digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 {
@@ -217,125 +117,95 @@ lockstep_generated(lockstep.runtime.recording.make_core_build
     core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h)
 lockstep_protos(lockstep.traces.core_proto
   PROTOS traces/core.proto)
-lockstep_library(lockstep.core.fingerprint
-  DIRECTORY core
-  SOURCES fingerprint.cc
-  LINKS lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types)
 lockstep_protos(lockstep.traces.trace_proto
   PROTOS traces/trace.proto
   LINKS lockstep.traces.core_proto)
-lockstep_library(lockstep.traces.main.group
+lockstep_library(lockstep.traces.traces
   DIRECTORY traces
-  SOURCES from_proto.cc to_proto.cc state_from_proto.cc state_to_proto.cc recording_digest.cc frame.cc
-    recording_reader.cc
+  SOURCES frame.cc from_proto.cc recording_digest.cc recording_reader.cc state_from_proto.cc state_to_proto.cc text.cc
+    to_proto.cc writer.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect
-    lockstep.core.fingerprint lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.runtime.crc32c lockstep.traces.core_proto lockstep.traces.trace_proto)
-lockstep_library(lockstep.runtime.recording.ring
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
+    lockstep.traces.core_proto lockstep.traces.trace_proto)
+lockstep_library(lockstep.runtime.recording.recording
   DIRECTORY runtime/recording
-  SOURCES ring.cc
-  LINKS absl::status absl::strings lockstep.runtime.files lockstep.traces.main.group)
-lockstep_library(lockstep.runtime.recording.recorder
-  DIRECTORY runtime/recording
-  SOURCES recorder.cc
-  LINKS absl::status absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.runtime.driver.main.group lockstep.runtime.files
-    lockstep.runtime.recording.make_core_build lockstep.runtime.recording.ring lockstep.traces.main.group
-    lockstep.traces.trace_proto pkg:protobuf)
-lockstep_library(lockstep.runtime.posix.main.group
+  SOURCES recorder.cc ring.cc shared_recorder.cc
+  PARTS 2
+  LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
+    lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
+    lockstep.traces.traces pkg:protobuf)
+lockstep_library(lockstep.runtime.posix.posix
   DIRECTORY runtime/posix
-  SOURCES system_calls.cc event_loop.cc posix_entropy.cc file_calls.cc folders.cc worker.cc io_uring_queue.cc
-    posix_files.cc sync_queue.cc distinguished_name.cc tls.cc tls_credentials.cc name_lookup.cc resolver.cc
-    socket_address.cc open_files.cc connecting.cc tcp_connection.cc tcp_listener.cc tcp_network.cc unix_socket.cc
+  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc name_lookup.cc
+    open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc system_calls.cc
+    tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc worker.cc
   PARTS 3
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.types
-    lockstep.runtime.files pkg:libcrypto pkg:libssl pkg:liburing)
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.runtime pkg:libcrypto
+    pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
-  SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.codec.main.group
-    lockstep.runtime.crc32c lockstep.runtime.driver.main.group lockstep.runtime.files
-    lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.clients.main.group
-    lockstep.runtime.group.main.group lockstep.runtime.peers.peers lockstep.runtime.posix.main.group
-    lockstep.runtime.prometheus_text lockstep.runtime.recording.recorder)
-lockstep_library(lockstep.runtime.node.node_thread
-  DIRECTORY runtime/node
-  SOURCES node_thread.cc observer_thread.cc
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.driver.main.group
-    lockstep.runtime.node.node lockstep.runtime.peers.peers lockstep.runtime.posix.main.group)
+  SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc
+  PARTS 1
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.clients.clients
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.peers.peers
+    lockstep.runtime.posix.posix lockstep.runtime.recording.recording lockstep.runtime.runtime)
 lockstep_component(node
-  LINKS Lockstep::core absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.runtime.machine.sessions lockstep.runtime.node.node_thread lockstep.runtime.posix.main.group)
-lockstep_library(lockstep.runtime.multi.transport.main.group
+  LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
+lockstep_library(lockstep.runtime.multi.transport.transport
   DIRECTORY runtime/multi/transport
   SOURCES catch_up_limiter.cc multi_transport.cc records.cc replica_catch_up.cc replica_transport.cc send_queues.cc
   PARTS 1
-  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.message
-    lockstep.core.types lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.peers)
-lockstep_library(lockstep.runtime.storage.shared_log.main.group
+  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.storage.shared_log.shared_log
   DIRECTORY runtime/storage/shared_log
   SOURCES committer.cc format.cc frame_writer.cc live_index.cc payload_reader.cc recovery.cc replica_log.cc
     rewriter.cc segment_pool.cc shared_log.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.types lockstep.runtime.codec.main.group
-    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.storage.wal.record)
-lockstep_library(lockstep.runtime.multi.main.group
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.wal.wal)
+lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
-  SOURCES group_set_options.cc tick_scheduler.cc log_budget.cc group_set.cc bulk_identity.cc kind_guard.cc
-    process_directory.cc replica.cc replica_files.cc replica_records.cc replica_removal.cc replica_table.cc
+  SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
+    replica.cc replica_files.cc replica_records.cc replica_removal.cc replica_table.cc tick_scheduler.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.clients.main.group
-    lockstep.runtime.group.main.group lockstep.runtime.machine.sessions lockstep.runtime.multi.transport.main.group
-    lockstep.runtime.peers.peers lockstep.runtime.storage.shared_log.main.group
-    lockstep.runtime.storage.snapshots.main.group)
-lockstep_library(lockstep.runtime.multi.placement.main.group
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.clients.clients
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.transport.transport
+    lockstep.runtime.peers.peers lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log
+    lockstep.runtime.storage.snapshots.snapshots)
+lockstep_library(lockstep.runtime.multi.placement.placement
   DIRECTORY runtime/multi/placement
   SOURCES leader_balancer.cc placement.cc replica_mover.cc
   PARTS 1
-  LINKS absl::status absl::strings lockstep.core.check lockstep.core.types lockstep.runtime.driver.main.group
-    lockstep.runtime.multi.main.group lockstep.runtime.multi.transport.main.group
-    lockstep.runtime.storage.shared_log.main.group)
-lockstep_library(lockstep.runtime.posix.pooled.group
+  LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.multi.multi
+    lockstep.runtime.multi.transport.transport lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log)
+lockstep_library(lockstep.runtime.posix.pooled
   DIRECTORY runtime/posix
-  SOURCES worker_pool.cc file_cache.cc pooled_files.cc
+  SOURCES file_cache.cc pooled_files.cc worker_pool.cc
   PARTS 1
-  LINKS -pthread absl::statusor absl::strings lockstep.runtime.files lockstep.runtime.posix.main.group)
-lockstep_library(lockstep.runtime.recording.shared_recorder
-  DIRECTORY runtime/recording
-  SOURCES shared_recorder.cc
-  LINKS absl::status lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.recording.make_core_build lockstep.runtime.recording.recorder
-    lockstep.runtime.recording.ring lockstep.traces.main.group lockstep.traces.trace_proto pkg:protobuf)
-lockstep_library(lockstep.runtime.node.multi.main.group
+  LINKS -pthread absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.node.multi.multi_node
   DIRECTORY runtime/node/multi
   SOURCES linux_process.cc multi_metrics.cc multi_node.cc multi_node_options.cc observers.cc request_queue.cc
   PARTS 1
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.check lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.multi.main.group lockstep.runtime.multi.placement.main.group
-    lockstep.runtime.multi.transport.main.group lockstep.runtime.node.node lockstep.runtime.node.node_thread
-    lockstep.runtime.posix.main.group lockstep.runtime.posix.pooled.group lockstep.runtime.prometheus_text
-    lockstep.runtime.recording.shared_recorder lockstep.runtime.storage.shared_log.main.group)
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.driver.driver
+    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
+    lockstep.runtime.node.node lockstep.runtime.posix.pooled lockstep.runtime.posix.posix
+    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log)
 lockstep_component(groups
-  LINKS Lockstep::node lockstep.runtime.node.multi.main.group)
-lockstep_library(lockstep.runtime.rocks.main.group
+  LINKS Lockstep::node lockstep.runtime.node.multi.multi_node)
+lockstep_library(lockstep.runtime.rocks.rocks
   DIRECTORY runtime/rocks
-  SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc options_file_system.cc
-    rocksdb_options.cc state_files.cc state_files_writes.cc verifying_file_system.cc sorted_files.cc disk_tables.cc
-  PARTS 3
-  LINKS absl::function_ref absl::status absl::statusor lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files
-    pkg:rocksdb)
+  SOURCES deferring_file_system.cc disk_tables.cc options_file_system.cc rocksdb_options.cc sorted_files.cc
+    state_copy.cc state_files.cc state_files_writes.cc state_folders.cc storage_environment.cc
+    verifying_file_system.cc
+  PARTS 2
+  LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
 lockstep_component(disk
-  LINKS Lockstep::node lockstep.runtime.rocks.main.group)
+  LINKS Lockstep::node lockstep.runtime.rocks.rocks)
 lockstep_protos(lockstep.kvsm.api.api_proto
   PROTOS kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto kvsm/api/kv.proto
     kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/store.proto
@@ -343,267 +213,210 @@ lockstep_protos(lockstep.kvsm.api.api_proto
 lockstep_protos(lockstep.kvsm.command_proto
   PROTOS kvsm/command.proto
   LINKS lockstep.kvsm.api.api_proto)
-lockstep_library(lockstep.kvsm.znodes.main.group
+lockstep_library(lockstep.kvsm.znodes.znodes
   DIRECTORY kvsm/znodes
-  SOURCES batch.cc jute.cc request.cc acl.cc commands.cc journal.cc node.cc path.cc planner.cc reads.cc row_format.cc
+  SOURCES acl.cc batch.cc commands.cc journal.cc jute.cc node.cc path.cc planner.cc reads.cc request.cc row_format.cc
     row_loader.cc schemes.cc sessions.cc state.cc tables.cc transaction.cc tree.cc
   PARTS 2
-  LINKS absl::btree absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.check)
-lockstep_library(lockstep.kvsm.main.group
+  LINKS absl::btree absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core)
+lockstep_library(lockstep.kvsm.kvsm
   DIRECTORY kvsm
-  SOURCES errors.cc command.cc auth.cc cluster_version.cc deferred_ranges.cc encoded.cc image.cc key_set.cc keys_of.cc
-    persistence.cc lease_terms.cc leases.cc machine.cc members.cc permission.cc query.cc range_request.cc sorter.cc
+  SOURCES auth.cc cluster_version.cc command.cc deferred_ranges.cc encoded.cc errors.cc image.cc key_set.cc keys_of.cc
+    lease_terms.cc leases.cc machine.cc members.cc permission.cc persistence.cc query.cc range_request.cc sorter.cc
     state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
   PARTS 3
-  LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check
-    lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.znodes.main.group)
-lockstep_library(lockstep.kvsm.memory.main.group
+  LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core
+    lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.znodes.znodes)
+lockstep_library(lockstep.kvsm.memory.memory
   DIRECTORY kvsm/memory
-  SOURCES key_index.cc versions.cc memory_engine.cc
+  SOURCES key_index.cc memory_engine.cc versions.cc
   PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor lockstep.core.check)
-lockstep_library(lockstep.server.etcd.service.kv_machine
-  DIRECTORY server/etcd/service
-  SOURCES kv_machine.cc
-  LINKS absl::function_ref absl::status absl::statusor lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.main.group
-    lockstep.kvsm.memory.main.group lockstep.runtime.crc32c lockstep.runtime.files)
+  LINKS absl::function_ref absl::status absl::statusor lockstep.core.core)
 lockstep_library(lockstep.server.etcd.service.keys
   DIRECTORY server/etcd/service
-  SOURCES keys.cc
-  LINKS absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.kvsm.api.api_proto lockstep.kvsm.main.group lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.server.etcd.service.kv_machine)
+  SOURCES keys.cc kv_machine.cc
+  PARTS 1
+  LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_component(kv
   LINKS Lockstep::node lockstep.server.etcd.service.keys)
-lockstep_library(lockstep.server.kv.types
-  DIRECTORY server/kv
-  SOURCES types.cc
-  LINKS absl::status absl::statusor)
 lockstep_library(lockstep.server.rpc.rpc
   DIRECTORY server/rpc
-  SOURCES rpc.cc
-  LINKS lockstep.core.check)
-lockstep_library(lockstep.server.http.main.group
+  SOURCES memory_rpc.cc rpc.cc
+  PARTS 1
+  LINKS lockstep.core.core)
+lockstep_library(lockstep.server.http.http
   DIRECTORY server/http
-  SOURCES grpc_format.cc http_access.cc send_queue.cc http1_parser.cc websocket.cc http1_request.cc http1_session.cc
-    http2_call.cc http2_session.cc http_connection.cc http_server.cc http2_client.cc shared_port.cc http_get.cc
+  SOURCES grpc_format.cc http1_parser.cc http1_request.cc http1_session.cc http2_call.cc http2_client.cc
+    http2_session.cc http_access.cc http_connection.cc http_get.cc http_server.cc send_queue.cc shared_port.cc
+    websocket.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.types
-    lockstep.runtime.buffer_budget lockstep.server.rpc.rpc pkg:libcrypto pkg:libnghttp2)
-lockstep_library(lockstep.server.kv.main.group
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.runtime lockstep.server.rpc.rpc
+    pkg:libcrypto pkg:libnghttp2)
+lockstep_library(lockstep.server.kv.kv
   DIRECTORY server/kv
   SOURCES backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc local_reads.cc messages.cc
-    operations.cc watch_stream.cc
-  PARTS 1
-  LINKS absl::status absl::strings lockstep.core.check lockstep.core.types lockstep.kvsm.api.api_proto
-    lockstep.kvsm.main.group lockstep.server.http.main.group lockstep.server.kv.types lockstep.server.rpc.rpc
-    pkg:libcrypto)
+    operations.cc types.cc watch_stream.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
+    lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:libcrypto)
 lockstep_library(lockstep.server.member.settings
   DIRECTORY server/member
   SOURCES settings.cc
-  LINKS absl::statusor absl::strings lockstep.kvsm.main.group)
-lockstep_library(lockstep.server.embed.client.group
+  LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
+lockstep_library(lockstep.server.embed.client
   DIRECTORY server/embed
   SOURCES backup_call.cc client.cc dispatcher.cc future.cc handles.cc remote_loop.cc threads.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.runtime.posix.main.group lockstep.server.kv.main.group
-    lockstep.server.kv.types lockstep.server.member.settings)
+  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.server.kv.kv
+    lockstep.server.member.settings)
 lockstep_component(kv_client
-  LINKS Lockstep::kv lockstep.server.embed.client.group)
+  LINKS Lockstep::kv lockstep.server.embed.client)
+lockstep_library(lockstep.kvsm.disk.disk
+  DIRECTORY kvsm/disk
+  SOURCES batches.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc garbage.cc
+    key_cache.cc key_counts.cc loader.cc prefetch.cc records.cc rows.cc tombstones.cc
+  PARTS 2
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm
+    lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
 lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
   PROTOS server/etcd/files/etcd_files.proto)
-lockstep_library(lockstep.server.etcd.files.main.group
+lockstep_library(lockstep.server.etcd.files.files
   DIRECTORY server/etcd/files
   SOURCES bbolt_reader.cc bbolt_writer.cc etcd_backup.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.main.group lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.server.etcd.files.etcd_files_proto)
-lockstep_library(lockstep.kvsm.disk.main.group
-  DIRECTORY kvsm/disk
-  SOURCES key_counts.cc records.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc
-    garbage.cc key_cache.cc loader.cc prefetch.cc rows.cc tombstones.cc batches.cc
-  PARTS 2
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.kvsm.main.group
-    lockstep.runtime.rocks.main.group pkg:rocksdb)
-lockstep_library(lockstep.runtime.group.save_snapshot
-  DIRECTORY runtime/group
-  SOURCES save_snapshot.cc
-  LINKS absl::status absl::statusor lockstep.core.check lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.group.main.group)
-lockstep_library(lockstep.server.telemetry.main.group
-  DIRECTORY server/telemetry
-  SOURCES log_lines.cc process_metrics.cc peer_monitor.cc snapshot_monitor.cc
+  LINKS absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.runtime.runtime
+    lockstep.server.etcd.files.etcd_files_proto)
+lockstep_library(lockstep.server.etcd.restore.restore
+  DIRECTORY server/etcd/restore
+  SOURCES latest_versions.cc plan.cc rendezvous.cc restored_image.cc staging.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
-    lockstep.core.input lockstep.core.types lockstep.kvsm.main.group lockstep.runtime.peers.peers
-    lockstep.runtime.prometheus_text)
-lockstep_library(lockstep.server.common.request_error
-  DIRECTORY server/common
-  SOURCES request_error.cc
-  LINKS absl::status lockstep.runtime.driver.main.group lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.common.fresh_reads
-  DIRECTORY server/common
-  SOURCES fresh_reads.cc
-  LINKS lockstep.core.types lockstep.runtime.driver.main.group lockstep.server.common.request_error
-    lockstep.server.rpc.rpc)
-lockstep_protos(lockstep.server.common.peer_request_proto
-  PROTOS server/common/peer_request.proto)
-lockstep_library(lockstep.server.common.pieces
-  DIRECTORY server/common
-  SOURCES pieces.cc
-  LINKS lockstep.core.types lockstep.server.common.peer_request_proto)
-lockstep_library(lockstep.server.common.peer_calls
-  DIRECTORY server/common
-  SOURCES peer_calls.cc
-  LINKS lockstep.core.types lockstep.server.common.peer_request_proto lockstep.server.common.pieces
-    lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.common.request_router
-  DIRECTORY server/common
-  SOURCES request_router.cc
-  LINKS lockstep.core.types lockstep.runtime.driver.main.group lockstep.server.common.peer_calls
-    lockstep.server.common.request_error lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.etcd.service.main.group
-  DIRECTORY server/etcd/service
-  SOURCES jwt.cc passwords.cc access.cc auth_service.cc cluster_service.cc cluster_versions.cc garbage_collector.cc
-    context.cc corruption_check.cc errors.cc kv_service.cc leaderless.cc leader_duties.cc lease_service.cc line.cc
-    lock_service.cc long_writes.cc maintenance_service.cc prefetcher.cc range_stream.cc request_checks.cc
-    response_budget.cc services.cc submitter.cc slice_scheduler.cc watch_hub.cc watch_service.cc znode_quota.cc
-  PARTS 3
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group lockstep.kvsm.znodes.main.group
-    lockstep.runtime.driver.main.group lockstep.server.common.fresh_reads lockstep.server.common.peer_request_proto
-    lockstep.server.common.pieces lockstep.server.common.request_error lockstep.server.common.request_router
-    lockstep.server.etcd.files.main.group lockstep.server.etcd.service.kv_machine lockstep.server.rpc.rpc pkg:libcrypt
-    pkg:libcrypto pkg:nlohmann_json)
-lockstep_library(lockstep.server.etcd.gateway.main.group
+  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
+    lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.group lockstep.runtime.peers.peers lockstep.runtime.runtime
+    lockstep.runtime.storage.snapshots.snapshots pkg:libcrypto pkg:nlohmann_json)
+lockstep_library(lockstep.server.etcd.files.imports
+  DIRECTORY server/etcd/files
+  SOURCES etcd_entry.cc etcd_log.cc etcd_state.cc
+  PARTS 1
+  LINKS absl::btree absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto
+    lockstep.kvsm.kvsm lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.server.etcd.files.etcd_files_proto
+    lockstep.server.etcd.files.files lockstep.server.etcd.restore.restore)
+lockstep_library(lockstep.server.etcd.gateway.json_gateway
   DIRECTORY server/etcd/gateway
   SOURCES gateway_call.cc json_gateway.cc json_messages.cc paths.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.core.types lockstep.kvsm.api.api_proto lockstep.runtime.buffer_budget
+  LINKS absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.runtime.runtime lockstep.server.http.http
     lockstep.server.rpc.rpc pkg:protobuf)
-lockstep_library(lockstep.server.etcd.history.response_summary
+lockstep_library(lockstep.server.etcd.history.history
   DIRECTORY server/etcd/history
-  SOURCES response_summary.cc
-  LINKS lockstep.kvsm.api.api_proto lockstep.traces.trace_proto pkg:libcrypto)
-lockstep_library(lockstep.server.etcd.history.response_recorder
-  DIRECTORY server/etcd/history
-  SOURCES response_recorder.cc
-  LINKS lockstep.core.types lockstep.server.etcd.history.response_summary lockstep.server.rpc.rpc
-    lockstep.traces.trace_proto)
+  SOURCES response_recorder.cc response_summary.cc
+  PARTS 1
+  LINKS lockstep.kvsm.api.api_proto lockstep.runtime.runtime lockstep.server.rpc.rpc lockstep.traces.trace_proto
+    pkg:libcrypto)
+lockstep_protos(lockstep.server.common.peer_request_proto
+  PROTOS server/common/peer_request.proto)
+lockstep_library(lockstep.server.common.common
+  DIRECTORY server/common
+  SOURCES fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
+  LINKS absl::status lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.runtime
+    lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
+lockstep_library(lockstep.server.etcd.service.service
+  DIRECTORY server/etcd/service
+  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc corruption_check.cc errors.cc
+    garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc
+    long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc range_stream.cc request_checks.cc
+    response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc znode_quota.cc
+  PARTS 3
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
+    lockstep.runtime.group.group lockstep.runtime.runtime lockstep.server.common.common
+    lockstep.server.common.peer_request_proto lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
+    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto)
-lockstep_library(lockstep.server.rpc.health
+lockstep_library(lockstep.server.rpc.services
   DIRECTORY server/rpc
-  SOURCES health.cc
-  LINKS lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.rpc.reflection
-  DIRECTORY server/rpc
-  SOURCES reflection.cc
-  LINKS lockstep.core.check lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc pkg:protobuf)
-lockstep_library(lockstep.server.zookeeper.main.group
+  SOURCES health.cc local_channel.cc reflection.cc
+  PARTS 1
+  LINKS lockstep.core.core lockstep.runtime.runtime lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
+    pkg:protobuf)
+lockstep_library(lockstep.server.telemetry.telemetry
+  DIRECTORY server/telemetry
+  SOURCES log_lines.cc peer_monitor.cc process_metrics.cc snapshot_monitor.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.kvsm
+    lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.server.zookeeper.server
   DIRECTORY server/zookeeper
   SOURCES batcher.cc channel.cc client_connection.cc credentials.cc four_letter_words.cc frames.cc local_requests.cc
     owned_sessions.cc request_queue.cc server.cc watch_table.cc
   PARTS 2
-  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
-    lockstep.core.types lockstep.kvsm.znodes.main.group lockstep.runtime.buffer_budget pkg:libcrypto)
-lockstep_library(lockstep.server.etcd.restore.main.group
-  DIRECTORY server/etcd/restore
-  SOURCES latest_versions.cc plan.cc restored_image.cc staging.cc rendezvous.cc
-  PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
-    lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.kvsm.main.group lockstep.kvsm.znodes.main.group lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.main.group lockstep.runtime.peers.peers
-    lockstep.runtime.storage.snapshots.main.group pkg:libcrypto pkg:nlohmann_json)
-lockstep_library(lockstep.server.etcd.files.imports.group
-  DIRECTORY server/etcd/files
-  SOURCES etcd_entry.cc etcd_log.cc etcd_state.cc
-  PARTS 1
-  LINKS absl::btree absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.main.group lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.files.main.group
-    lockstep.server.etcd.restore.main.group)
-lockstep_library(lockstep.server.zookeeper.files.main.group
+  LINKS absl::function_ref absl::status absl::str_format absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes
+    lockstep.runtime.runtime pkg:libcrypto)
+lockstep_library(lockstep.server.zookeeper.files.files
   DIRECTORY server/zookeeper/files
   SOURCES conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc transaction.cc
   PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.kvsm.znodes.main.group
-    lockstep.server.etcd.files.main.group pkg:snappy pkg:zlib)
-lockstep_library(lockstep.server.member.main.group
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.kvsm.znodes.znodes
+    lockstep.server.etcd.files.files pkg:snappy pkg:zlib)
+lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
-  SOURCES join.cc member_file.cc members_page.cc etcd_advice.cc introduction.cc keys_on_disk.cc former_sessions.cc
-    survivor.cc member_data.cc service_options.cc networks.cc auth_token.cc auto_compaction.cc full_disk_batch.cc
-    certificate_monitor.cc client_servers.cc daemon.cc bootstrap_monitor.cc health_pages.cc member_book.cc
-    member_monitor.cc metrics_page.cc node_monitor.cc pages.cc publication.cc refusals.cc service_monitor.cc
-    space_guard.cc zookeeper_port.cc etcd_replay.cc backup_file.cc zookeeper_import.cc restore_finish.cc restore.cc
-    member_server.cc
+  SOURCES auth_token.cc auto_compaction.cc backup_file.cc bootstrap_monitor.cc certificate_monitor.cc
+    client_servers.cc daemon.cc etcd_advice.cc etcd_replay.cc former_sessions.cc full_disk_batch.cc health_pages.cc
+    introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc member_monitor.cc
+    member_server.cc members_page.cc metrics_page.cc networks.cc node_monitor.cc pages.cc publication.cc refusals.cc
+    restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc survivor.cc zookeeper_import.cc
+    zookeeper_port.cc
   PARTS 4
-  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
-    lockstep.core.configuration lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto
-    lockstep.kvsm.disk.main.group lockstep.kvsm.main.group lockstep.kvsm.znodes.main.group lockstep.runtime.crc32c
-    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.main.group
-    lockstep.runtime.group.save_snapshot lockstep.runtime.peers.peers lockstep.runtime.recording.recorder
-    lockstep.server.etcd.files.imports.group lockstep.server.etcd.files.main.group
-    lockstep.server.etcd.gateway.main.group lockstep.server.etcd.history.response_recorder
-    lockstep.server.etcd.restore.main.group lockstep.server.etcd.service.kv_machine
-    lockstep.server.etcd.service.main.group lockstep.server.http.main.group lockstep.server.member.settings
-    lockstep.server.rpc.health lockstep.server.rpc.reflection lockstep.server.rpc.rpc
-    lockstep.server.telemetry.main.group lockstep.server.zookeeper.files.main.group
-    lockstep.server.zookeeper.main.group pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
-lockstep_library(lockstep.server.rpc.memory_rpc
-  DIRECTORY server/rpc
-  SOURCES memory_rpc.cc
-  LINKS lockstep.core.check lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.rpc.local_channel
-  DIRECTORY server/rpc
-  SOURCES local_channel.cc
-  LINKS lockstep.core.types lockstep.server.rpc.memory_rpc lockstep.server.rpc.rpc)
+  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
+    lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
+    lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
+    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.server.etcd.files.files
+    lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
+    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
+    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.server
+    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
-  LINKS lockstep.server.kv.main.group lockstep.server.member.main.group lockstep.server.rpc.local_channel)
-lockstep_library(lockstep.server.member.posix.main.group
+  LINKS lockstep.server.kv.kv lockstep.server.member.member lockstep.server.rpc.services)
+lockstep_library(lockstep.server.member.posix.posix
   DIRECTORY server/member/posix
-  SOURCES memory_limit.cc recording_page.cc certificates.cc tcp_networks.cc backup_path.cc posix_environment.cc
+  SOURCES backup_path.cc certificates.cc memory_limit.cc posix_environment.cc recording_page.cc tcp_networks.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.kvsm.disk.main.group lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.node.node lockstep.runtime.posix.main.group
-    lockstep.server.etcd.files.imports.group lockstep.server.etcd.restore.main.group lockstep.server.member.main.group
-    lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.telemetry.main.group
-    lockstep.server.zookeeper.files.main.group lockstep.traces.main.group pkg:libcrypto pkg:libssl)
-lockstep_library(lockstep.server.embed.main.group
+  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.node.node lockstep.runtime.posix.posix
+    lockstep.runtime.runtime lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore
+    lockstep.server.http.http lockstep.server.member.member lockstep.server.member.settings
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto
+    pkg:libssl)
+lockstep_library(lockstep.server.embed.server
   DIRECTORY server/embed
   SOURCES server.cc server_loop.cc server_options.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.runtime.posix.main.group lockstep.server.embed.client.group
-    lockstep.server.kv.local_client lockstep.server.member.main.group lockstep.server.member.posix.main.group
+  LINKS absl::status absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.server.embed.client
+    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.posix.posix
     lockstep.server.member.settings)
 lockstep_component(kv_server
-  LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.main.group)
+  LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.server)
 lockstep_library(lockstep.client.caller
   DIRECTORY client
   SOURCES caller.cc multi_caller.cc port_connection.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.types lockstep.runtime.codec.main.group
-    lockstep.runtime.group.clients.main.group lockstep.runtime.machine.sessions)
+  PARTS 1
+  LINKS absl::status absl::strings lockstep.runtime.codec.codec lockstep.runtime.driver.driver
+    lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_library(lockstep.client.client
   DIRECTORY client
   SOURCES client.cc
-  LINKS -pthread absl::status absl::strings lockstep.client.caller lockstep.runtime.posix.main.group)
+  LINKS -pthread absl::status absl::strings lockstep.client.caller lockstep.runtime.posix.posix)
 lockstep_component(client
   LINKS Lockstep::node lockstep.client.client)
 lockstep_library(lockstep.runtime.objects.object_format
   DIRECTORY runtime/objects
   SOURCES object_format.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.log lockstep.runtime.crc32c)
-lockstep_library(lockstep.client.objects.main.group
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.client.objects.objects
   DIRECTORY client/objects
   SOURCES download.cc object_caller.cc object_channel.cc upload.cc
   PARTS 1
@@ -612,142 +425,116 @@ lockstep_library(lockstep.client.objects.main.group
 lockstep_library(lockstep.client.objects.object_client
   DIRECTORY client/objects
   SOURCES object_client.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.client.client lockstep.client.objects.main.group
-    lockstep.runtime.objects.object_format)
-lockstep_library(lockstep.runtime.storage.packs.main.group
+  LINKS absl::statusor absl::strings lockstep.client.client lockstep.client.objects.objects)
+lockstep_library(lockstep.runtime.storage.packs.pack_store
   DIRECTORY runtime/storage/packs
   SOURCES catalog.cc pack_file.cc pack_format.cc pack_store.cc pack_writer.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.log
-    lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.objects.main.group
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.objects.objects
   DIRECTORY runtime/objects
-  SOURCES object_state.cc object_table.cc state_encoding.cc chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc
-    chunk_store.cc object_machine.cc object_reader.cc object_replica.cc object_snapshots.cc reclaimer.cc scrubber.cc
-    space_guard.cc
+  SOURCES chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc chunk_store.cc object_machine.cc object_reader.cc
+    object_replica.cc object_snapshots.cc object_state.cc object_table.cc reclaimer.cc scrubber.cc space_guard.cc
+    state_encoding.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.node_set lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.group.main.group lockstep.runtime.machine.sessions
-    lockstep.runtime.multi.main.group lockstep.runtime.objects.object_format lockstep.runtime.storage.packs.main.group)
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.multi
+    lockstep.runtime.objects.object_format lockstep.runtime.runtime lockstep.runtime.storage.packs.pack_store)
 lockstep_component(objects
-  LINKS Lockstep::client Lockstep::groups lockstep.client.objects.object_client lockstep.runtime.objects.main.group)
-lockstep_library(lockstep.spec.properties.main.group
+  LINKS Lockstep::client Lockstep::groups lockstep.client.objects.object_client lockstep.runtime.objects.objects)
+lockstep_library(lockstep.spec.properties.properties
   DIRECTORY spec/properties
-  SOURCES violation.cc term_runs.cc history.cc disk_model.cc paper.cc late_laws.cc step_laws.cc timer_laws.cc
-    durability.cc membership.cc reads.cc requests.cc monitor.cc
-  PARTS 4
-  LINKS absl::flat_hash_map absl::inlined_vector absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types)
-lockstep_library(lockstep.spec.model.main.group
+  SOURCES cluster_facts.cc determinism.cc disk_model.cc durability.cc followed_node.cc history.cc late_laws.cc
+    lone_node.cc membership.cc monitor.cc paper.cc reads.cc requests.cc step_laws.cc term_runs.cc timer_laws.cc
+    violation.cc
+  PARTS 5
+  LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::strings lockstep.core.core)
+lockstep_library(lockstep.spec.model.model
   DIRECTORY spec/model
   SOURCES election.cc following.cc message.cc node.cc read.cc receive.cc replication.cc storage.cc values.cc
   PARTS 1
-  LINKS lockstep.core.types)
-lockstep_library(lockstep.spec.refinement.main.group
+  LINKS lockstep.core.core)
+lockstep_library(lockstep.spec.refinement.refinement
   DIRECTORY spec/refinement
   SOURCES compare.cc map.cc refinement.cc step_check.cc
   PARTS 2
-  LINKS lockstep.core.configuration lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.node_set lockstep.core.options lockstep.core.types lockstep.spec.model.main.group)
-lockstep_library(lockstep.spec.linearizability.online
-  DIRECTORY spec/linearizability
-  SOURCES online.cc
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::status lockstep.spec.linearizability.main.group)
-lockstep_library(lockstep.sim.main.group
+  LINKS lockstep.core.core lockstep.spec.model.model)
+lockstep_library(lockstep.sim.sim
   DIRECTORY sim
-  SOURCES choices.cc faults.cc run_names.cc event_queue.cc world.cc registers.cc client.cc history.cc membership.cc
-    cuts.cc nemesis.cc operators.cc invariant.cc liveness.cc simulation.cc swarm.cc
+  SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc membership.cc
+    nemesis.cc operators.cc registers.cc run_names.cc simulation.cc swarm.cc world.cc
   PARTS 2
-  LINKS absl::status lockstep.core.check lockstep.core.configuration lockstep.core.effect lockstep.core.fingerprint
-    lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.start
-    lockstep.core.types lockstep.spec.linearizability.main.group lockstep.spec.linearizability.online
-    lockstep.spec.properties.main.group lockstep.spec.refinement.main.group)
-lockstep_library(lockstep.sim.core.main.group
+  LINKS absl::status lockstep.core.core lockstep.runtime.machine.machine lockstep.spec.linearizability.linearizability
+    lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
+lockstep_library(lockstep.sim.core.core
   DIRECTORY sim/core
-  SOURCES store.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc core_cluster.cc
+  SOURCES core_cluster.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc store.cc
   PARTS 1
-  LINKS absl::inlined_vector lockstep.core.check lockstep.core.effect lockstep.core.input lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.start lockstep.core.step lockstep.core.types
-    lockstep.sim.main.group)
-lockstep_library(lockstep.runtime.memory.main.group
+  LINKS absl::inlined_vector lockstep.core.core lockstep.sim.sim)
+lockstep_library(lockstep.runtime.memory.memory
   DIRECTORY runtime/memory
-  SOURCES memory_clock.cc memory_files.cc memory_network.cc
+  SOURCES memory_clock.cc memory_files.cc memory_log.cc memory_network.cc memory_snapshots.cc
   PARTS 1
-  LINKS absl::btree absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.types
-    lockstep.runtime.files)
-lockstep_library(lockstep.runtime.machine.file_machine
-  DIRECTORY runtime/machine
-  SOURCES file_machine.cc
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.machine.map_machine
-  DIRECTORY runtime/machine
-  SOURCES map_machine.cc
-  LINKS absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files)
-lockstep_library(lockstep.runtime.storage.blobs.file_data_store
-  DIRECTORY runtime/storage/blobs
-  SOURCES file_data_store.cc
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.log lockstep.runtime.crc32c
-    lockstep.runtime.files)
-lockstep_library(lockstep.sim.full.wires.group
+  LINKS absl::btree absl::strings lockstep.core.core lockstep.runtime.runtime)
+lockstep_library(lockstep.sim.full.wires
   DIRECTORY sim/full
   SOURCES wires.cc
   PARTS 1
-  LINKS absl::flat_hash_set lockstep.core.fingerprint lockstep.core.message lockstep.runtime.memory.main.group
-    lockstep.sim.main.group)
-lockstep_library(lockstep.sim.full.main.group
+  LINKS absl::flat_hash_set lockstep.core.core lockstep.runtime.memory.memory lockstep.sim.sim)
+lockstep_library(lockstep.sim.full.full
   DIRECTORY sim/full
-  SOURCES seams.cc machine_faults.cc map_application.cc session_codec.cc stored_state.cc disk_damage.cc disk_audit.cc
-    goals.cc log_time_check.cc removal_check.cc version_check.cc divergence_check.cc stall_check.cc member_operator.cc
-    node.cc node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc node_wrappers.cc
-    convergence.cc atlas.cc strangers.cc solo_node.cc survivor.cc recovery_checks.cc embedder_faults.cc older_copy.cc
-    calling_clients.cc stack_cluster.cc
+  SOURCES atlas.cc calling_clients.cc convergence.cc disk_audit.cc disk_damage.cc divergence_check.cc
+    embedder_faults.cc goals.cc log_time_check.cc machine_faults.cc map_application.cc member_operator.cc node.cc
+    node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc node_wrappers.cc older_copy.cc
+    recovery_checks.cc removal_check.cc seams.cc session_codec.cc solo_node.cc stack_cluster.cc stall_check.cc
+    stored_state.cc strangers.cc survivor.cc version_check.cc
   PARTS 4
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.client.caller lockstep.core.check
-    lockstep.core.configuration lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.start lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.bootstrap.main.group
-    lockstep.runtime.group.main.group lockstep.runtime.group.save_snapshot lockstep.runtime.machine.file_machine
-    lockstep.runtime.machine.map_machine lockstep.runtime.machine.sessions lockstep.runtime.memory.main.group
-    lockstep.runtime.peers.peers lockstep.runtime.storage.blobs.file_data_store
-    lockstep.runtime.storage.snapshots.main.group lockstep.runtime.storage.wal.log_index
-    lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay lockstep.sim.full.wires.group
-    lockstep.sim.main.group)
+  LINKS absl::function_ref absl::status absl::strings lockstep.client.caller lockstep.core.core
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.peers.peers lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
+    lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal lockstep.sim.full.wires
+    lockstep.sim.sim)
 lockstep_library(lockstep.sim.service.goals
   DIRECTORY sim/service
   SOURCES goals.cc)
-lockstep_library(lockstep.kvsm.model.model
-  DIRECTORY kvsm/model
-  SOURCES model.cc users.cc
-  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group)
 lockstep_library(lockstep.kvsm.memory.poisoning_engine
   DIRECTORY kvsm/memory
   SOURCES poisoning_engine.cc
-  LINKS absl::function_ref absl::status absl::statusor lockstep.kvsm.memory.main.group)
-lockstep_library(lockstep.sim.service.main.group
+  LINKS absl::function_ref absl::status absl::statusor lockstep.kvsm.memory.memory)
+lockstep_library(lockstep.kvsm.model.model
+  DIRECTORY kvsm/model
+  SOURCES model.cc tape.cc users.cc
+  PARTS 1
+  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm)
+lockstep_library(lockstep.sim.service.service
   DIRECTORY sim/service
-  SOURCES connections.cc ledger.cc judge.cc judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc
-    judge_users.cc judge_watches.cc plain_history.cc service_replica.cc client_calls.cc client_keys.cc
-    client_leases.cc client_lines.cc client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc
-    service_application.cc
+  SOURCES client_calls.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc client_space.cc
+    client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc judge_lines.cc
+    judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
+    service_application.cc service_replica.cc
   PARTS 3
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
-    lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group
-    lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model lockstep.runtime.crc32c
-    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.peers.peers
-    lockstep.server.etcd.history.response_recorder lockstep.server.etcd.service.kv_machine
-    lockstep.server.etcd.service.main.group lockstep.server.rpc.memory_rpc lockstep.server.rpc.rpc
-    lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.service.goals
-    lockstep.spec.linearizability.main.group lockstep.spec.linearizability.online)
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model
+    lockstep.runtime.driver.driver lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.peers.peers lockstep.server.etcd.history.history lockstep.server.etcd.service.keys
+    lockstep.server.etcd.service.service lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals
+    lockstep.sim.sim lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.sim.run
   DIRECTORY sim
   SOURCES run.cc
-  LINKS lockstep.sim.core.main.group lockstep.sim.full.main.group lockstep.sim.main.group
-    lockstep.sim.service.main.group)
+  LINKS lockstep.sim.core.core lockstep.sim.full.full lockstep.sim.service.service lockstep.sim.sim)
+lockstep_library(lockstep.sim.campaign
+  DIRECTORY sim
+  SOURCES campaign.cc
+  LINKS -pthread lockstep.sim.run lockstep.sim.sim)
+lockstep_library(lockstep.sim.recording.recording
+  DIRECTORY sim/recording
+  SOURCES record.cc recorder.cc scenario_record.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.run lockstep.sim.sim
+    lockstep.traces.trace_proto lockstep.traces.traces)
 set(lockstep_script [==[
 digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 {
@@ -1091,49 +878,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
     spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
     spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
-lockstep_library(lockstep.traces.writer
-  DIRECTORY traces
-  SOURCES writer.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.traces.main.group lockstep.traces.trace_proto)
-lockstep_library(lockstep.sim.recording.main.group
-  DIRECTORY sim/recording
-  SOURCES scenario_record.cc recorder.cc record.cc
-  PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.sim.main.group lockstep.sim.run lockstep.traces.main.group
-    lockstep.traces.trace_proto lockstep.traces.writer)
-lockstep_library(lockstep.sim.campaign
-  DIRECTORY sim
-  SOURCES campaign.cc
-  LINKS -pthread lockstep.sim.main.group lockstep.sim.run)
-lockstep_library(lockstep.traces.text
-  DIRECTORY traces
-  SOURCES text.cc
-  LINKS absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect lockstep.core.input
-    lockstep.core.message lockstep.traces.main.group lockstep.traces.trace_proto)
-lockstep_library(lockstep.cli.fuzz_verb.group
+lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES program.cc terminal.cc interrupt.cc progress.cc coverage_table.cc campaign_report.cc escape.cc failure.cc
+  SOURCES campaign_report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc terminal.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.core.effect lockstep.core.types lockstep.runtime.crc32c
-    lockstep.sim.campaign lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.recording.main.group
-    lockstep.sim.recording.make_build_fingerprint lockstep.sim.run lockstep.sim.service.goals lockstep.traces.text
-    pkg:nlohmann_json)
-lockstep_library(lockstep.sim.own.main.group
-  DIRECTORY sim/own
-  SOURCES quoted.cc user_call.cc batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc
-    modelled_replica.cc state_images.cc user_machine.cc
-  PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.machine.sessions lockstep.sim.full.main.group lockstep.sim.main.group
-    lockstep.sim.run)
-lockstep_library(lockstep.cli.isolation.main.group
-  DIRECTORY cli/isolation
-  SOURCES crash_handler.cc watchdog.cc worker_process.cc isolated_runner.cc run_stream.cc
-  PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings absl::symbolize lockstep.core.start
-    lockstep.core.step lockstep.sim.main.group lockstep.sim.own.main.group lockstep.sim.run lockstep.traces.main.group)
+  LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
+    lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.recording.make_build_fingerprint
+    lockstep.sim.recording.recording lockstep.sim.run lockstep.sim.service.goals lockstep.sim.sim
+    lockstep.spec.properties.properties lockstep.traces.traces pkg:nlohmann_json)
 set(lockstep_script [==[
 literal() {
   printf 'const std::string_view %s = R"page~(' "$1"
@@ -1157,128 +909,152 @@ lockstep_generated(lockstep.traces.view.page_template_cc
   OUTPUT traces/view/page_template.cc
   INPUTS traces/view/style.css traces/view/trace.html traces/view/trace_run.js traces/view/trace_picture.js
     traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js)
-lockstep_library(lockstep.traces.view.page
+lockstep_library(lockstep.traces.view.view
   DIRECTORY traces/view
-  SOURCES page.cc
-  LINKS lockstep.traces.view.page_template_cc pkg:nlohmann_json)
-lockstep_library(lockstep.traces.view.campaign_page
-  DIRECTORY traces/view
-  SOURCES campaign_page.cc
-  LINKS lockstep.traces.view.page lockstep.traces.view.page_template_cc pkg:nlohmann_json)
-lockstep_library(lockstep.cli.campaign_verbs.group
-  DIRECTORY cli
-  SOURCES campaign_plan.cc campaign_summary.cc campaign_file.cc campaign_shard.cc campaign_merge.cc
-    campaign_verdict.cc campaign_output.cc campaign_html.cc fuzz.cc merge.cc
+  SOURCES campaign_page.cc columns.cc page.cc trace_page.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb.group
-    lockstep.runtime.crc32c lockstep.sim.campaign lockstep.sim.main.group lockstep.traces.view.campaign_page pkg:CLI11
+  LINKS absl::strings lockstep.traces.trace_proto lockstep.traces.traces lockstep.traces.view.page_template_cc
     pkg:nlohmann_json)
-lockstep_library(lockstep.traces.readers.group
-  DIRECTORY traces
-  SOURCES reader.cc json.cc diff.cc state_text.cc recording_index.cc
+lockstep_library(lockstep.cli.campaign_verbs
+  DIRECTORY cli
+  SOURCES campaign_file.cc campaign_html.cc campaign_merge.cc campaign_output.cc campaign_plan.cc campaign_shard.cc
+    campaign_summary.cc campaign_verdict.cc fuzz.cc merge.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.traces.main.group lockstep.traces.text
-    lockstep.traces.trace_proto pkg:nlohmann_json pkg:protobuf)
-lockstep_library(lockstep.spec.trace.main.group
-  DIRECTORY spec/trace
-  SOURCES line.cc tracer.cc check.cc
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
+    lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
+lockstep_library(lockstep.sim.own.own
+  DIRECTORY sim/own
+  SOURCES batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc modelled_replica.cc
+    quoted.cc state_images.cc user_call.cc user_machine.cc
   PARTS 1
-  LINKS lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.spec.model.main.group lockstep.spec.refinement.main.group pkg:nlohmann_json)
-lockstep_library(lockstep.sim.script.main.group
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
+    lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.sim.full.full lockstep.sim.run lockstep.sim.sim)
+lockstep_library(lockstep.cli.isolation.isolation
+  DIRECTORY cli/isolation
+  SOURCES crash_handler.cc isolated_runner.cc run_stream.cc watchdog.cc worker_process.cc
+  PARTS 1
+  LINKS absl::function_ref absl::status absl::statusor absl::strings absl::symbolize lockstep.core.core
+    lockstep.sim.own.own lockstep.sim.run lockstep.sim.sim lockstep.traces.traces)
+lockstep_library(lockstep.sim.script.script
   DIRECTORY sim/script
-  SOURCES directive.cc script.cc setup.cc likeness.cc stage.cc stage_events.cc expectation.cc player.cc
+  SOURCES directive.cc expectation.cc likeness.cc player.cc script.cc setup.cc stage.cc stage_events.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.message lockstep.core.options lockstep.core.start
-    lockstep.core.types lockstep.sim.core.main.group lockstep.sim.main.group)
-lockstep_library(lockstep.sim.recording.playback.group
-  DIRECTORY sim/recording
-  SOURCES play_record.cc replay.cc recorded_check.cc
-  PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.sim.main.group lockstep.sim.recording.main.group
-    lockstep.sim.run lockstep.sim.script.main.group lockstep.traces.main.group lockstep.traces.readers.group
-    lockstep.traces.trace_proto)
-lockstep_library(lockstep.spec.properties.cluster_facts
-  DIRECTORY spec/properties
-  SOURCES cluster_facts.cc
-  LINKS absl::strings lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.spec.properties.main.group)
-lockstep_library(lockstep.spec.properties.followed_node
-  DIRECTORY spec/properties
-  SOURCES followed_node.cc
-  LINKS absl::flat_hash_set absl::strings lockstep.core.effect lockstep.core.input lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.spec.properties.main.group)
-lockstep_library(lockstep.sim.shrink.main.group
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim)
+lockstep_library(lockstep.sim.shrink.shrink
   DIRECTORY sim/shrink
-  SOURCES transcriber.cc parallel.cc events.cc lines.cc draws.cc
+  SOURCES draws.cc events.cc lines.cc parallel.cc transcriber.cc
   PARTS 1
-  LINKS lockstep.sim.main.group lockstep.sim.run lockstep.sim.script.main.group lockstep.spec.properties.main.group)
-lockstep_library(lockstep.sim.incident.main.group
-  DIRECTORY sim/incident
-  SOURCES member.cc incident.cc order.cc window.cc excerpt.cc reenactment.cc schedule.cc story.cc leadership.cc
-    forced_restart.cc
-  PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.effect
-    lockstep.core.fingerprint lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.start lockstep.core.step lockstep.core.types lockstep.sim.main.group
-    lockstep.sim.recording.main.group lockstep.sim.script.main.group lockstep.sim.shrink.main.group
-    lockstep.spec.properties.cluster_facts lockstep.spec.properties.followed_node lockstep.spec.refinement.main.group
-    lockstep.traces.main.group lockstep.traces.readers.group lockstep.traces.trace_proto)
-lockstep_library(lockstep.traces.shared_recording
+  LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
+lockstep_library(lockstep.traces.readers
   DIRECTORY traces
-  SOURCES shared_recording.cc
-  LINKS absl::statusor absl::strings lockstep.runtime.crc32c lockstep.traces.main.group lockstep.traces.trace_proto)
-lockstep_library(lockstep.cli.group_recordings
-  DIRECTORY cli
-  SOURCES group_recordings.cc
-  LINKS absl::status absl::strings lockstep.traces.shared_recording)
-lockstep_library(lockstep.traces.view.columns
-  DIRECTORY traces/view
-  SOURCES columns.cc
-  LINKS absl::strings lockstep.traces.text lockstep.traces.trace_proto)
-lockstep_library(lockstep.traces.view.trace_page
-  DIRECTORY traces/view
-  SOURCES trace_page.cc
-  LINKS absl::strings lockstep.traces.text lockstep.traces.trace_proto lockstep.traces.view.columns
-    lockstep.traces.view.page lockstep.traces.view.page_template_cc pkg:nlohmann_json)
-lockstep_library(lockstep.cli.replay_verbs.group
-  DIRECTORY cli
-  SOURCES own_program.cc coverage.cc operation_counts.cc dispatch.cc run_verbs.cc trace_printer.cc model_trace.cc
-    scenario_replay.cc time_text.cc recording_replay.cc recording_scenario.cc replay.cc shrink.cc view.cc
-  PARTS 4
-  LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs.group
-    lockstep.cli.fuzz_verb.group lockstep.cli.group_recordings lockstep.cli.isolation.main.group lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
-    lockstep.runtime.recording.make_core_build lockstep.sim.campaign lockstep.sim.incident.main.group
-    lockstep.sim.main.group lockstep.sim.own.main.group lockstep.sim.recording.main.group
-    lockstep.sim.recording.playback.group lockstep.sim.run lockstep.sim.script.main.group
-    lockstep.sim.shrink.main.group lockstep.spec.trace.main.group lockstep.traces.main.group
-    lockstep.traces.readers.group lockstep.traces.shared_recording lockstep.traces.text lockstep.traces.trace_proto
-    lockstep.traces.view.trace_page pkg:CLI11 pkg:nlohmann_json)
-lockstep_component(sim
-  LINKS Lockstep::check Lockstep::kv lockstep.cli.replay_verbs.group lockstep.sim.campaign)
-lockstep_library(lockstep.sim.rocks.main.group
-  DIRECTORY sim/rocks
-  SOURCES fiber.cc rocksdb_hooks.cc simulated_environment.cc simulated_file_system.cc simulated_threads.cc
-    disk_tables_options.cc
+  SOURCES diff.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
   PARTS 1
-  LINKS -ldl absl::function_ref absl::status lockstep.core.check lockstep.core.types
-    lockstep.runtime.memory.main.group lockstep.runtime.rocks.main.group lockstep.sim.full.main.group pkg:rocksdb)
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
+    lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
+lockstep_library(lockstep.sim.incident.incident
+  DIRECTORY sim/incident
+  SOURCES answers.cc excerpt.cc forced_restart.cc incident.cc leadership.cc member.cc order.cc reenactment.cc
+    schedule.cc story.cc window.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
+    lockstep.sim.recording.recording lockstep.sim.script.script lockstep.sim.shrink.shrink lockstep.sim.sim
+    lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
+    lockstep.spec.refinement.refinement lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces)
+lockstep_library(lockstep.sim.recording.playback
+  DIRECTORY sim/recording
+  SOURCES play_record.cc recorded_check.cc replay.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.recording.recording lockstep.sim.run
+    lockstep.sim.script.script lockstep.sim.sim lockstep.traces.readers lockstep.traces.trace_proto
+    lockstep.traces.traces)
+lockstep_library(lockstep.spec.trace.trace
+  DIRECTORY spec/trace
+  SOURCES check.cc line.cc tracer.cc
+  PARTS 1
+  LINKS lockstep.core.core lockstep.spec.model.model lockstep.spec.refinement.refinement pkg:nlohmann_json)
+lockstep_library(lockstep.cli.replay_verbs
+  DIRECTORY cli
+  SOURCES coverage.cc dispatch.cc group_recordings.cc model_trace.cc operation_counts.cc own_program.cc
+    recording_replay.cc recording_scenario.cc replay.cc run_verbs.cc scenario_replay.cc shrink.cc time_text.cc
+    trace_printer.cc view.cc
+  PARTS 4
+  LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
+    lockstep.cli.isolation.isolation lockstep.core.core lockstep.runtime.recording.make_core_build
+    lockstep.sim.campaign lockstep.sim.incident.incident lockstep.sim.own.own lockstep.sim.recording.playback
+    lockstep.sim.recording.recording lockstep.sim.run lockstep.sim.script.script lockstep.sim.shrink.shrink
+    lockstep.sim.sim lockstep.spec.trace.trace lockstep.traces.readers lockstep.traces.trace_proto
+    lockstep.traces.traces lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
+lockstep_component(sim
+  LINKS Lockstep::check Lockstep::kv lockstep.cli.replay_verbs lockstep.sim.campaign)
+lockstep_library(lockstep.sim.rocks.rocks
+  DIRECTORY sim/rocks
+  SOURCES disk_engine_options.cc disk_tables_options.cc fiber.cc rocksdb_hooks.cc simulated_environment.cc
+    simulated_file_system.cc simulated_threads.cc table_map.cc
+  PARTS 1
+  LINKS -ldl absl::function_ref absl::status lockstep.core.core lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.rocks.rocks lockstep.runtime.runtime lockstep.sim.full.full
+    lockstep.sim.sim pkg:rocksdb)
 lockstep_component(sim_disk
-  LINKS Lockstep::disk Lockstep::sim lockstep.sim.rocks.main.group)
+  LINKS Lockstep::disk Lockstep::sim lockstep.sim.rocks.rocks)
+lockstep_library(lockstep.sim.explore.explore
+  DIRECTORY sim/explore
+  SOURCES bounds.cc checkpoint.cc ghost.cc outcomes.cc process.cc rename.cc search.cc space.cc
+  PARTS 2
+  LINKS -pthread absl::flat_hash_map absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core
+    lockstep.spec.properties.properties)
 lockstep_protos(lockstep.spec.linearizability.format.history_proto
   PROTOS spec/linearizability/format/history.proto)
-lockstep_library(lockstep.spec.linearizability.format.main.group
+lockstep_library(lockstep.spec.linearizability.format.format
   DIRECTORY spec/linearizability/format
-  SOURCES packed_text.cc source.cc output.cc utf8.cc edn.cc json.cc event.cc history_file.cc value_reader.cc infer.cc
-    settings.cc assembler.cc assembler_transactions.cc intervals.cc initial_value.cc event_time.cc map_formats.cc
-    jepsen_log.cc event_order.cc protobuf.cc read.cc write.cc ignored_input.cc interval_record.cc etcd_report.cc
+  SOURCES assembler.cc assembler_transactions.cc edn.cc etcd_report.cc event.cc event_order.cc event_time.cc
+    history_file.cc ignored_input.cc infer.cc initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc
+    map_formats.cc output.cc packed_text.cc protobuf.cc read.cc settings.cc source.cc utf8.cc value_reader.cc write.cc
   PARTS 3
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::strings absl::time
-    lockstep.spec.linearizability.format.history_proto lockstep.spec.linearizability.main.group pkg:nlohmann_json
+    lockstep.spec.linearizability.format.history_proto lockstep.spec.linearizability.linearizability pkg:nlohmann_json
     pkg:protobuf pkg:zlib)
+set(lockstep_script [==[
+{
+  echo '#include "spec/linearizability/report/page_template.h"'
+  echo 'namespace lockstep::linearizability::report {'
+  printf 'const std::string_view kPageHtml = R"page~('
+  cat spec/linearizability/report/page.html
+  echo ')page~";'
+  printf 'const std::string_view kPageScript = R"page~('
+  cat spec/linearizability/report/page.js
+  echo ')page~";'
+  echo '}  // namespace lockstep::linearizability::report'
+} > "$OUTPUT"
+]==])
+lockstep_generated(lockstep.spec.linearizability.report.page_template_cc
+  OUTPUT spec/linearizability/report/page_template.cc
+  INPUTS spec/linearizability/report/page.html spec/linearizability/report/page.js)
+lockstep_library(lockstep.spec.linearizability.transactions.transactions
+  DIRECTORY spec/linearizability/transactions
+  SOURCES anomaly.cc cycles.cc inference.cc transaction_check.cc version_order.cc
+  PARTS 1
+  LINKS absl::flat_hash_map absl::flat_hash_set absl::statusor absl::strings
+    lockstep.spec.linearizability.linearizability)
+lockstep_library(lockstep.spec.linearizability.report.report
+  DIRECTORY spec/linearizability/report
+  SOURCES basis.cc certificate_file.cc page.cc page_data.cc statistics.cc
+  PARTS 1
+  LINKS absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::str_format absl::strings
+    lockstep.core.core lockstep.spec.linearizability.format.format lockstep.spec.linearizability.linearizability
+    lockstep.spec.linearizability.report.page_template_cc lockstep.spec.linearizability.transactions.transactions
+    pkg:nlohmann_json)
+lockstep_library(lockstep.spec.linearizability.declared.declared
+  DIRECTORY spec/linearizability/declared
+  SOURCES components.cc declared_history.cc declared_model.cc expression.cc parser.cc rule_machine.cc state_store.cc
+  PARTS 1
+  LINKS absl::flat_hash_map absl::status absl::statusor absl::strings lockstep.spec.linearizability.format.format
+    lockstep.spec.linearizability.linearizability lockstep.spec.linearizability.report.report)
+lockstep_library(lockstep.spec.linearizability.etcd.etcd
+  DIRECTORY spec/linearizability/etcd
+  SOURCES etcd_check.cc etcd_model.cc
+  PARTS 1
+  LINKS absl::flat_hash_map absl::flat_hash_set absl::strings lockstep.spec.linearizability.format.format
+    lockstep.spec.linearizability.linearizability)
 set(lockstep_script [==[
 {
   echo '#include "spec/model/configs.h"'
@@ -1303,204 +1079,116 @@ lockstep_generated(lockstep.spec.model.config_texts
     spec/MCLeaderDisk.cfg spec/MCLearner.cfg spec/MCLiveness.cfg spec/MCRead.cfg spec/MCReplication.cfg
     spec/MCSnapshot.cfg spec/MCSplitVote.cfg spec/MCStaleLeader.cfg spec/MCStall.cfg spec/MCStallLiveness.cfg
     spec/MCTransfer.cfg)
-lockstep_library(lockstep.spec.model.searches.group
+lockstep_library(lockstep.spec.model.searches
   DIRECTORY spec/model
-  SOURCES durability_properties.cc local.cc member_properties.cc paper_properties.cc properties.cc space.cc
-    step_laws.cc transitions.cc search.cc configs.cc
+  SOURCES configs.cc durability_properties.cc local.cc member_properties.cc paper_properties.cc properties.cc
+    search.cc space.cc step_laws.cc transitions.cc
   PARTS 1
-  LINKS absl::flat_hash_map lockstep.core.types lockstep.spec.model.main.group lockstep.spec.model.config_texts)
-lockstep_library(lockstep.spec.properties.lone_node
-  DIRECTORY spec/properties
-  SOURCES lone_node.cc
-  LINKS absl::strings lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.spec.properties.main.group)
-lockstep_library(lockstep.sim.explore.main.group
-  DIRECTORY sim/explore
-  SOURCES bounds.cc process.cc rename.cc ghost.cc checkpoint.cc outcomes.cc space.cc search.cc
-  PARTS 2
-  LINKS -pthread absl::flat_hash_map absl::inlined_vector absl::status absl::statusor absl::strings
-    lockstep.core.check lockstep.core.configuration lockstep.core.effect lockstep.core.fingerprint lockstep.core.input
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.start lockstep.core.step
-    lockstep.core.types lockstep.spec.properties.lone_node lockstep.spec.properties.main.group)
-lockstep_library(lockstep.spec.linearizability.revisions
-  DIRECTORY spec/linearizability
-  SOURCES revisions.cc
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::strings)
-lockstep_library(lockstep.sim.incident.answers
-  DIRECTORY sim/incident
-  SOURCES answers.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.core.types lockstep.sim.incident.main.group
-    lockstep.spec.linearizability.revisions lockstep.traces.main.group lockstep.traces.readers.group
-    lockstep.traces.trace_proto)
-set(lockstep_script [==[
-{
-  echo '#include "spec/linearizability/report/page_template.h"'
-  echo 'namespace lockstep::linearizability::report {'
-  printf 'const std::string_view kPageHtml = R"page~('
-  cat spec/linearizability/report/page.html
-  echo ')page~";'
-  printf 'const std::string_view kPageScript = R"page~('
-  cat spec/linearizability/report/page.js
-  echo ')page~";'
-  echo '}  // namespace lockstep::linearizability::report'
-} > "$OUTPUT"
-]==])
-lockstep_generated(lockstep.spec.linearizability.report.page_template_cc
-  OUTPUT spec/linearizability/report/page_template.cc
-  INPUTS spec/linearizability/report/page.html spec/linearizability/report/page.js)
-lockstep_library(lockstep.spec.linearizability.transactions.main.group
-  DIRECTORY spec/linearizability/transactions
-  SOURCES anomaly.cc inference.cc version_order.cc cycles.cc transaction_check.cc
-  PARTS 1
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::statusor absl::strings lockstep.spec.linearizability.main.group)
-lockstep_library(lockstep.spec.linearizability.report.main.group
-  DIRECTORY spec/linearizability/report
-  SOURCES statistics.cc page_data.cc page.cc certificate_file.cc basis.cc
-  PARTS 1
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::str_format absl::strings
-    lockstep.spec.linearizability.format.main.group lockstep.spec.linearizability.main.group
-    lockstep.spec.linearizability.report.page_template_cc lockstep.spec.linearizability.transactions.main.group
-    pkg:nlohmann_json)
-lockstep_library(lockstep.spec.linearizability.declared.main.group
-  DIRECTORY spec/linearizability/declared
-  SOURCES expression.cc declared_model.cc parser.cc declared_history.cc state_store.cc rule_machine.cc components.cc
-  PARTS 1
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::strings
-    lockstep.spec.linearizability.format.main.group lockstep.spec.linearizability.main.group
-    lockstep.spec.linearizability.report.main.group)
-lockstep_library(lockstep.spec.linearizability.etcd.etcd_model
-  DIRECTORY spec/linearizability/etcd
-  SOURCES etcd_model.cc
-  LINKS absl::flat_hash_map absl::flat_hash_set lockstep.spec.linearizability.format.main.group
-    lockstep.spec.linearizability.main.group)
-lockstep_library(lockstep.spec.linearizability.etcd.etcd_check
-  DIRECTORY spec/linearizability/etcd
-  SOURCES etcd_check.cc
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::strings lockstep.spec.linearizability.etcd.etcd_model
-    lockstep.spec.linearizability.format.main.group lockstep.spec.linearizability.main.group)
-lockstep_library(lockstep.cli.other_verbs.group
+  LINKS absl::flat_hash_map lockstep.core.core lockstep.spec.model.model lockstep.spec.model.config_texts)
+lockstep_library(lockstep.cli.other_verbs
   DIRECTORY cli
-  SOURCES memory.cc check.cc explore_model.cc explore.cc recording.cc recording_check.cc check_verdict.cc
-    check_file.cc
+  SOURCES check.cc check_file.cc check_verdict.cc explore.cc explore_model.cc memory.cc recording.cc
+    recording_check.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb.group
-    lockstep.cli.replay_verbs.group lockstep.runtime.posix.main.group lockstep.server.etcd.history.response_summary
-    lockstep.server.http.main.group lockstep.server.member.posix.main.group lockstep.sim.explore.main.group
-    lockstep.sim.incident.answers lockstep.sim.incident.main.group lockstep.spec.linearizability.declared.main.group
-    lockstep.spec.linearizability.etcd.etcd_check lockstep.spec.linearizability.format.main.group
-    lockstep.spec.linearizability.main.group lockstep.spec.linearizability.report.main.group
-    lockstep.spec.linearizability.transactions.main.group lockstep.spec.model.searches.group
-    lockstep.spec.refinement.main.group lockstep.traces.main.group lockstep.traces.readers.group pkg:CLI11
-    pkg:nlohmann_json)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
+    lockstep.cli.replay_verbs lockstep.runtime.posix.posix lockstep.server.etcd.history.history
+    lockstep.server.http.http lockstep.server.member.posix.posix lockstep.sim.explore.explore
+    lockstep.sim.incident.incident lockstep.spec.linearizability.declared.declared
+    lockstep.spec.linearizability.etcd.etcd lockstep.spec.linearizability.format.format
+    lockstep.spec.linearizability.linearizability lockstep.spec.linearizability.report.report
+    lockstep.spec.linearizability.transactions.transactions lockstep.spec.model.searches
+    lockstep.spec.refinement.refinement lockstep.traces.readers lockstep.traces.traces pkg:CLI11 pkg:nlohmann_json)
 lockstep_library(lockstep.cli.version
   DIRECTORY cli
   SOURCES version.cc
   DEFINES LOCKSTEP_BUILD_MODE=\"optimised\"
-  LINKS pkg:CLI11)
-lockstep_library(lockstep.kvsm.znodes.model.main.group
+  LINKS lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb pkg:CLI11)
+lockstep_library(lockstep.kvsm.znodes.model.model
   DIRECTORY kvsm/znodes/model
-  SOURCES log_model.cc model.cc rules.cc generator.cc
+  SOURCES generator.cc log_model.cc model.cc rules.cc
   PARTS 1
-  LINKS absl::strings lockstep.kvsm.znodes.main.group)
-lockstep_library(lockstep.sim.zookeeper.main.group
-  DIRECTORY sim/zookeeper
-  SOURCES context.cc wire.cc ledger.cc tree_comparison.cc judge.cc watch_table.cc connection.cc lock_client.cc
-    random_client.cc request_generator.cc session.cc stalled_client.cc visitors.cc
-  PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.main.group
-    lockstep.kvsm.memory.main.group lockstep.kvsm.znodes.main.group lockstep.kvsm.znodes.model.main.group
-    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.memory.main.group lockstep.sim.main.group)
-lockstep_library(lockstep.sim.process.main.group
-  DIRECTORY sim/process
-  SOURCES process_network.cc directories.cc step_queue.cc run_result.cc
-  PARTS 1
-  LINKS absl::status absl::statusor lockstep.core.check lockstep.core.types lockstep.runtime.files
-    lockstep.runtime.memory.main.group lockstep.sim.main.group)
-lockstep_library(lockstep.sim.rocks.disk_engine_options
-  DIRECTORY sim/rocks
-  SOURCES disk_engine_options.cc
-  LINKS absl::status lockstep.sim.rocks.main.group)
-lockstep_library(lockstep.server.zookeeper.files.testing.main.group
+  LINKS absl::strings lockstep.kvsm.znodes.znodes)
+lockstep_library(lockstep.server.zookeeper.files.testing.testing
   DIRECTORY server/zookeeper/files/testing
   SOURCES ensemble.cc file_writer.cc
   PARTS 1
-  LINKS absl::strings lockstep.core.check lockstep.kvsm.znodes.main.group lockstep.server.zookeeper.files.main.group
-    pkg:snappy pkg:zlib)
-lockstep_library(lockstep.sim.rocks.table_map
-  DIRECTORY sim/rocks
-  SOURCES table_map.cc
-  LINKS absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
-    lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.machine.map_machine
-    lockstep.sim.rocks.main.group)
+  LINKS absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes lockstep.server.zookeeper.files.files pkg:snappy
+    pkg:zlib)
 lockstep_library(lockstep.sim.service.disk_application
   DIRECTORY sim/service
   SOURCES disk_application.cc
-  LINKS lockstep.kvsm.disk.main.group lockstep.runtime.memory.main.group lockstep.sim.full.main.group
-    lockstep.sim.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.service.main.group)
+  LINKS lockstep.kvsm.disk.disk lockstep.runtime.memory.memory lockstep.sim.full.full lockstep.sim.rocks.rocks
+    lockstep.sim.service.service lockstep.sim.sim)
 lockstep_library(lockstep.sim.disk_runner
   DIRECTORY sim
   SOURCES disk_runner.cc
-  LINKS lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.rocks.table_map lockstep.sim.run
-    lockstep.sim.service.disk_application)
-lockstep_library(lockstep.sim.multi.main.group
+  LINKS lockstep.sim.full.full lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.service.disk_application
+    lockstep.sim.sim)
+lockstep_library(lockstep.sim.process.process
+  DIRECTORY sim/process
+  SOURCES directories.cc process_network.cc run_result.cc step_queue.cc
+  PARTS 1
+  LINKS absl::status lockstep.core.core lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.sim)
+lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES tuning.cc context.cc process.cc replica_checker.cc machines.cc process_checker.cc host.cc procedure.cc
-    operator.cc client_process.cc object_requests.cc workload.cc nemesis.cc space_checks.cc recovery.cc simulation.cc
+  SOURCES client_process.cc context.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc procedure.cc
+    process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc space_checks.cc tuning.cc workload.cc
   PARTS 2
-  LINKS absl::flat_hash_set absl::status absl::statusor absl::strings lockstep.client.caller
-    lockstep.client.objects.main.group lockstep.core.configuration lockstep.core.effect lockstep.core.fingerprint
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.main.group
-    lockstep.runtime.machine.map_machine lockstep.runtime.memory.main.group lockstep.runtime.multi.main.group
-    lockstep.runtime.multi.placement.main.group lockstep.runtime.multi.transport.main.group
-    lockstep.runtime.objects.main.group lockstep.runtime.objects.object_format lockstep.runtime.peers.peers
-    lockstep.runtime.storage.packs.main.group lockstep.runtime.storage.shared_log.main.group
-    lockstep.sim.full.wires.group lockstep.sim.main.group lockstep.sim.process.main.group
-    lockstep.spec.properties.main.group lockstep.spec.refinement.main.group)
-lockstep_library(lockstep.sim.member.main.group
+  LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.caller lockstep.client.objects.objects
+    lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
+    lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.objects.objects
+    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
+    lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
+    lockstep.spec.refinement.refinement)
+lockstep_library(lockstep.sim.zookeeper.zookeeper
+  DIRECTORY sim/zookeeper
+  SOURCES connection.cc context.cc judge.cc ledger.cc lock_client.cc random_client.cc request_generator.cc session.cc
+    stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
+  PARTS 2
+  LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
+    lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.sim)
+lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES context.cc process.cc simulated_node.cc command_line.cc damage.cc restore_command.cc host.cc
-    http1_exchange.cc http2_exchange.cc http_exchange.cc rpc_response.cc api.cc workload.cc procedure.cc operator.cc
-    auth_clients.cc stalled_client.cc monitor.cc bad_requests.cc watcher.cc administrator.cc visitors.cc etcd_wal.cc
-    zookeeper_clients.cc zookeeper_import.cc nemesis.cc typed_clients.cc typed_errands.cc typed_leases.cc
-    typed_registers.cc simulation.cc run.cc
+  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc command_line.cc context.cc damage.cc etcd_wal.cc
+    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc monitor.cc nemesis.cc operator.cc procedure.cc
+    process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc simulation.cc stalled_client.cc
+    typed_clients.cc typed_errands.cc typed_leases.cc typed_registers.cc visitors.cc watcher.cc workload.cc
+    zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.api.api_proto
-    lockstep.kvsm.disk.main.group lockstep.kvsm.main.group lockstep.kvsm.znodes.main.group
-    lockstep.kvsm.znodes.model.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
-    lockstep.runtime.files lockstep.runtime.group.main.group lockstep.runtime.memory.main.group
-    lockstep.runtime.peers.peers lockstep.runtime.recording.recorder lockstep.server.etcd.files.etcd_files_proto
-    lockstep.server.http.main.group lockstep.server.kv.local_client lockstep.server.kv.main.group
-    lockstep.server.member.main.group lockstep.server.member.settings lockstep.server.rpc.introspection_proto
-    lockstep.server.rpc.rpc lockstep.server.telemetry.main.group lockstep.server.zookeeper.files.testing.main.group
-    lockstep.sim.disk_runner lockstep.sim.full.wires.group lockstep.sim.main.group lockstep.sim.multi.main.group
-    lockstep.sim.process.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.zookeeper.main.group
-    pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
+    lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.recording.recording lockstep.runtime.runtime
+    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.service.service lockstep.server.http.http
+    lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
+    lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
+    lockstep.sim.full.wires lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
+    lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
-  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.fuzz_verb.group lockstep.cli.other_verbs.group
-    lockstep.cli.replay_verbs.group lockstep.cli.version lockstep.sim.member.main.group)
+  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb lockstep.cli.other_verbs
+    lockstep.cli.replay_verbs lockstep.cli.version lockstep.sim.member.member)
 lockstep_program(lockstep-fuzz
   DIRECTORY cli
   SOURCES fuzz_main.cc
-  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs.group lockstep.cli.fuzz_verb.group
-    lockstep.sim.member.main.group)
-lockstep_library(lockstep.server.lockstepd.main.group
+  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.sim.member.member)
+lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES flag_table.cc flags.cc plain_text.cc log_file.cc zookeeper_flags.cc flag_settings.cc restore_flags.cc
+  SOURCES flag_settings.cc flag_table.cc flags.cc log_file.cc plain_text.cc restore_flags.cc zookeeper_flags.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
-    lockstep.runtime.codec.main.group lockstep.runtime.posix.main.group lockstep.server.member.posix.main.group
-    lockstep.server.member.settings lockstep.server.zookeeper.main.group pkg:nlohmann_json pkg:yaml-cpp)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.posix.posix lockstep.server.member.member lockstep.server.member.posix.posix
+    lockstep.server.member.settings lockstep.server.zookeeper.server pkg:nlohmann_json pkg:yaml-cpp)
 lockstep_library(lockstep.server.lockstepd.main
   DIRECTORY server/lockstepd
   SOURCES main.cc
-  LINKS -l:libtcmalloc_minimal.so.4 absl::strings lockstep.kvsm.main.group lockstep.runtime.posix.main.group
-    lockstep.server.embed.main.group lockstep.server.lockstepd.main.group lockstep.server.member.main.group
-    lockstep.server.member.posix.main.group)
+  LINKS -l:libtcmalloc_minimal.so.4 absl::strings lockstep.kvsm.kvsm lockstep.runtime.posix.posix
+    lockstep.runtime.runtime lockstep.server.embed.server lockstep.server.lockstepd.library
+    lockstep.server.member.member lockstep.server.member.posix.posix)
 lockstep_program(lockstepd
   DIRECTORY server/lockstepd
   LINKS lockstep.server.lockstepd.main)
