@@ -308,6 +308,7 @@ Cast Excerpt::TakeCast() {
   for (Cue& cue : cast.cues) {
     cue.standing = renumbered(cue.standing);
     if (!cue.message.has_value()) continue;
+    if (auto* request = std::get_if<RequestVote>(&cue.message->body)) renumber(request->last_log.index);
     if (auto* append = std::get_if<AppendEntries>(&cue.message->body)) {
       Index last = append->last_index();
       for (Index* index : {&last, &append->previous.index, &append->commit_index}) renumber(*index);

@@ -194,6 +194,8 @@ class Reenactment {
     const uint32_t to = message.dest.number;
     const bool is_free = !recorded_.contains(from);
     if (const auto* request = std::get_if<RequestVote>(&message.body)) {
+      // The request shows which entries the candidate has received while it was not recorded.
+      if (is_free) Replicate(from, request->election_term - 1, request->last_log);
       if (!request->pre_vote) {
         if (is_free) Campaign(from, message.term);
       } else if (is_free || state(from).role == Role::kPreCandidate) {

@@ -59,20 +59,21 @@ std::vector<std::string> Kept(const std::string& name, int members) {
 }
 
 // In these simulations, members crash several times per second, and each crash loses the end of a recording. Some
-// intervals therefore have too many unrecorded steps, and only a part of them is exported, or rarely none.
+// intervals therefore have too many unrecorded steps, and only a part of them is exported.
 TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
   const std::vector<Fault> faults = {Fault::kLoss,  Fault::kDelay,       Fault::kPartition, Fault::kIsolateLeader,
                                      Fault::kCrash, Fault::kCrashLeader, Fault::kPause,     Fault::kTransfer};
-  std::vector<std::string> refusals;
+  int uneventful = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     Choices choices = Choices::Seeded(seed);
     RecordedRun recording(256 << 20);
     lockstep::sim::Run(DrawScenario(seed, {.stack = Stack::kFull, .faults = faults}), choices, &recording);
     const std::vector<std::string> paths = recording.Save(::testing::TempDir() + "/schedule");
     const absl::Status status = Export(paths, DefaultMicros(paths), 1'000'000, /*may_halve=*/true);
-    if (!status.ok()) refusals.push_back("seed " + std::to_string(seed) + ": " + status.ToString());
+    uneventful += absl::IsNotFound(status) ? 1 : 0;
+    EXPECT_TRUE(status.ok() || absl::IsNotFound(status)) << "seed " << seed << ": " << status;
   }
-  EXPECT_LE(refusals.size(), 2U) << ::testing::PrintToString(refusals);
+  EXPECT_LE(uneventful, 2) << "too many intervals have no election to export";
 }
 
 TEST(ScheduleTest, AKilledLeaderIsExportedWithAnyInterval) {
