@@ -8,6 +8,7 @@
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
+#include "runtime/driver/answer.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/machine/text_source.h"
 #include "runtime/node/node_thread.h"

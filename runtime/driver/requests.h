@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "core/effect.h"
 #include "core/types.h"
-#include "runtime/driver/answer.h"
+#include "runtime/driver/outcome.h"
 #include "runtime/driver/shared_resources.h"
 
 namespace lockstep::runtime {
@@ -30,7 +30,7 @@ struct Answer {
   std::string reply;  // The state machine's.
 
   // Converts to the type that a Client returns too, so that a program needs to know only that one.
-  operator ::lockstep::Answer() const {  // NOLINT(google-explicit-constructor)
+  operator RequestAnswer() const {  // NOLINT(google-explicit-constructor)
     if (status.ok()) return {Outcome::kDone, status, reply};
     return {absl::IsUnknown(status) ? Outcome::kMayHaveHappened : Outcome::kRefused, status, reply};
   }

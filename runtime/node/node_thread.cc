@@ -28,9 +28,9 @@ Answer TimedOut() {
 }
 
 // Returns a future for the answer to the request that `ask` makes with its argument.
-std::future<::lockstep::Answer> AsFuture(const std::function<absl::Status(AnswerDone)>& ask) {
-  const auto promise = std::make_shared<std::promise<::lockstep::Answer>>();
-  std::future<::lockstep::Answer> future = promise->get_future();
+std::future<RequestAnswer> AsFuture(const std::function<absl::Status(AnswerDone)>& ask) {
+  const auto promise = std::make_shared<std::promise<RequestAnswer>>();
+  std::future<RequestAnswer> future = promise->get_future();
   const absl::Status status = ask([promise](const Answer& answer) { promise->set_value(answer); });
   if (!status.ok()) promise->set_value(Refused(status));
   return future;
@@ -170,12 +170,12 @@ absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone don
   return Post(bytes, WithTimeout(std::move(ask), timeout_micros), std::move(done));
 }
 
-std::future<::lockstep::Answer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
+std::future<RequestAnswer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
   return AsFuture(
       [&](AnswerDone done) { return Propose(SharedBytes(std::move(command)), std::move(done), timeout_micros); });
 }
 
-std::future<::lockstep::Answer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
+std::future<RequestAnswer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
   return AsFuture([&](AnswerDone done) { return Read(std::move(query), level, std::move(done), timeout_micros); });
 }
 

@@ -33,7 +33,7 @@ headers_stand_alone() {
     xargs -0 -n 1 -P "$(nproc)" g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include"
 }
 released_headers_compile() {
-  sed 's/.*/#include "&"/' "$here/released_headers.txt" |
+  grep -oE 'lockstep/[^ ]+\.h' tests/releases/offers.bzl | sed 's/.*/#include "&"/' |
     g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include" -
 }
 # Links every object file of each installed library, so that the link fails if its pkg-config file omits a

@@ -57,6 +57,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
 // These headers only keep the include paths of earlier releases working.
 bool IsForwardingHeader(std::string_view path) {
   return path.starts_with("runtime/service/") || path.starts_with("runtime/data/") ||
+         path.starts_with("runtime/wal/") || path.starts_with("runtime/snapshots/") ||
          path == "runtime/driver/memory_cluster.h";
 }
 

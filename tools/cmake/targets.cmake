@@ -606,8 +606,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
     runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
     runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
-    runtime/driver/memory_cluster.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
-    runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
+    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
+    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
     runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
     runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
     runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc

@@ -25,6 +25,8 @@ FORMER_PREFIXES = {
     "runtime/storage/wal/": "runtime/wal/",
     "server/etcd/service/keys.h": "runtime/service/keys.h",
 }
+# The installed copies of these headers have always declared more than the first release's did in the source tree.
+ADDED_INCLUDES = {"runtime/driver/requests.h": '#include "runtime/driver/answer.h"\n'}
 
 
 def write(target: pathlib.Path, text: str) -> None:
@@ -55,7 +57,7 @@ def copy(root: pathlib.Path, header: str, folder: pathlib.Path) -> None:
             return f'#include "lockstep/{name}"'
 
         target = folder / "lockstep" / path.removeprefix("include/lockstep/")
-        write(target, INCLUDE.sub(ours, (root / path).read_text()))
+        write(target, INCLUDE.sub(ours, (root / path).read_text() + ADDED_INCLUDES.get(path, "")))
         for current, former in FORMER_PREFIXES.items():
             if path.startswith(current):
                 forwarding = f'// This header has moved.\n#include "lockstep/{path}"\n'

@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/bytes.h"
+#include "runtime/driver/answer.h"
 #include "runtime/driver/requests.h"
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/replica_machine.h"
