@@ -7,11 +7,11 @@
 (* A position is one number here, which only grows on an intact disk.      *)
 (* Server i exchanges Raft messages with j only while j \in admitted[i].   *)
 (* One server, Victim, writes, restarts, and once gets an empty disk or    *)
-(* its first disk back.                                                    *)
+(* its first disk back. Each of its starts begins a run with a new id.     *)
 (***************************************************************************)
-EXTENDS Integers
+EXTENDS Integers, Sequences
 
-CONSTANTS Server, Victim, PositionMax
+CONSTANTS Server, Victim, PositionMax, RunsMax
 
 ASSUME Victim \in Server /\ Server \subseteq 1..98
 
@@ -19,20 +19,23 @@ VARIABLES
   disk,      \* Each server's position, and its roster: the identities of the group and of the members, and positions.
   atStart,   \* The position with which each server has started.
   admitted,  \* The peers whose rosters each server has accepted since its start.
+  runs,      \* The number of Victim's runs, which stands for the random id of the latest one.
   stopped,   \* The servers that have found that they have forgotten.
   forgot,    \* History: whether Victim has forgotten.
   knowing    \* History: the servers that knew of the loss when it happened.
 
-vars == <<disk, atStart, admitted, stopped, forgot, knowing>>
+vars == <<disk, atStart, admitted, runs, stopped, forgot, knowing>>
 
 Max(a, b) == IF a > b THEN a ELSE b
 Contradict(a, b) == a # 0 /\ b # 0 /\ a # b
 Same(a, b) == a # 0 /\ a = b
 
 \* 0 is an unknown identity. `seen` is first-hand knowledge, and `heard` includes what others have reported.
+\* `runs` lists this disk's runs, and `seenIn` names the run in which a server first showed the position `seen`.
 Disk(i, identity, group, position) ==
   [position |-> position, group |-> group, id |-> [j \in Server |-> IF j = i THEN identity ELSE 0],
-   seen |-> [j \in Server |-> 0], heard |-> [j \in Server |-> 0]]
+   seen |-> [j \in Server |-> 0], heard |-> [j \in Server |-> 0], seenIn |-> [j \in Server |-> 0],
+   runs |-> <<[id |-> 1, position |-> position]>>]
 FirstDisk(i) == Disk(i, i, 7, 1)
 EmptyDisk == Disk(Victim, 99, 0, 0)
 
@@ -40,6 +43,7 @@ Init ==
   /\ disk = [i \in Server |-> FirstDisk(i)]
   /\ atStart = [i \in Server |-> 1]
   /\ admitted = [i \in Server |-> {}]
+  /\ runs = 1
   /\ stopped = {}
   /\ forgot = FALSE
   /\ knowing = {}
@@ -47,27 +51,29 @@ Init ==
 Write ==
   /\ disk[Victim].position < PositionMax
   /\ disk' = [disk EXCEPT ![Victim].position = @ + 1]
-  /\ UNCHANGED <<atStart, admitted, stopped, forgot, knowing>>
+  /\ UNCHANGED <<atStart, admitted, runs, stopped, forgot, knowing>>
 
 StartOn(d) ==
-  /\ disk' = [disk EXCEPT ![Victim] = d]
+  /\ runs < RunsMax
+  /\ runs' = runs + 1
+  /\ disk' = [disk EXCEPT ![Victim] = [d EXCEPT !.runs = Append(@, [id |-> runs + 1, position |-> d.position])]]
   /\ atStart' = [atStart EXCEPT ![Victim] = d.position]
   /\ admitted' = [admitted EXCEPT ![Victim] = {}]
   /\ UNCHANGED stopped
 
 Knows(j, d) == Contradict(disk[j].id[Victim], d.id[Victim]) \/ disk[j].seen[Victim] > d.position
 
-\* An older copy hides its loss if it writes as much as it has lost, and then restarts (docs/limits.md).
-Restart ==
-  /\ StartOn(disk[Victim])
-  /\ knowing' = {j \in knowing : Knows(j, disk[Victim])}
-  /\ UNCHANGED forgot
+Restart == StartOn(disk[Victim]) /\ UNCHANGED <<forgot, knowing>>
 
 Forget(d) ==
   /\ ~forgot
   /\ forgot' = TRUE
   /\ knowing' = {j \in Server \ {Victim} : Knows(j, d)}
   /\ StartOn(d)
+
+\* Disk d has had the run `id`, and has carried `position` into its next run.
+Continues(d, id, position) ==
+  \E n \in DOMAIN d.runs : d.runs[n].id = id /\ (n < Len(d.runs) => d.runs[n + 1].position >= position)
 
 \* The function Compare: what i concludes from the roster of j.
 Verdict(i, j) ==
@@ -79,6 +85,7 @@ Verdict(i, j) ==
       ELSE IF Contradict(theirs.id[i], mine.id[i]) THEN "stop"
       ELSE IF strangers /\ Contradict(mine.group, theirs.group) THEN "refuse"
       ELSE IF theirs.seen[i] > before \/ theirs.heard[i] > mine.position THEN "stop"
+      ELSE IF theirs.seenIn[i] # 0 /\ ~Continues(mine, theirs.seenIn[i], theirs.seen[i]) THEN "stop"
       ELSE "admit"
 
 \* The function Absorb. Server j shows its position only to a peer that it has admitted.
@@ -91,6 +98,7 @@ Absorb(i, j) ==
               !.group = IF @ = 0 THEN theirs.group ELSE @,
               !.id = [k \in Server |-> IF mine.id[k] = 0 THEN theirs.id[k] ELSE mine.id[k]],
               !.seen[j] = Max(@, theirs.position),
+              !.seenIn[j] = IF theirs.position > mine.seen[j] THEN theirs.runs[Len(theirs.runs)].id ELSE @,
               !.heard = [k \in Server |->
                            IF told(k) THEN Max(mine.heard[k], IF k = j THEN theirs.position ELSE theirs.heard[k])
                            ELSE mine.heard[k]]]
@@ -103,7 +111,7 @@ Greet(j, i) ==
      ELSE /\ admitted' = [admitted EXCEPT ![i] = @ \cup {j}]
           /\ disk' = [disk EXCEPT ![i] = Absorb(i, j)]
           /\ UNCHANGED stopped
-  /\ UNCHANGED <<atStart, forgot, knowing>>
+  /\ UNCHANGED <<atStart, runs, forgot, knowing>>
 
 Next ==
   \/ Write
@@ -116,7 +124,7 @@ Spec == Init /\ [][Next]_vars
 -----------------------------------------------------------------------------
 \* Properties.
 
-\* A server that knew of the loss stops Victim at their next handshake, whatever Victim has written in this run.
+\* A server that knew of the loss stops Victim at their next handshake, however often Victim has written and restarted.
 KnownLossStops == \A j \in knowing : j \notin admitted[Victim] /\ Verdict(Victim, j) = "stop"
 
 \* No server with an intact disk is stopped.

@@ -177,7 +177,11 @@ absl::StatusOr<DataDirectory> OpenDataDirectory(Files& files, Entropy& entropy, 
   DataDirectory data;
   if (absl::Status status = TakeOver(files, entropy, options, data); !status.ok()) return status;
   const auto refused = ReadWholeFile(files, kRefusedName, kIdentityBytesMax);
-  if (refused.ok() && !options.may_be_refused) return absl::DataLossError(*refused);
+  if (refused.ok() && !options.may_be_refused) {
+    return absl::DataLossError(
+        absl::StrCat(*refused, " (the file '", kRefusedName,
+                     "' records this; replace the whole directory instead of copying files into it)"));
+  }
   if (!refused.ok() && refused.status().code() != absl::StatusCode::kNotFound) return refused.status();
   const auto text = ReadWholeFile(files, kIdentityName, kIdentityBytesMax);
   data.is_new = text.status().code() == absl::StatusCode::kNotFound;

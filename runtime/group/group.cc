@@ -29,6 +29,11 @@ uint64_t CommandBytesMax(const GroupOptions& options) {
   return CommandBytesMax(options.driver, {.send_bytes_max = options.send_bytes_max});
 }
 
+bool IsSoleVoter(const State& state) {
+  const NodeSet& voters = state.configuration().voters;
+  return voters.size() == 1 && voters.contains(state.id);
+}
+
 absl::Status NamingDirectory(const GroupOptions& options, const absl::Status& error) {
   if (options.directory.empty()) return error;
   return {error.code(), absl::StrCat(options.directory, ": ", error.message())};
@@ -183,8 +188,18 @@ absl::Status Group::StartPeers() {
   peers.reconnect_min_micros = options_.reconnect_min_micros;
   peers.reconnect_max_micros = options_.reconnect_max_micros;
   peers.hello_timeout_micros = options_.hello_timeout_micros;
-  peers.silence_micros = options_.driver.election_timeout_micros;
-  peers.ping_micros = peers.silence_micros / 4;
+  peers.FitToElectionTimeout(options_.driver.election_timeout_micros);
+  // A sole voter needs no peer to commit, so only the peers that it has forgotten can stop it.
+  peers.hears_strangers = [this] { return IsSoleVoter(state()); };
+  // A member that has lost its disk may have other ids now. Once it has led, it has data of its own and must go on.
+  peers.on_misdirected = [this](const Hello& hello) {
+    if (driver_ == nullptr || !IsSoleVoter(state()) || state().current_term != 0) return;
+    rollback_detector_->Refuse(absl::DataLossError(
+        absl::StrCat("no new cluster is created here, because node ", ToString(hello.source), " of cluster ",
+                     absl::Hex(hello.cluster), " expects its member ", ToString(hello.dest),
+                     " at this address. Put that member's disk back, or remove it "
+                     "from that cluster. Then start with an empty directory")));
+  };
   peers.notice_delay_micros = std::min(peers.notice_delay_micros, options_.driver.heartbeat_micros / 10);
   peers_ = std::make_unique<Peers>(host_.scheduler, host_.entropy, parts_->network, peers, relay_.get());
   transport_ = peers_.get();
@@ -238,6 +253,7 @@ absl::Status Group::StartDriver() {
   const auto get_state = [this]() -> const State& { return state(); };
   RollbackDetector::Host detector{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_};
   if (host_.shared != nullptr) detector.poll_micros = options_.member_poll_micros;
+  detector.poll_micros = std::min(detector.poll_micros, (options.election_timeout_micros + 1) / 2);
   rollback_detector_ = std::make_unique<RollbackDetector>(
       detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
                                             .news = [this](const absl::Status& news) { relay_->OnFounding(news); }});

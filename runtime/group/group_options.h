@@ -104,7 +104,7 @@ struct GroupOptions {
   // At most this many bytes are queued for sending on each channel to a peer. Further messages are dropped and resent
   // later. No command may be larger than this limit.
   uint64_t send_bytes_max = 128 << 20;
-  // The delay before a reconnection backs off between these two bounds.
+  // The delay before a reconnection backs off between these two bounds, up to a third of the election timeout.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t hello_timeout_micros = 2'000'000;

@@ -116,6 +116,67 @@ TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
   EXPECT_EQ(ProcessOf(5).stopped, absl::OkStatus());
 }
 
+TEST_F(IdentityTest, RestartsDoNotHideAnOlderCopyAndTheNewestFilesStillStart) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  Join(4, 5);
+  ASSERT_EQ(Propose(4, "paid=yes").status, absl::OkStatus());
+  // In the second round, node 5 has seen a run that began after the copy was made.
+  for (int round = 0; round < 2; ++round) {
+    LosePower(4);
+    LosePower(5);
+    const MemoryDisk newest = std::exchange(disks_[4], older.Clone());
+    for (int run = 0; run < 20; ++run) {
+      Start(4);
+      clock_.Advance(3 * kSecond);
+      for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+    }
+    Start(5);
+    clock_.Advance(kSecond);
+    ExpectStopped(4, "older copy");
+    LosePower(4);
+    disks_[4] = newest.Clone();
+    Start(4);
+    clock_.Advance(5 * kSecond);
+    EXPECT_EQ(Read(4, "paid").reply, "yes");
+  }
+}
+
+TEST_F(IdentityTest, AnEmptiedSoleFounderStopsBeforeItLeadsHoweverLongItWasDown) {
+  options_.driver.election_timeout_micros = kSecond / 4;
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  Join(4, 5);
+  for (int round = 0; round < 20; ++round) {
+    processes_.erase(4);
+    disks_.erase(4);
+    clock_.Advance(round * kSecond / 3);
+    // A node that checks certificates against addresses knows no address after the loss of its disk.
+    options_.checks_certificate_hosts = round % 2 != 0;
+    StartSoleFounder();
+    clock_.Advance(2 * kSecond);
+    ExpectStopped(4, "knows this node with a different disk");
+    EXPECT_EQ(At(4).state().current_term, 0U) << round;
+  }
+}
+
+TEST_F(IdentityTest, ANewSoleFounderStopsIfItsAddressIsThatOfAnotherMember) {
+  Bootstrap();
+  for (const ClusterId cluster : {42, 43}) {
+    processes_.erase(3);
+    processes_.erase(4);
+    disks_.erase(4);
+    clock_.Advance(3 * kSecond);
+    options_.cluster = cluster;
+    options_.founding.emplace().voters.insert(Id(4));
+    Start(4, AddressOf(3));
+    clock_.Advance(3 * kSecond);
+    ExpectStopped(4, "expects its member 3 at this address");
+    EXPECT_EQ(At(4).state().current_term, 0U);
+  }
+}
+
 TEST_F(IdentityTest, AMemberOfAnotherClusterWithTheSameIdIsNotAdded) {
   Bootstrap();
   StartSoleFounder();

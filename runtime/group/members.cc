@@ -150,7 +150,11 @@ void Members::Promote(NodeId node, AnswerDone done) {
   }
   Index has = 0;
   for (const Peer& peer : state.leading.peers) {
-    if (peer.id == node && peer.progress.recently_active) has = peer.progress.match_index;
+    if (peer.id != node) continue;
+    // Each check of the quorum clears `recently_active`, also for a peer that has just responded.
+    const bool is_active =
+        peer.progress.recently_active || (host_.is_responsive != nullptr && host_.is_responsive(node));
+    if (is_active) has = peer.progress.match_index;
   }
   const Index last = state.log.last_index();
   if (has == 0 || has + kBehindMax < last || !HasCaughtUp(state, node)) {

@@ -53,8 +53,7 @@ MultiTransportOptions MakeTransportOptions(const GroupSetOptions& options) {
   peers.reconnect_min_micros = options.reconnect_min_micros;
   peers.reconnect_max_micros = options.reconnect_max_micros;
   peers.hello_timeout_micros = options.hello_timeout_micros;
-  peers.silence_micros = options.replica.driver.election_timeout_micros;
-  peers.ping_micros = peers.silence_micros / 4;
+  peers.FitToElectionTimeout(options.replica.driver.election_timeout_micros);
   result.bulk_bytes_max = options.send_bytes_max;
   result.control_bytes_max = options.control_bytes_max;
   result.catch_up = options.catch_up;

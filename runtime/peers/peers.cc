@@ -23,9 +23,22 @@ constexpr size_t kNoteLabelBytes = sizeof(uint64_t) + sizeof(Topic);
 // their order, even without entries.
 bool IsUrgent(const Message& message) { return !std::holds_alternative<AppendEntries>(message.body); }
 
+bool IsRosterNote(const Frame& frame) {
+  if (frame.kind != FrameKind::kNote || frame.header.size() < sizeof(uint64_t)) return false;
+  const std::string_view label = frame.payload.view();
+  const uint64_t group = label.size() < kNoteLabelBytes ? 0 : LoadLittle<uint64_t>(label.data());
+  return LoadLittle<uint64_t>(frame.header.view().data()) == NoteKey(group, Topic::kAcknowledgedPositions);
+}
+
 }  // namespace
 
 std::string CertificateName(NodeId node) { return absl::StrCat("lockstep-node-", node.number); }
+
+void PeersOptions::FitToElectionTimeout(int64_t micros) {
+  silence_micros = micros;
+  ping_micros = micros / 4;
+  reconnect_max_micros = std::max(reconnect_min_micros, std::min(reconnect_max_micros, micros / 3));
+}
 
 struct Peers::Peer {
   std::string address;
@@ -60,6 +73,7 @@ class Peers::Incoming final : public ConnectionHandler {
 
   void Welcome(const Hello& hello) {
     hello_ = hello;
+    is_stranger_ = peers_.IsStranger(hello.source);
     reader_.set_limits(peers_.options_.frames);
     timer_.Stop();
   }
@@ -101,6 +115,9 @@ class Peers::Incoming final : public ConnectionHandler {
       if (!hello.ok()) return peers_.Drop(this, hello.status());
       return peers_.Greet(this, *hello);
     }
+    if (is_stranger_ && !(peers_.IsStranger(hello_->source) && peers_.options_.hears_strangers())) {
+      return peers_.Drop(this, absl::UnavailableError("the members have changed, so its certificate is checked again"));
+    }
     if (frame.kind == FrameKind::kPing) {
       // A peer that has not read the earlier echoes learns nothing from another one.
       if (connection_->unsent_bytes() < kUnsentEchoBytesMax) Write(EncodeFrameHead(FrameKind::kPing, "", 0));
@@ -111,6 +128,7 @@ class Peers::Incoming final : public ConnectionHandler {
       if (!status.ok()) peers_.Drop(this, status);
       return;
     }
+    if (is_stranger_ && !IsRosterNote(frame)) return;
     if (frame.kind == FrameKind::kNote) return peers_.DeliverNote(hello_->source, frame);
     if (frame.kind != FrameKind::kMessage) {
       return peers_.Drop(this, absl::InvalidArgumentError("a second hello"));
@@ -128,6 +146,7 @@ class Peers::Incoming final : public ConnectionHandler {
   const std::unique_ptr<Connection> connection_;
   FrameReader reader_;
   std::optional<Hello> hello_;
+  bool is_stranger_ = false;
   bool retired_ = false;
   Timer timer_;
 };
@@ -408,6 +427,13 @@ void Peers::Accept(std::unique_ptr<Connection> connection) {
   incoming_[number] = std::make_unique<Incoming>(*this, number, std::move(connection));
 }
 
+// Returns true if there is no trusted address against which the certificate of `node` could be checked.
+bool Peers::IsStranger(NodeId node) const {
+  if (!options_.checks_hosts) return false;
+  const auto known = peers_.find(node);
+  return known == peers_.end() || (!known->second->is_set && known->second->suggested.empty());
+}
+
 // Whether whoever calls is the node that it says it is.
 absl::Status Peers::CheckCertificate(const Incoming& incoming, const Hello& hello) const {
   const std::string name = incoming.connection().peer_name();
@@ -420,6 +446,9 @@ absl::Status Peers::CheckCertificate(const Incoming& incoming, const Hello& hell
   if (known != peers_.end() && known->second->is_set) return incoming.connection().CheckHost(known->second->address);
   if (known != peers_.end() && !known->second->suggested.empty()) {
     return incoming.connection().CheckHost(known->second->suggested);
+  }
+  if (options_.hears_strangers != nullptr && options_.hears_strangers()) {
+    return incoming.connection().CheckHost(hello.address);
   }
   return absl::PermissionDeniedError(absl::StrCat("node ", ToString(hello.source), " is not known here (yet)"));
 }
@@ -434,6 +463,10 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
     if (!status.ok()) reply = {0, std::string(status.message()), options_.self};
   }
   incoming->Write(EncodeHelloReply(reply));
+  const bool is_misdirected = hello.cluster != options_.cluster || hello.dest != options_.self;
+  if (is_misdirected && options_.on_misdirected != nullptr && CheckCertificate(*incoming, hello).ok()) {
+    options_.on_misdirected(hello);
+  }
   if (reply.version == 0) {
     Trouble(absl::StrCat("node ", ToString(hello.source)), absl::PermissionDeniedError(reply.reason));
     return incoming->Retire();

@@ -57,6 +57,15 @@ struct PeersOptions {
   // Limits how long a commit notice waits for other traffic to the same peer (notice_buffer.h). An idle follower learns
   // of a commit this much later. 0 sends every notice at once.
   int64_t notice_delay_micros = 1'000;
+  // While this function returns true, `checks_hosts` lets a node with an unknown address show its roster, and nothing
+  // else. Its certificate must be valid for the address that it announces. The function may be null.
+  std::function<bool()> hears_strangers;
+  // This function is told of a hello for another node or cluster. It may be null, and must not call the peers.
+  std::function<void(const Hello&)> on_misdirected;
+
+  // Derives the intervals of pings and reconnections from the election timeout. A node that returns is reached before
+  // it can elect itself, so that it learns in time if it has forgotten its peers.
+  void FitToElectionTimeout(int64_t micros);
 };
 
 // A program's own state machine states version N as this number plus N, so that it can count from 1 although released
@@ -161,6 +170,7 @@ class Peers final : public GroupTransport {
   NoticeBuffer& NoticesTo(NodeId dest, Peer& peer);
   void Accept(std::unique_ptr<Connection> connection);
   void Greet(Incoming* incoming, const Hello& hello);
+  bool IsStranger(NodeId node) const;
   absl::Status CheckCertificate(const Incoming& incoming, const Hello& hello) const;
   absl::Status CheckApplicationVersion(NodeId peer, uint32_t version) const;
   void Drop(Incoming* incoming, const absl::Status& why);

@@ -429,6 +429,29 @@ TEST_F(PeersTest, ACertificateBearsItsNodesName) {
   EXPECT_EQ(two->received.size(), 1u);
 }
 
+TEST_F(PeersTest, AStrangerMayShowOnlyItsRoster) {
+  two->options.checks_hosts = true;
+  two->options.hears_strangers = [] { return true; };
+  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
+  ASSERT_TRUE(two->peers->Listen().ok());
+  two->peers->SetReceiver(7, two.get());
+  one.peers->SetAddress({2, 0}, "node:2");
+  one.peers->Send(Beat(1));
+  std::vector<Topic> heard;
+  for (const Topic topic : kTopics) {
+    two->peers->SetNoteReceiver(7, topic, [&heard, topic](NodeId, std::string_view) { heard.push_back(topic); });
+    one.peers->SendNote(7, topic, {2, 0}, "note");
+  }
+  clock.Advance(50'000);
+  EXPECT_EQ(heard, std::vector{Topic::kAcknowledgedPositions});
+  EXPECT_TRUE(two->received.empty());
+  two->peers->SetAddress({1, 0}, "node:1");
+  clock.Advance(1'000'000);
+  one.peers->Send(Beat(2));
+  clock.Advance(1'000'000);
+  EXPECT_EQ(two->received.size(), 1u);
+}
+
 TEST_F(PeersTest, WhoeverCallsMustHaveTheCertificateOfItsAddress) {
   two->options.checks_hosts = true;
   two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());

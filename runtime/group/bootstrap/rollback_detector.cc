@@ -82,15 +82,17 @@ void RollbackDetector::Guard(const Guarded& guarded) {
     roster::Identity& known = roster_.members[founder].identity;
     if (known.value == 0) known = {disk, false};
   }
-  if (roster_.group == 0) {
-    roster_.group = roster::GroupIdentityOf(founding.disks);
-    // A replica on a shared log saves its roster with its first position, so that creating it costs no further write.
-    unsaved_ = unsaved_ || (roster_.group != 0 && host_.store == nullptr);
-  }
+  if (roster_.group == 0) roster_.group = roster::GroupIdentityOf(founding.disks);
   const bool has_skipped_bootstrap = founding.disks.empty() && founding.founders.IsMember(state.id);
   roster_.replaces = guarded.may_vote_twice || has_skipped_bootstrap;
   may_vote_twice_ = guarded.may_vote_twice;
   at_start_ = ExtentOf(state);
+  // If the operator accepts that this node may have forgotten, the peers must not hold its earlier runs against it.
+  if (may_vote_twice_) roster_.runs.clear();
+  nonce_ = std::max<uint64_t>(1, guarded.entropy.Draw());
+  roster::BeginRun(roster_, nonce_, *at_start_);
+  // A new replica on a shared log has nothing to forget, so it saves its roster only when it meets a peer.
+  unsaved_ = unsaved_ || host_.store == nullptr || state.current_term != 0;
   if (!may_vote_twice_) patience_timer_.Set(guarded.patience_micros, [] {});
   driver_ = &guarded.driver;
   host_.peers.SetReceiver(host_.group, this);
@@ -208,9 +210,12 @@ void RollbackDetector::Save() {
   unsaved_ = false;
   saving_ = true;
   polls_until_save_ = kPollsPerSave;
-  const auto saved = lifetime_.Guard([this](const absl::Status& status) {
+  const bool has_run = !roster_.runs.empty() && roster_.runs.back().id.nonce != 0;
+  const auto saved = lifetime_.Guard([this, has_run](const absl::Status& status) {
     saving_ = false;
     unsaved_ = unsaved_ || !status.ok();
+    // The next poll reports the position again, now with its run.
+    if (status.ok() && has_run && !std::exchange(has_stored_run_, true)) reported_ = {};
   });
   if (host_.store != nullptr) return host_.store->SavePositions(roster::Encode(roster_), saved);
   host_.files.RunInBackground(
@@ -240,7 +245,11 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
     if (node == dest || node == state.id || state.configuration().IsMember(node)) told.members.emplace(node, entry);
   }
   // Until this node has admitted the peer, the peer must see only positions of earlier runs.
-  if (contact.is_admitted) told.members[state.id].seen = roster::PositionOf(state);
+  if (contact.is_admitted) {
+    roster::Entry& own = told.members[state.id];
+    own.seen = roster::PositionOf(state);
+    if (has_stored_run_) own.sighting = {roster_.runs.back().id, own.seen};
+  }
   host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, dest,
                        (asks ? kRosterRequest : kRosterReport) + roster::Encode(told));
   if (asks) SendPosition(dest, kPositionRequestToEarlierRelease);
@@ -271,6 +280,10 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
 }
 
+void RollbackDetector::Refuse(const absl::Status& why) {
+  if (!std::exchange(refused_, true)) refuse_timer_.Set(0, [this, why] { callbacks_.refused(why); });
+}
+
 // The sender need not be in this node's configuration: an older copy does not know the members that joined later.
 void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const State& state = host_.state();
@@ -283,9 +296,8 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   contact.is_admitted = verdict.ok();
   const bool is_news = std::exchange(contact.objection, verdict) != verdict;
   if (absl::IsDataLoss(verdict)) {
-    refused_ = true;
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, std::string(1, kRefused));
-    return refuse_timer_.Set(0, [this, verdict] { callbacks_.refused(verdict); });
+    return Refuse(verdict);
   }
   if (!verdict.ok()) {
     if (is_news) callbacks_.news(verdict);
@@ -295,8 +307,10 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   contact.identity = theirs.Find(source).identity;
   const std::pair known(roster_.group, roster_.Find(source).identity);
   unsaved_ = roster::Absorb(state.id, roster_, source, theirs) || unsaved_;
-  // A new identity is saved at once, and a new position with the next periodic save.
-  if (known == std::pair(roster_.group, roster_.Find(source).identity)) return;
+  const bool is_new_run = !roster_.runs.empty() && std::exchange(roster_.runs.back().id.nonce, nonce_) == 0;
+  unsaved_ = unsaved_ || is_new_run;
+  // A new identity or run is saved at once, and a new position with the next periodic save.
+  if (!is_new_run && known == std::pair(roster_.group, roster_.Find(source).identity)) return;
   polls_until_save_ = 0;
   Save();
 }

@@ -71,6 +71,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   // Returns OK if `peer` has been admitted. Otherwise it begins a handshake, and returns Unavailable, or
   // FailedPrecondition with the reason if this node has refused the peer.
   absl::Status CheckAdmitted(NodeId peer);
+  // Stops this node because it has forgotten, on other evidence than a roster.
+  void Refuse(const absl::Status& why);
 
   // Saves the roster if it has changed. Call on clean shutdown.
   void Flush();
@@ -116,6 +118,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   int polls_until_save_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;
+  uint64_t nonce_ = 0;  // The current run gets this nonce when it admits a peer.
+  bool has_stored_run_ = false;
   Timer poll_timer_;
   Timer refuse_timer_;
   Lifetime lifetime_;

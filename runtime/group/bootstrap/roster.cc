@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::string_view kFormatLine = "lockstep roster, format 2\n";
 constexpr const char* kReplaceAdvice = " from the cluster and add it again, as after the loss of a disk";
+constexpr size_t kRunsMax = 16;
 
 bool AreSame(Identity a, Identity b) { return a.value != 0 && a.value == b.value; }
 
@@ -27,6 +29,32 @@ void Raise(AcknowledgedPosition& known, const AcknowledgedPosition& shown) {
     known.index = shown.index;
   }
   known.committed = std::max(known.committed, shown.committed);
+}
+
+// Returns DataLoss unless `runs` include the run that `source` has seen, and the next one began with its position.
+absl::Status CheckContinues(const std::vector<Run>& runs, NodeId source, const Sighting& seen) {
+  if (runs.empty() || runs.front().id.series != seen.run.series) return absl::OkStatus();
+  const auto next = std::ranges::find_if(runs, [&seen](const Run& run) { return run.id.number > seen.run.number; });
+  if (next != runs.begin() && std::prev(next)->id != seen.run) {
+    return absl::DataLossError(absl::StrCat("these files are an older copy: node ", ToString(source),
+                                            " has seen this member run on another copy of them, in term ",
+                                            seen.position.term, ". Restore the newest files, or remove this member",
+                                            kReplaceAdvice));
+  }
+  if (next == runs.end()) return absl::OkStatus();
+  return ExamineExtent(next->at_start.term, next->at_start.last_index, source, seen.position);
+}
+
+// Returns true if `known` changed. A run that shows no new position has made no promise that a copy could lack.
+bool RecordSighting(Sighting& known, const Sighting& shown) {
+  if (shown.run.series == 0) return false;
+  AcknowledgedPosition position = known.position;
+  Raise(position, shown.position);
+  if (shown.run.series == known.run.series && (shown.run.number < known.run.number || position == known.position)) {
+    return false;
+  }
+  known = {shown.run, shown.run.series == known.run.series ? position : shown.position};
+  return true;
 }
 
 // Consumes a line of `label` and as many decimal numbers as `numbers` holds. Returns false if there is no such line.
@@ -77,6 +105,14 @@ AcknowledgedPosition PositionOf(const State& state) {
           std::min(state.commit_index, storage.durable_index)};
 }
 
+void BeginRun(Roster& roster, uint64_t series, Extent at_start) {
+  std::vector<Run>& runs = roster.runs;
+  if (!runs.empty() && runs.back().id.nonce == 0) return;
+  const RunId last = runs.empty() ? RunId{.series = std::max<uint64_t>(series, 1)} : runs.back().id;
+  if (runs.size() >= kRunsMax) runs.erase(runs.begin());
+  runs.push_back({{last.series, last.number + 1, 0}, at_start});
+}
+
 absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs) {
   const Identity own = mine.Find(self).identity;
   const Identity shown = theirs.Find(source).identity;
@@ -103,6 +139,7 @@ absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now,
   }
   if (is_other_disk) return absl::OkStatus();
   absl::Status status = ExamineExtent(before.term, before.last_index, source, known.seen);
+  if (status.ok()) status = CheckContinues(mine.runs, source, known.sighting);
   return status.ok() ? ExamineExtent(now.term, now.last_index, source, known.heard) : status;
 }
 
@@ -123,6 +160,7 @@ bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs) {
   // A sender that shows no position has not yet checked itself against this node's roster.
   if (sender.seen == AcknowledgedPosition()) return false;
   bool changed = Record(mine, source, sender.identity, sender.seen);
+  changed = RecordSighting(mine.members[source].sighting, sender.sighting) || changed;
   // Members that know each other have different group identities only if two leaders have migrated their group.
   if (theirs.group != 0 && (mine.group == 0 || theirs.group < mine.group)) {
     mine.group = theirs.group;
@@ -150,6 +188,14 @@ std::string Encode(const Roster& roster) {
       absl::StrAppend(&text, " ", position.term, " ", position.index, " ", position.committed);
     }
     text += '\n';
+    if (const auto& [run, position] = entry.sighting; run.series != 0) {
+      absl::StrAppend(&text, "sighting ", run.series, " ", run.number, " ", run.nonce, " ", position.term, " ",
+                      position.index, " ", position.committed, "\n");
+    }
+  }
+  for (const auto& [id, at_start] : roster.runs) {
+    absl::StrAppend(&text, "run ", id.series, " ", id.number, " ", id.nonce, " ", at_start.term, " ",
+                    at_start.last_index, "\n");
   }
   absl::StrAppend(&text, "crc32c ", Crc32c(text), "\n");
   return text;
@@ -163,9 +209,14 @@ absl::StatusOr<Roster> Decode(std::string_view text) {
   Roster roster{group[0], group[1] != 0, {}};
   for (std::array<uint64_t, 10> n{}; is_intact && TakeLine(rest, "member", n);) {
     const NodeId node{static_cast<uint32_t>(n[0]), static_cast<uint32_t>(n[1])};
-    const Entry entry{{n[2], n[3] != 0}, {n[4], n[5], n[6]}, {n[7], n[8], n[9]}};
+    Entry entry{{n[2], n[3] != 0}, {n[4], n[5], n[6]}, {n[7], n[8], n[9]}};
+    if (std::array<uint64_t, 6> s{}; TakeLine(rest, "sighting", s)) {
+      entry.sighting = {{s[0], s[1], s[2]}, {s[3], s[4], s[5]}};
+    }
     is_intact = n[0] <= UINT32_MAX && n[1] <= UINT32_MAX && roster.members.emplace(node, entry).second;
   }
+  for (std::array<uint64_t, 5> n{}; TakeLine(rest, "run", n);)
+    roster.runs.push_back({{n[0], n[1], n[2]}, {n[3], n[4]}});
   const uint32_t expected = Crc32c(text.substr(0, text.size() - rest.size()));
   std::array<uint64_t, 1> checksum{};
   if (is_intact && TakeLine(rest, "crc32c", checksum) && checksum[0] == expected && rest.empty()) return roster;

@@ -5,6 +5,7 @@
 //
 //     I know you with another identity                    I refuse you
 //     you know me with another identity, or further on    I stop
+//     you have seen a run of mine that I do not continue  I stop
 //     we are strangers, and our groups differ             we refuse each other
 //
 // These functions perform no I/O. rollback_detector.h drives them, and /spec/Identity.tla specifies the rule.
@@ -15,6 +16,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -33,10 +35,44 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
+// Extent says how far a node's own term and log reach.
+struct Extent {
+  Term term = 0;
+  Index last_index = 0;
+
+  friend bool operator==(const Extent&, const Extent&) = default;
+};
+
+// A run lasts from one start of a node to its next. Two copies of a directory share the runs before the copy was made,
+// and no later one, so an older copy cannot hide behind the entries that it has written since.
+struct RunId {
+  uint64_t series = 0;  // This random number stays until the roster is lost. It is 0 if the run is unknown.
+  uint64_t number = 0;  // The runs of a series are numbered consecutively.
+  uint64_t nonce = 0;   // This random number is 0 until the node has met a peer.
+
+  friend bool operator==(const RunId&, const RunId&) = default;
+};
+
+struct Run {
+  RunId id;
+  Extent at_start;
+
+  friend bool operator==(const Run&, const Run&) = default;
+};
+
+// A Sighting is a position, and the run in which a member first showed it.
+struct Sighting {
+  RunId run;
+  AcknowledgedPosition position;
+
+  friend bool operator==(const Sighting&, const Sighting&) = default;
+};
+
 struct Entry {
   Identity identity;
   AcknowledgedPosition seen;   // The member itself has shown this position to the roster's owner.
   AcknowledgedPosition heard;  // This position also includes what other members have reported.
+  Sighting sighting;           // A member shows a run only after it has stored it, so this may lag behind `seen`.
 
   friend bool operator==(const Entry&, const Entry&) = default;
 };
@@ -46,16 +82,11 @@ struct Roster {
   bool replaces = false;  // The operator lets the owner take the place of a lost disk (`unsafe_may_vote_twice`).
   // The owner has an entry too. In a handshake, that entry has a position once the owner has admitted the receiver.
   std::map<NodeId, Entry> members;
+  std::vector<Run> runs;  // Holds the owner's latest runs, oldest first. A handshake omits them.
 
   // Returns the entry of `node`, or an empty one.
   Entry Find(NodeId node) const;
   friend bool operator==(const Roster&, const Roster&) = default;
-};
-
-// Extent says how far a node's own term and log reach.
-struct Extent {
-  Term term = 0;
-  Index last_index = 0;
 };
 
 // Returns the identity of the group that the replicas with these identities form, or 0 if there are none.
@@ -63,6 +94,10 @@ uint64_t GroupIdentityOf(const std::map<NodeId, DiskId>& replicas);
 
 // Returns the position that `state` has made durable.
 AcknowledgedPosition PositionOf(const State& state);
+
+// Appends a run without a nonce to `roster`. If the last run has met no peer, it goes on instead, so that no number of
+// lonely starts displaces a run that a peer knows. `series` must be random.
+void BeginRun(Roster& roster, uint64_t series, Extent at_start);
 
 // Compares the roster of `self` with that of `source`. `before` is the extent of `self` before it first admitted
 // `source` in this run, so that nothing written since hides a loss. If it has admitted `source`, `before` equals `now`.

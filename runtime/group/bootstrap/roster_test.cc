@@ -15,7 +15,10 @@ namespace lockstep::runtime::roster {
 namespace {
 
 TEST(RosterTest, EveryDamagedByteIsNoticed) {
-  const Roster roster{7, true, {{{1, 2}, {{UINT64_MAX, true}, {3, 4, 5}, {6, 7, 8}}}, {{2, 0}, {}}}};
+  const Roster roster{7,
+                      true,
+                      {{{1, 2}, {{UINT64_MAX, true}, {3, 4, 5}, {6, 7, 8}, {{9, 1, 2}, {3, 4, 5}}}}, {{2, 0}, {}}},
+                      {{{1, 2, 3}, {4, 5}}}};
   const std::string text = Encode(roster);
   EXPECT_EQ(Decode(text).value_or(Roster()), roster);
   for (size_t at = 1; at < text.size(); ++at) {
@@ -36,6 +39,20 @@ TEST(RosterTest, ANodeThatLostItsDiskCannotStopAnother) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Compare({2, 0}, intact, {}, {}, {1, 0}, emptied)));
 }
 
+TEST(RosterTest, OldRunsAreDroppedWithoutStoppingTheirNode) {
+  Roster mine;
+  BeginRun(mine, 5, {1, 1});
+  mine.runs.back().id.nonce = 5;
+  const Roster theirs{.members = {{{1, 0}, {.sighting = {mine.runs.back().id, {1, 9, 9}}}}}};
+  for (uint64_t nonce = 0; nonce < 100; ++nonce) {
+    BeginRun(mine, 5, {1, 9});
+    mine.runs.back().id.nonce = nonce;
+    ASSERT_EQ(Compare({1, 0}, mine, {1, 9}, {1, 9}, {2, 0}, theirs), absl::OkStatus());
+  }
+  EXPECT_LT(mine.runs.size(), 20U);
+}
+
+constexpr uint64_t kModelRunsMax = 4;
 constexpr uint32_t kServers = 3;
 constexpr Index kPositionMax = 2;
 
@@ -51,7 +68,7 @@ struct ModelState {
   std::array<ModelServer, kServers> servers;
   std::optional<ModelServer> copy;
   Index lost = 0;  // Holds the highest position of server 0 before it forgot, or 0.
-  bool was_emptied = false;
+  uint64_t runs = 1;
   std::set<uint32_t> knowing;  // These servers knew of the loss when it happened.
 };
 
@@ -60,7 +77,7 @@ NodeId ModelId(uint32_t server) { return {server + 1, 0}; }
 class RosterSearch : public testing::Test {
  protected:
   void Visit(const ModelState& state) {
-    std::string key = absl::StrCat(state.lost, state.was_emptied ? "e" : "-");
+    std::string key = absl::StrCat(state.lost, " ", state.runs);
     const auto add = [&key](const ModelServer& server) {
       absl::StrAppend(&key, Encode(server.roster), server.position, " ", server.at_start, " ", server.admitted);
     };
@@ -71,10 +88,10 @@ class RosterSearch : public testing::Test {
   }
 
   void Restart(ModelState state) {
+    if (++state.runs > kModelRunsMax) return;
     state.servers[0].admitted = 0;
     state.servers[0].at_start = state.servers[0].position;
-    // An older copy hides its loss if it writes as much as it has lost, and then restarts (docs/limits.md).
-    if (!state.was_emptied && state.servers[0].position >= state.lost) state.knowing.clear();
+    BeginRun(state.servers[0].roster, state.runs, {0, state.servers[0].position});
     Visit(state);
   }
 
@@ -84,7 +101,6 @@ class RosterSearch : public testing::Test {
       if (is_empty ? entry.identity.value != 0 : entry.seen.committed > disk.position) state.knowing.insert(other);
     }
     state.lost = state.servers[0].position;
-    state.was_emptied = is_empty;
     state.servers[0] = disk;
     state.copy.reset();
     Restart(state);
@@ -94,7 +110,11 @@ class RosterSearch : public testing::Test {
     const ModelServer& sender = state.servers[from];
     ModelServer& receiver = state.servers[to];
     Roster told = sender.roster;
-    if ((sender.admitted >> to & 1) != 0) told.members[ModelId(from)].seen = {0, 0, sender.position};
+    if ((sender.admitted >> to & 1) != 0) {
+      Entry& own = told.members[ModelId(from)];
+      own.seen = {0, 0, sender.position};
+      if (from == 0) own.sighting = {told.runs.back().id, own.seen};
+    }
     const Index before = (receiver.admitted >> from & 1) != 0 ? receiver.position : receiver.at_start;
     const absl::Status verdict =
         Compare(ModelId(to), receiver.roster, {0, before}, {0, receiver.position}, ModelId(from), told);
@@ -106,6 +126,7 @@ class RosterSearch : public testing::Test {
       EXPECT_TRUE(to == 0 && state.lost != 0) << "OnlyTheForgetfulStop";
     }
     if (!verdict.ok()) return;
+    if (to == 0) receiver.roster.runs.back().id.nonce = state.runs;
     receiver.admitted |= 1U << from;
     Absorb(ModelId(to), receiver.roster, ModelId(from), told);
     Visit(state);
@@ -134,6 +155,7 @@ TEST_F(RosterSearch, AKnownLossStopsItsServerAndNoOtherServerStops) {
   for (uint32_t server = 0; server < kServers; ++server) {
     first.servers[server] = {{7, false, {{ModelId(server), {{server + 1}, {}, {}}}}}, 1, 1, 0};
   }
+  BeginRun(first.servers[0].roster, first.runs, {0, 1});
   Visit(first);
   first.copy = first.servers[0];
   Visit(first);

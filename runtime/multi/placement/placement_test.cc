@@ -272,5 +272,15 @@ TEST_F(PlacementTest, RefusesMistakenMoves) {
   EXPECT_EQ(MembersOf(1).Members(), founders_.voters);
 }
 
+TEST_F(PlacementTest, AMoveToAReplicaOfAnotherKindKeepsTheOldReplica) {
+  ReplicaMove move = PrepareMove(3);
+  ASSERT_EQ(RemoveReplica(4, 1), absl::OkStatus());
+  move.to = AddReplica(4, 1, "slow").value();
+  const absl::Status moved = Move(1, move).status;
+  EXPECT_TRUE(absl::StrContains(moved.message(), "is of the kind 'slow'")) << moved;
+  EXPECT_EQ(MembersOf(1).Members(), founders_.Members());
+  EXPECT_EQ(At(3).CheckRunning(1), absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

@@ -143,13 +143,7 @@ NodeId GroupSetFixture::Join(uint32_t at, GroupId group, const std::string& kind
     leader.Promote(*id, done);
     return absl::OkStatus();
   };
-  absl::Status promoted = AskLeader(group, promote).status;
-  // After each check of its quorum, a leader counts no peer as active until the next heartbeat has been answered.
-  if (absl::IsUnavailable(promoted)) {
-    clock_.Advance(2 * options_.replica.driver.heartbeat_micros);
-    promoted = AskLeader(group, promote).status;
-  }
-  EXPECT_EQ(promoted, absl::OkStatus());
+  EXPECT_EQ(AskLeader(group, promote).status, absl::OkStatus());
   return *id;
 }
 
