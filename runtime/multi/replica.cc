@@ -199,6 +199,8 @@ absl::Status Replica::Start(bool is_new, bool checks_bulk_data) {
   auto opened = host_.log.OpenReplica(group_id_);
   if (!opened.ok()) return opened.status();
   log_ = std::move(opened->log);
+  const Index snapshot_index = snapshots_->current().value_or(Snapshot()).last_included.index;
+  context_.stored = {descriptor->founding.disk, std::max(opened->stored.log.last_index(), snapshot_index)};
 
   const GroupSetHooks& hooks = host_.environment.hooks;
   const GroupOptions options = MakeGroupOptions(host_.options, options_, group_id_, id_);

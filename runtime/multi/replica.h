@@ -86,7 +86,7 @@ class Replica {
   ReplicaFiles machine_files_;
   ReplicaFiles snapshot_files_;
   ReplicaFiles data_files_;
-  const ReplicaContext context_;
+  ReplicaContext context_;
   ReplicaOptions options_;
   std::unique_ptr<FileSnapshotStore> snapshots_;
   std::unique_ptr<ReplicaMachine> machine_;

@@ -39,6 +39,13 @@ struct ReplicaContext {
   // the first file is created in it, and deleted with the replica. The calls of the state machine's DataStore run on
   // the background queue of `data_files`.
   Files& data_files;
+
+  // A DataStore can compare its files with these facts about the replica's log. They are set before it is opened.
+  struct Stored {
+    uint64_t identity = 0;  // The replica drew this random number when it was created.
+    Index last_index = 0;   // The log or the snapshot reached this index at the start.
+  };
+  Stored stored = {};
 };
 
 // Owns the state machine of one replica. All methods are called on the scheduler's thread. The object is destroyed

@@ -20,6 +20,7 @@ bool CarriesData(std::string_view logged) {
 }
 
 absl::Status ChunkStore::Open(std::span<const DataReference> held) {
+  if (absl::Status status = label_.Check(); !status.ok()) return status;
   if (absl::Status status = host_.packs.Open(held); !status.ok()) return status;
   for (const DataReference& entry : held) held_.emplace_hint(held_.end(), entry.position.index, entry.position.term);
   PublishOldestHeld();

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "runtime/data_store.h"
+#include "runtime/objects/pack_label.h"
 #include "runtime/objects/replica_host.h"
 
 namespace lockstep::runtime::objects {
@@ -27,7 +28,8 @@ bool CarriesData(std::string_view logged);
 class ChunkStore final : public DataStore {
  public:
   using RepairEntry = std::function<bool(const DataReference&, const Repaired&)>;
-  ChunkStore(const ReplicaHost& host, RepairEntry repair) : host_(host), repair_(std::move(repair)) {}
+  ChunkStore(const ReplicaHost& host, PackLabel& label, RepairEntry repair)
+      : host_(host), label_(label), repair_(std::move(repair)) {}
 
   bool Takes(uint32_t bytes) const override { return bytes > 0; }
   bool TakesCommand(std::string_view command) const override { return CarriesData(command); }
@@ -50,6 +52,7 @@ class ChunkStore final : public DataStore {
   void PublishOldestHeld();
 
   const ReplicaHost& host_;
+  PackLabel& label_;
   const RepairEntry repair_;
   std::atomic<bool> is_open_ = false;
   std::atomic<bool> is_full_ = false;

@@ -41,6 +41,7 @@ void ObjectMachine::Apply(std::span<const Command> commands, std::vector<std::st
     changes.removed.clear();
     replies.push_back(state_.Apply(command, changes));
     pins_.OnApplied(command.index, changes);
+    if (!changes.added.empty()) label_.Raise(command.index);
   }
 }
 

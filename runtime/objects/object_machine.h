@@ -12,6 +12,7 @@
 #include "runtime/objects/chunk_pins.h"
 #include "runtime/objects/object_reader.h"
 #include "runtime/objects/object_state.h"
+#include "runtime/objects/pack_label.h"
 #include "runtime/objects/replica_host.h"
 
 namespace lockstep::runtime::objects {
@@ -19,9 +20,9 @@ namespace lockstep::runtime::objects {
 class ObjectMachine final : public StateMachine {
  public:
   // All arguments must outlive this object. `restored` runs whenever a snapshot has replaced the ObjectState.
-  ObjectMachine(const ReplicaHost& host, DataStore& store, ChunkPins& pins, ObjectReader& reader,
+  ObjectMachine(const ReplicaHost& host, DataStore& store, ChunkPins& pins, PackLabel& label, ObjectReader& reader,
                 std::function<void()> restored)
-      : host_(host), store_(store), pins_(pins), reader_(reader), on_restored_(std::move(restored)) {}
+      : host_(host), store_(store), pins_(pins), label_(label), reader_(reader), on_restored_(std::move(restored)) {}
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
   bool StartLookup(std::string_view query, const LookupDone& done) override;
@@ -44,6 +45,7 @@ class ObjectMachine final : public StateMachine {
   const ReplicaHost& host_;
   DataStore& store_;
   ChunkPins& pins_;
+  PackLabel& label_;
   ObjectReader& reader_;
   const std::function<void()> on_restored_;
   ObjectState state_;

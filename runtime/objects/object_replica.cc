@@ -12,6 +12,7 @@
 #include "runtime/objects/object_machine.h"
 #include "runtime/objects/object_reader.h"
 #include "runtime/objects/object_snapshots.h"
+#include "runtime/objects/pack_label.h"
 #include "runtime/objects/reclaimer.h"
 #include "runtime/objects/scrubber.h"
 #include "runtime/objects/space_guard.h"
@@ -43,11 +44,14 @@ class AssembledReplica final : public ObjectReplica {
                           .snapshot_in_use = [this](Index index) { snapshots_->KeepForPeer(index); },
                           .signal = [this](NodeId source, NoteKind signal) { OnSignal(source, signal); }}),
         fetcher_(host_, exchange_, [this](LogPosition position) { return IsInLog(position); }),
-        store_(host_, [this](const DataReference& entry,
-                             const DataStore::Repaired& done) { return fetcher_.RepairLogged(entry, done); }),
+        label_(host_, context.stored),
+        store_(host_, label_,
+               [this](const DataReference& entry, const DataStore::Repaired& done) {
+                 return fetcher_.RepairLogged(entry, done);
+               }),
         pins_(host_),
         reader_(host_, fetcher_),
-        objects_(host_, store_, pins_, reader_, [this] { snapshots_->OnRestored(); }),
+        objects_(host_, store_, pins_, label_, reader_, [this] { snapshots_->OnRestored(); }),
         sessions_(objects_),
         guard_(host_, context.id, sessions_, store_, exchange_, [this] { return ListVoters(); }),
         timer_(context.scheduler) {}
@@ -75,7 +79,9 @@ class AssembledReplica final : public ObjectReplica {
   // A chunk's log position and checksum identify it, so a single needed chunk shows whose packs these are.
   absl::Status RecognizeBulkData() override {
     const PackStoreStats stats = store_.is_open() ? packs_.stats() : PackStoreStats{};
-    if (stats.live_entries > stats.missing_entries) return absl::OkStatus();
+    if (label_.was_found()) return absl::OkStatus();
+    // Without a label, chunks beyond the log may be a torn write, or the only copy of what a newer log refers to.
+    if (stats.live_entries > stats.missing_entries) return packs_.KeepPacksBeyond(context_.stored.last_index);
     const auto names = context_.data_files.List(options_.packs.directory);
     if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
     if (stats.live_entries == 0 && (!names.ok() || names->empty())) return absl::OkStatus();
@@ -149,6 +155,7 @@ class AssembledReplica final : public ObjectReplica {
     timer_.Set(options_.maintenance_micros, [this] { Tick(); });
     if (!StartMaintenance()) return;
     guard_.Tick();
+    if (packs_.stats().packs != 0) label_.Raise(group_->state().applied_index);
     snapshots_->ReleaseUnused();
     reclaimer_->Tick();
     // The scrubber pauses during a snapshot installation, because the PackStore would report the chunks that are
@@ -198,6 +205,7 @@ class AssembledReplica final : public ObjectReplica {
   const ReplicaHost host_;
   ChunkExchange exchange_;
   ChunkFetcher fetcher_;
+  PackLabel label_;
   ChunkStore store_;
   ChunkPins pins_;
   ObjectReader reader_;

@@ -371,7 +371,7 @@ TEST(ObjectOptionsTest, TheErrorNamesTheField) {
   EXPECT_TRUE(absl::StrContains(ValidateObjectOptions({.maintenance_micros = 0}).message(), "`maintenance_micros`"));
 }
 
-// This fixture makes directories as release 77c0248 wrote them, which lack only the two files `store`.
+// This fixture makes directories as release 77c0248 wrote them, which lack the files `store` and the packs' label.
 class UnboundBulkDataTest : public ObjectCluster {
  protected:
   ProcessDisks MakeStore() {
@@ -390,9 +390,65 @@ class UnboundBulkDataTest : public ObjectCluster {
     ProcessDisks copy{disks.log.Durable(), disks.data.Durable()};
     copy.log.Remove("store");
     copy.data.Remove("data/store");
+    for (const std::string& path : copy.data.Paths()) {
+      if (absl::StrContains(path, "/owner-")) copy.data.Remove(path);
+    }
     return copy;
   }
 };
+
+class PackLabelTest : public UnboundBulkDataTest {
+ protected:
+  void ExpectRefusedAndUnchanged(const std::string& why) {
+    const MemoryDisk before = disks_[1].data.Clone();
+    Start(1);
+    Settle();
+    EXPECT_TRUE(absl::StrContains(At(1).CheckRunning(kGroup).message(), why)) << At(1).CheckRunning(kGroup);
+    processes_.clear();
+    ASSERT_EQ(disks_[1].data.Paths(), before.Paths());
+    for (const std::string& path : before.Paths()) EXPECT_EQ(disks_[1].data.Content(path), before.Content(path));
+  }
+};
+
+TEST_F(PackLabelTest, AnotherReplicasPacksAreRefused) {
+  MemoryDisk other = MakeStore().data.Clone();
+  other.SetContent("data/store", MakeStore().data.Content("data/store"));
+  disks_[1].data = other;
+  ExpectRefusedAndUnchanged("another replica");
+}
+
+TEST_F(PackLabelTest, ALogThatIsOlderThanThePacksIsRefused) {
+  const MemoryDisk older = MakeStore().log.Clone();
+  Start(1);
+  ASSERT_EQ(Put("later", 2000), absl::OkStatus());
+  processes_.clear();
+  const MemoryDisk newest = std::exchange(disks_[1].log, older);
+  ExpectRefusedAndUnchanged("older copy");
+  disks_[1].log = newest;
+  Start(1);
+  Settle();
+  EXPECT_EQ(Get(1, "later").value_or(""), model_["later"]);
+}
+
+TEST_F(UnboundBulkDataTest, AnOlderLogDeletesNoNewerChunk) {
+  const ProcessDisks older = UnboundCopy(MakeStore());
+  Start(1);
+  ASSERT_EQ(Put("later", 9000), absl::OkStatus());
+  Settle();
+  processes_.clear();
+  const ProcessDisks newest = UnboundCopy(disks_[1]);
+  disks_[1] = {older.log, newest.data};
+  for (int start = 0; start < 2; ++start) {
+    Start(1);
+    Settle();
+  }
+  processes_.clear();
+  disks_[1] = {newest.log, UnboundCopy(disks_[1]).data};
+  Start(1);
+  ASSERT_EQ(At(1).CheckRunning(kGroup), absl::OkStatus());
+  Settle();
+  EXPECT_TRUE(Get(1, "later").value_or("") == model_["later"]);
+}
 
 TEST_F(UnboundBulkDataTest, OnlyItsOwnStoreAdoptsIt) {
   const ProcessDisks other = UnboundCopy(MakeStore());

@@ -64,15 +64,17 @@ class Cluster:
     def output(self, number):
         return self.directory / f'{number}.log'
 
+    def server_command(self, number):
+        return [SERVER, f'--bulk={self.bulk(number)}', f'--metrics={HOST}:{7420 + number}', '--gc-seconds=1',
+                *self.flags, str(number), self.state(number), f'{HOST}:{7400 + number}',
+                *(f'{HOST}:{7410 + n}' for n in self.numbers)]
+
     def start(self, *numbers):
         for number in numbers:
             with open(self.output(number), 'ab') as output:
                 self.output_starts[number] = output.tell()
                 self.servers[number] = subprocess.Popen(
-                    [SERVER, f'--bulk={self.bulk(number)}', f'--metrics={HOST}:{7420 + number}', '--gc-seconds=1',
-                     *self.flags, str(number), self.state(number), f'{HOST}:{7400 + number}',
-                     *(f'{HOST}:{7410 + n}' for n in self.numbers)],
-                    stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                    self.server_command(number), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         wait_for(lambda: all(map(self.is_listening, numbers)), f'servers {numbers} to start')
 
     def is_listening(self, number):

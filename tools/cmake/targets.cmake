@@ -435,8 +435,8 @@ lockstep_library(lockstep.runtime.storage.packs.pack_store
 lockstep_library(lockstep.runtime.objects.objects
   DIRECTORY runtime/objects
   SOURCES chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc chunk_store.cc object_machine.cc object_reader.cc
-    object_replica.cc object_snapshots.cc object_state.cc object_table.cc reclaimer.cc scrubber.cc space_guard.cc
-    state_encoding.cc
+    object_replica.cc object_snapshots.cc object_state.cc object_table.cc pack_label.cc reclaimer.cc scrubber.cc
+    space_guard.cc state_encoding.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.multi
@@ -661,8 +661,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/objects/object_options.h runtime/objects/object_reader.cc runtime/objects/object_reader.h
     runtime/objects/object_replica.cc runtime/objects/object_replica.h runtime/objects/object_snapshots.cc
     runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
-    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/reclaimer.cc
-    runtime/objects/reclaimer.h runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
+    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/pack_label.cc
+    runtime/objects/pack_label.h runtime/objects/reclaimer.cc runtime/objects/reclaimer.h
+    runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
     runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
     runtime/peers/group_transport.h runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h
     runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h

@@ -51,6 +51,7 @@ class PackStore::Impl {
   absl::Status Append(std::span<const Datum> data, bool in_log);
   absl::StatusOr<SharedBytes> Load(const DataReference& reference);
   bool Scrub();
+  absl::Status KeepPacksBeyond(Index last);
   bool NeedsCollection() const;
   absl::Status Collect();
 
@@ -179,10 +180,25 @@ bool PackStore::Impl::Scrub() {
 
 // ---- Garbage collection --------------------------------------------------------------------------------
 
-// Returns true if a missing entry may be in a part of `pack` that recovery could not read. Such a pack is left as it
-// is. Requires: `state.mutex` is held.
+absl::Status PackStore::Impl::KeepPacksBeyond(Index last) {
+  const std::lock_guard write_lock(write_mutex_);
+  const auto is_beyond = [last](const Record& record) { return record.reference.position.index > last; };
+  std::vector<PackId> beyond;
+  {
+    const std::lock_guard lock(state.mutex);
+    for (const auto& [id, pack] : state.catalog.packs()) {
+      if (std::ranges::any_of(pack.records, is_beyond)) beyond.push_back(id);
+    }
+  }
+  absl::Status status;
+  for (const PackId id : beyond) status.Update(writer_.Keep(id));
+  return status;
+}
+
+// Returns true if `pack` may hold entries of a newer log, or a missing entry in a part that recovery could not read.
+// Such a pack is left as it is. Requires: `state.mutex` is held.
 bool PackStore::Impl::MayHoldMissing(const Pack& pack) const {
-  return state.catalog.missing_entries() > 0 && state.doubtful.contains(pack.id);
+  return state.kept.contains(pack.id) || (state.catalog.missing_entries() > 0 && state.doubtful.contains(pack.id));
 }
 
 // Returns true if so little of `pack` is live that it is worth rewriting. Requires: `state.mutex` is held.
@@ -325,6 +341,7 @@ absl::Status PackStore::Store(std::span<const Datum> data) { return impl_->Appen
 absl::Status PackStore::Put(std::span<const Datum> data) { return impl_->Append(data, /*in_log=*/false); }
 absl::StatusOr<SharedBytes> PackStore::Load(const DataReference& reference) { return impl_->Load(reference); }
 bool PackStore::Scrub() { return impl_->Scrub(); }
+absl::Status PackStore::KeepPacksBeyond(Index last) { return impl_->KeepPacksBeyond(last); }
 bool PackStore::NeedsCollection() const { return impl_->NeedsCollection(); }
 absl::Status PackStore::Collect() { return impl_->Collect(); }
 

@@ -121,6 +121,10 @@ class PackStore final : public DataStore {
   // true if this step completed a pass over the store. The next call then starts a new pass.
   bool Scrub();
 
+  // Blocks. Exempts the packs with an entry after `last` from garbage collection, until an operator removes their
+  // marks.
+  absl::Status KeepPacksBeyond(Index last);
+
   // Allows Collect to free space. Call it once the state machine has pinned every entry that it still needs from
   // before the restart.
   void EnableCollection();

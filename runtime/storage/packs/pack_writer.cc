@@ -9,6 +9,7 @@ namespace lockstep::runtime::packs {
 namespace {
 
 constexpr const char* kReserveName = "reserve";
+constexpr const char* kKeepSuffix = ".keep";
 // This limit bounds the time for which an operation on a whole pack holds the catalog's lock.
 constexpr size_t kRecordsPerPackMax = 16 << 10;
 // Written data is evicted from the page cache once this many bytes have accumulated. Evicting it after every
@@ -43,10 +44,12 @@ absl::Status PackWriter::Recover() {
     const auto pack = RecoverPack(files_, options_.directory, *id);
     if (!pack.ok()) return pack.status();
     Publish(*id, pack->file_bytes, pack->records, pack->written_bytes);
+    const bool is_kept = std::ranges::binary_search(*names, name + kKeepSuffix);
     if (pack->needs_index) WriteIndex(*id);
     recovered_bytes_[*id] = pack->file_bytes;
     const std::lock_guard lock(state_.mutex);
     if (!pack->is_accounted_for) state_.doubtful.insert(*id);
+    if (is_kept) state_.kept.insert(*id);
   }
   if (const auto reserve = files_.Open(PathOf(kReserveName), OpenMode::kRead); reserve.ok()) {
     reserved_bytes_ = (*reserve)->Size().value_or(0);
@@ -150,6 +153,14 @@ void PackWriter::WriteIndex(PackId id) {
   }
   const auto file = files_.Open(PathOf(IndexName(id)), OpenMode::kCreate);
   if (file.ok()) (*file)->Write(0, index).IgnoreError();
+}
+
+absl::Status PackWriter::Keep(PackId id) {
+  absl::Status status = files_.Open(PathOf(id) + kKeepSuffix, OpenMode::kCreate).status();
+  if (status.ok()) status = files_.SyncDirectory(options_.directory);
+  const std::lock_guard lock(state_.mutex);
+  state_.kept.insert(id);
+  return status;
 }
 
 bool PackWriter::HasGrownSinceRecovery(PackId id) {

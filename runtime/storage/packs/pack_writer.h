@@ -32,6 +32,7 @@ struct SharedState {
   std::vector<PackId> obsolete;  // These packs have left the catalog, but their files still exist.
   // Recovery could not account for all bytes of these packs, so they may hold entries that are missing.
   std::set<PackId> doubtful;
+  std::set<PackId> kept;  // These packs have a mark that exempts them from garbage collection.
   bool collection_enabled = false;
 };
 
@@ -48,6 +49,8 @@ class PackWriter {
   absl::Status Append(std::span<const Datum> data);
   // Closes the active pack, if there is one, to further appends.
   void Seal();
+  // Durably exempts a pack from garbage collection.
+  absl::Status Keep(PackId id);
   // Removes the files of the obsolete packs.
   absl::Status RemoveObsolete();
 

@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+"""The directories that commit 77c0248 wrote open whole, and get their identities.
+
+The archive has a store with three servers, and one bulk directory of another store. Never record it again.
+"""
+import pathlib
+import shutil
+import signal
+import subprocess
+import tarfile
+import unittest
+
+from cluster import TIMEOUT_SECONDS, Cluster, ClusterTest, contents, wait_for
+
+ARCHIVE = pathlib.Path(__file__).parent / 'testdata/77c0248.tar.xz'
+FILES = {f'file{seed}': contents(seed, 1000) for seed in range(8)}
+
+
+def packs_of(directory):
+    return {path.relative_to(directory): path.read_bytes() for path in directory.rglob('*.pack')}
+
+
+class ReleasedTest(ClusterTest):
+    def expect_others_packs_refused(self):
+        directory = self.scratch / 'mixed'
+        shutil.copytree(self.scratch / 'other/bulk1', directory / 'bulk1')
+        (directory / 'state1').symlink_to(self.scratch / 'state1')
+        result = subprocess.run(Cluster(directory, 3, []).server_command(1), capture_output=True,
+                                timeout=TIMEOUT_SECONDS)
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn(b'another store', result.stderr)
+        self.assertEqual(packs_of(directory / 'bulk1'), packs_of(self.scratch / 'other/bulk1'))
+        shutil.rmtree(directory)
+
+    def test_only_its_own_bulk_data_is_adopted(self):
+        with tarfile.open(ARCHIVE) as archive:
+            archive.extractall(self.scratch)
+        for _ in 'before the migration', 'after it':
+            self.expect_others_packs_refused()
+            cluster = self.start_cluster(3)
+            self.assertEqual({name: cluster.must('get', name, '-') for name in FILES}, FILES)
+            wait_for(lambda: len(list(cluster.bulk(1).rglob('owner-*'))) == 4, 'the labels of the packs')
+            cluster.stop(1, 2, 3, how=signal.SIGTERM)
+            self.assertEqual((cluster.state(1) / 'store').read_text(), (cluster.bulk(1) / 'data/store').read_text())
+
+
+if __name__ == '__main__':
+    unittest.main()
