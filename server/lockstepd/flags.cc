@@ -97,6 +97,7 @@ absl::Status SayAll(const YAML::Node& node, std::string_view group, FlagValues& 
           absl::StrCat("line ", entry.first.Mark().line + 1, ": the key '", absl::CHexEscape(key), "' ", why));
     };
     if (!keys.insert(key).second) values.AddRemark(absl::StrCat("the key '", key, "' is given more than once"));
+    if (key == "data-dir") values.AddIgnoredValue(values.Text(key));
     if (value.IsMap() && group.empty() && IsGroup(key)) {
       if (const absl::Status status = SayAll(value, key, values); !status.ok()) return status;
       continue;
@@ -291,6 +292,7 @@ absl::StatusOr<FlagValues> ReadFlags(const std::vector<std::string>& arguments, 
   if (!values.IsSaid("config-file")) return values;
   FlagValues from_file;
   if (absl::Status status = ReadFile(values.Text("config-file"), from_file); !status.ok()) return status;
+  from_file.AddIgnoredValue(values.Text("data-dir"));
   return from_file;
 }
 

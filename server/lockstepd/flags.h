@@ -58,10 +58,14 @@ class FlagValues {
   // What was left out, for the log.
   const std::vector<std::string>& remarks() const { return remarks_; }
   void AddRemark(std::string remark) { remarks_.push_back(std::move(remark)); }
+  // Returns the values that have no effect, although the operator may have meant them as the data directory.
+  const std::vector<std::string>& ignored_values() const { return ignored_values_; }
+  void AddIgnoredValue(std::string value) { ignored_values_.push_back(std::move(value)); }
 
  private:
   std::map<std::string, std::string> said_;
   std::vector<std::string> remarks_;
+  std::vector<std::string> ignored_values_;
 };
 
 // The value of a variable of the environment, if there is one.

@@ -11,7 +11,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,6 +23,7 @@
 #include "runtime/posix/open_files.h"
 #include "runtime/version.h"
 #include "server/embed/server.h"
+#include "server/lockstepd/directory_choice.h"
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
@@ -86,12 +86,15 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
 }
 
 // What of the flags and the environment counts for nothing: whoever wrote it may think that it does.
-void TellOfFlags(const FlagValues& flags, const Settings& settings, const LogLines& log) {
+void TellOfFlags(FlagValues& flags, const Settings& settings, const LogLines& log) {
   for (const std::string& remark : settings.remarks) log.Warn(remark);
   std::vector<std::string> unknown;
   for (char** variable = environ; *variable != nullptr; ++variable) {
     const std::string name(*variable, std::strcspn(*variable, "="));
-    if (IsUnknownVariable(name)) unknown.push_back(name);
+    if (!IsUnknownVariable(name)) continue;
+    unknown.push_back(name);
+    const char* const value = std::getenv(name.c_str());
+    if (value != nullptr && !flags.IsSaid("data-dir")) flags.AddIgnoredValue(value);
   }
   if (!unknown.empty()) log.Warn("unknown variables of the environment", {{"names", absl::StrJoin(unknown, ",")}});
   std::vector<std::string> idle;
@@ -103,33 +106,11 @@ void TellOfFlags(const FlagValues& flags, const Settings& settings, const LogLin
   }
 }
 
-// Without --data-dir, etcd uses NAME.etcd. A daemon that is started in its place must not serve an empty store beside
-// that directory, so it uses NAME.etcd unless NAME.lockstep holds a member. If the files are etcd's, the start then
-// fails with the command that imports them.
-void ConsiderEtcdsDefaultDirectory(Settings& settings, const LogLines& log) {
-  const auto may_exist = [](const std::string& path) {
-    std::error_code error;
-    return std::filesystem::exists(path, error) || error;
-  };
-  const auto is_used = [&may_exist](const std::string& directory) {
-    return may_exist(directory + "/member") || may_exist(directory + "/member.json") ||
-           may_exist(directory + "/restore.state");
-  };
-  const std::string other = settings.name + ".etcd";
-  if (!is_used(other)) return;
-  if (is_used(settings.data_dir)) {
-    log.Warn("two default data directories exist: choose one with --data-dir",
-             {{"used", settings.data_dir}, {"ignored", other}});
-  } else {
-    settings.data_dir = other;
-  }
-}
-
 int Main(const std::vector<std::string>& arguments) {
   // What this process makes is its user's alone, and a file that grows past `ulimit -f` an error that it tells.
   umask(S_IRWXG | S_IRWXO);
   signal(SIGXFSZ, SIG_IGN);
-  const auto line = ReadCommandLine(arguments, [](const std::string& name) -> std::optional<std::string> {
+  auto line = ReadCommandLine(arguments, [](const std::string& name) -> std::optional<std::string> {
     const char* value = std::getenv(name.c_str());
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);
   });
@@ -138,7 +119,7 @@ int Main(const std::vector<std::string>& arguments) {
     return 2;
   };
   if (!line.ok()) return refuse(line.status());
-  const FlagValues* const flags = &line->flags;
+  FlagValues* const flags = &line->flags;
   if (flags->Switch("help")) return std::fputs(FlagsHelp().c_str(), stdout) < 0 ? 1 : 0;
   if (flags->Switch("version")) {
     const std::string text = absl::StrCat("lockstepd\nLockstep Version: ", std::string(kVersion),
@@ -155,8 +136,8 @@ int Main(const std::vector<std::string>& arguments) {
   const LogLines log(*level, *output);
   TellOfFlags(*flags, *settings, log);
   if (!line->backup.has_value()) {
-    if (flags->Text("data-dir").empty()) ConsiderEtcdsDefaultDirectory(*settings, log);
-    return Serve(*settings, log, *output);
+    const absl::Status chosen = ChooseDataDirectory(*flags, *settings, log);
+    return chosen.ok() ? Serve(*settings, log, *output) : refuse(chosen);
   }
   EventLoop loop;
   PosixEnvironment env(loop, log);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/group/save_snapshot.h"
 #include "server/etcd/service/kv_machine.h"
+#include "server/member/keys_tie.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -69,7 +70,8 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
 }
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
-  return env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory);
+  const absl::Status status = RemoveKeysTie(env, settings.data_dir, kRetiredKeysDirectory + 1);
+  return status.ok() ? env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory) : status;
 }
 
 absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {

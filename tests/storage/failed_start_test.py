@@ -176,6 +176,10 @@ class FailedStartTest(StartTest):
         (ours.directory / 'keys').rename(self.scratch / 'saved')
         (theirs.directory / 'keys').rename(ours.directory / 'keys')
         before = digests(ours.directory / 'keys')
+        self.assertFalse(ours.try_start())
+        self.assertIn('or in another cluster', ours.log())
+        # Earlier releases wrote no tie.
+        next(ours.directory.glob('keys/tie-*')).unlink()
         for ours.engine, ours.flags in ('disk', []), ('memory', []), ('disk', ['--force-new-cluster']):
             self.assertFalse(ours.try_start())
             self.assertIn('the state on disk belongs to cluster', ours.log())

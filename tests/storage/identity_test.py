@@ -70,6 +70,27 @@ class IdentityTest(MemberTest):
         self.expect_exit(founder, 'knows this node with a different disk')
         self.assertTrue(second.is_running(), second.log())
 
+    def test_keys_that_another_copy_of_the_log_has_written_are_refused(self):
+        member = self.member('disk').start()
+        log, older, newest = member.directory / 'member', self.scratch / 'older', self.scratch / 'newest'
+        member.fill(5)
+        member.stop()
+        shutil.copytree(member.directory, older)
+        member.start().fill(20)
+        member.stop()
+        log.rename(newest)
+        shutil.rmtree(member.directory)
+        older.rename(member.directory)
+        member.start().put('written', 'on the copy')
+        member.stop()
+        shutil.rmtree(log)
+        newest.rename(log)
+        for member.engine in 'memory', 'disk':
+            self.assertFalse(member.try_start())
+            self.assertIn('another copy of member/', member.log())
+        shutil.rmtree(member.directory / 'keys')
+        self.assertEqual(member.start().count(), 20)
+
     def check_migration(self, name, number, engine, keys):
         with tarfile.open(TESTDATA / f'{name}.tar.xz') as archive:
             archive.extractall(self.scratch)
