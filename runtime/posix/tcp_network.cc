@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/posix/absolute_path.h"
 #include "runtime/posix/tcp_connection.h"
 #include "runtime/posix/tcp_listener.h"
 #include "runtime/posix/unix_socket.h"
@@ -68,6 +69,7 @@ TcpNetwork::TcpNetwork(EventLoop& loop, std::shared_ptr<TlsContext> tls, TcpOpti
     : loop_(loop),
       tls_(std::move(tls)),
       options_(std::move(options)),
+      working_directory_(paths::AbsolutePath(".")),
       names_(names != nullptr ? std::move(names) : std::make_unique<SystemNames>(loop)),
       resolver_(loop, loop, *names_),
       certificates_timer_(loop) {
@@ -88,7 +90,10 @@ TcpNetwork::~TcpNetwork() { lifetime_.End(); }
 std::unique_ptr<Connection> TcpNetwork::Connect(const std::string& address, ConnectionHandler& handler) {
   auto connection = std::make_unique<TcpConnection>(loop_, &handler);
   if (IsUnixAddress(address)) {
-    const auto name = ParseUnixAddress(address);
+    // The path stays relative while it can, because a socket's address has room for only about 100 bytes.
+    std::filesystem::path path = address.substr(kUnixPrefix.size());
+    if (paths::AbsolutePath(".") != working_directory_) path = working_directory_ / path;
+    const auto name = ParseUnixAddress(std::string(kUnixPrefix) + path.string());
     if (!name.ok()) {
       connection->Fail(name.status());
       return connection;

@@ -36,6 +36,7 @@ class TcpNetwork final : public Network {
   EventLoop& loop_;
   const std::shared_ptr<TlsContext> tls_;
   const TcpOptions options_;
+  const std::string working_directory_;  // Relative paths of sockets stay relative to this directory.
   Lifetime lifetime_;
   const std::unique_ptr<NameLookup> names_;
   Resolver resolver_;

@@ -205,7 +205,7 @@ TEST_P(TcpNetworkTest, AnAddressIsTakenOnce) {
 
 INSTANTIATE_TEST_SUITE_P(ClearAndTls, TcpNetworkTest, testing::Bool());
 
-TEST(TlsTest, StrangersAreRefused) {
+TEST(TlsNetworkTest, StrangersAreRefused) {
   const std::string folder = testing::TempDir();
   Certificates ours(folder + "/ours");
   Certificates theirs(folder + "/theirs");
@@ -228,7 +228,7 @@ TEST(TlsTest, StrangersAreRefused) {
   EXPECT_FALSE(accepted);
 }
 
-TEST(TlsTest, AFileThatIsNoneIsNamed) {
+TEST(TlsNetworkTest, AFileThatIsNoneIsNamed) {
   const auto context = TlsContext::Load({"/nowhere/one.pem", "/nowhere/one.key", "/nowhere/authority.pem"});
   EXPECT_NE(context.status().message().find("/nowhere/one.pem"), std::string::npos) << context.status();
 }

@@ -320,6 +320,21 @@ TEST(SchedulerExampleTest, FencesTheFormerLeader) {
             "printer: rejected job 3\n");
 }
 
+TEST(ServerTest, ARelativeSocketSurvivesAChangeOfTheWorkingDirectory) {
+  const std::filesystem::path before = std::filesystem::current_path();
+  // The path of the test's own directory is too long for a socket.
+  std::string home = "/tmp/lockstep-XXXXXX";
+  ASSERT_NE(mkdtemp(home.data()), nullptr);
+  std::filesystem::current_path(home);
+  ServerOptions options = QuietOptions();
+  const auto client = Must(Client::Connect({.endpoints = {"unix://socket"}, .default_timeout = kTimeout}));
+  std::filesystem::current_path(before);
+  options.client_url = "unix://" + home + "/socket";
+  const auto server = Must(Server::Start(options));
+  EXPECT_TRUE(client->Put("key", "value").ok());
+  std::filesystem::remove_all(home);
+}
+
 TEST(ServerTest, ARelativeDirectorySurvivesAChangeOfTheWorkingDirectory) {
   const std::filesystem::path before = std::filesystem::current_path();
   for (const StorageEngine engine : {StorageEngine::kMemory, StorageEngine::kDisk}) {
