@@ -1,5 +1,7 @@
 // This file implements leadership transfers, both on a caller's request and when the leader cannot serve requests.
 #include <algorithm>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -66,9 +68,12 @@ void Driver::OnStallChanged() {
 // space, since it would commit entries but answer no request. It is also the case if a failed transfer has revoked its
 // lease for the rest of its term, because OnLeading would not be called again in that term.
 void Driver::HandOverIfUnfit() {
+  // A busy state machine lacks room for moments too, so it must have applied nothing since the previous check.
+  const std::optional<Index> full_at = applier_.is_full() ? std::optional(applier_.applied()) : std::nullopt;
+  const bool stays_full = std::exchange(full_at_, full_at) == full_at && full_at.has_value();
   if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
   const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;
-  if (!stalls_.is_stalled() && !applier_.is_full() && !has_lost_lease) return;
+  if (!stalls_.is_stalled() && !stays_full && !has_lost_lease) return;
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
   if (successor == kNoNode || now < next_handover_micros_) return;
