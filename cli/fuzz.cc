@@ -38,7 +38,6 @@ namespace {
 
 constexpr uint64_t kSeedsByDefault = 1'000;
 constexpr uint64_t kCoreSeedsByDefault = 20'000;
-constexpr uint64_t kMemberSeedsByDefault = 1'000;
 
 struct Arguments {
   uint64_t seeds = 0;
@@ -214,9 +213,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
       "With --shard or --result, progress is saved periodically and on SIGTERM, and the same command resumes the run.\n"
       "Exit status: 0 no violation; 1 a violation; 2 invalid arguments or input; 3 interrupted and saved.",
       program.command + " fuzz");
-  const std::string of_core = program.is_own ? ""
-                                             : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault,
-                                                            ", with member or multi ", kMemberSeedsByDefault);
+  const std::string of_core = program.is_own ? "" : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault);
   auto* seeds =
       app.add_option("--seeds", arguments.seeds,
                      absl::StrCat("Run this many seeds (default without --minutes: ", kSeedsByDefault, of_core, ")"))
@@ -275,9 +272,6 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   if (!status.ok()) return FailUsage(std::string(status.message()));
   if (arguments.seeds == 0 && arguments.minutes == 0) {
     arguments.seeds = arguments.stack == sim::Stack::kCore ? kCoreSeedsByDefault : kSeedsByDefault;
-    if (arguments.stack == sim::Stack::kMember || arguments.stack == sim::Stack::kMulti) {
-      arguments.seeds = kMemberSeedsByDefault;
-    }
   }
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
   return Fuzz(program, arguments, *faults);

@@ -97,6 +97,8 @@ std::optional<sim::FailingRun> RunAgain(const sim::Runner& run, const sim::Repla
 
 // The scenario file of a run, as short as it can be. Nothing if it does not fail when written down.
 std::optional<sim::ShrunkLines> LinesOf(const sim::FailingRun& run, const sim::ShrinkOptions& options) {
+  // These stacks run several groups or clusters, and a scenario file has one.
+  if (run.scenario.member_stack || run.scenario.multi_stack) return std::nullopt;
   sim::Transcriber transcriber(run.scenario);
   sim::Choices choices = sim::Choices::Replay(run.draws);
   (void)options.run(run.scenario, choices, &transcriber, {});
@@ -119,6 +121,9 @@ std::string WhyNoScenario(const Program& program, const sim::FailingRun& run) {
   if (run.scenario.stack() == sim::Stack::kCore) {
     return absl::StrCat("No scenario file: ", property,
                         " depends on more than the order of steps (time, or what clients were told).");
+  }
+  if (run.scenario.member_stack || run.scenario.multi_stack) {
+    return "No scenario file: it cannot describe operators or several groups, so the trace is the result.";
   }
   return absl::StrCat(
       "No scenario file: it plays bare cores, and with these steps they keep ", property,

@@ -5,31 +5,29 @@
 namespace lockstep::sim {
 namespace {
 
-// The member stack has its own run loop, which injects these faults of the other stacks.
-constexpr std::array kSharedWithMembers = {
-    Fault::kLoss,        Fault::kDelay,    Fault::kPartition,   Fault::kOneWay,   Fault::kIsolateLeader,
-    Fault::kCrash,       Fault::kCrashAll, Fault::kCrashLeader, Fault::kSlowDisk, Fault::kLoseUnsynced,
-    Fault::kTornWrite,   Fault::kWipe,     Fault::kMembership,  Fault::kHalfOpen, Fault::kSplitRead,
-    Fault::kCrashAtFile, Fault::kLostFile, Fault::kDiskFull, Fault::kPause, Fault::kSuspend, Fault::kClockDrift, Fault::kClockJump, Fault::kWriteFailure, Fault::kSyncFailure, Fault::kDamagedRead};
+// sim/process and its network inject these faults, so both the member and the multi stack have them.
+constexpr std::array kOfProcesses = {
+    Fault::kLoss,         Fault::kDelay,       Fault::kHalfOpen,      Fault::kSplitRead,      Fault::kPartition,
+    Fault::kOneWay,       Fault::kPartial,     Fault::kIsolateLeader, Fault::kCrash,          Fault::kCrashLeader,
+    Fault::kCrashAll,     Fault::kCrashAtFile, Fault::kShutdown,      Fault::kCrashAtStartup, Fault::kLoseUnsynced,
+    Fault::kTornWrite,    Fault::kSlowDisk,    Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
+    Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
+    Fault::kClockJump};
 
-// The multi stack also has its own run loop.
+// The nemeses of those two stacks also inject these faults of other stacks.
+constexpr std::array kSharedWithMembers = {Fault::kWipe, Fault::kMembership, Fault::kLostFile};
 constexpr std::array kSharedWithGroups = {
-    Fault::kLoss,          Fault::kDelay,        Fault::kPartition,        Fault::kOneWay,      Fault::kPartial,
-    Fault::kIsolateLeader, Fault::kCrash,        Fault::kCrashLeader,      Fault::kCrashAll,    Fault::kPause,
-    Fault::kLoseUnsynced,  Fault::kTornWrite,    Fault::kSlowDisk,         Fault::kDiskFull,    Fault::kWriteFailure,
-    Fault::kWipe,          Fault::kClockDrift,   Fault::kClockJump,        Fault::kMembership,  Fault::kTransfer,
-    Fault::kSnapshot,      Fault::kHalfOpen,     Fault::kSplitRead,        Fault::kCrashAtFile, Fault::kSyncFailure,
-    Fault::kDiskStall,     Fault::kDamagedRead,  Fault::kDamagedBlock,     Fault::kShutdown,    Fault::kCrashAtStartup,
-    Fault::kOlderCopy,     Fault::kApplyStall,   Fault::kMachineException, Fault::kBackup,      Fault::kClientRestart};
+    Fault::kWipe,      Fault::kMembership, Fault::kTransfer,         Fault::kSnapshot, Fault::kDamagedBlock,
+    Fault::kOlderCopy, Fault::kApplyStall, Fault::kMachineException, Fault::kBackup,   Fault::kClientRestart};
 
 }  // namespace
 
 bool FaultRow::known(Stack stack) const {
-  if (servers == Servers::kGroups) return stack == Stack::kMulti;
-  if (stack == Stack::kMulti) return std::ranges::find(kSharedWithGroups, fault) != kSharedWithGroups.end();
-  if (servers == Servers::kMembers) return stack == Stack::kMember;
+  const auto is_in = [this](const auto& faults) { return std::ranges::find(faults, fault) != faults.end(); };
+  if (stack == Stack::kMulti) return servers == Servers::kGroups || is_in(kOfProcesses) || is_in(kSharedWithGroups);
+  if (stack == Stack::kMember) return servers == Servers::kMembers || is_in(kOfProcesses) || is_in(kSharedWithMembers);
+  if (servers == Servers::kGroups || servers == Servers::kMembers) return false;
   if (servers == Servers::kEmbedders) return stack == Stack::kFull;
-  if (stack == Stack::kMember) return std::ranges::find(kSharedWithMembers, fault) != kSharedWithMembers.end();
   return servers == Servers::kAll || (servers == Servers::kBareCores) == (stack == Stack::kCore);
 }
 

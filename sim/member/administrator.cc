@@ -137,7 +137,7 @@ void Administrator::GrantLease(const Host& host) {
   pb::LeaseGrantRequest grant;
   grant.set_ttl(context_.Pick<int64_t>({1, 60}));
   api_.Call<pb::LeaseGrantResponse>(
-      host, kRoot, {"/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant"}, grant,
+      host, kRoot, kLeaseGrant, grant,
       [this, &host, generation = host.generation()](const runtime::RpcStatus& status, const auto& responses) {
         if (!status.ok()) return;
         const int64_t id = responses.front().id();
@@ -167,8 +167,7 @@ void Administrator::UseLease(const Host& host, int64_t id) {
       return Send<pb::LeaseTimeToLiveResponse>(host, {"/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive"},
                                                WithId<pb::LeaseTimeToLiveRequest>(id));
     default:
-      return Send<pb::LeaseRevokeResponse>(host, {"/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke"},
-                                           WithId<pb::LeaseRevokeRequest>(id));
+      return Send<pb::LeaseRevokeResponse>(host, kLeaseRevoke, WithId<pb::LeaseRevokeRequest>(id));
   }
 }
 

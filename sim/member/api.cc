@@ -17,6 +17,11 @@ using runtime::RpcStatus;
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate"};
 constexpr int64_t kStreamTimeoutMicros = 2'000'000;
 
+int64_t TimeoutOf(const Method& method, const Scenario& scenario) {
+  if (method.patience_micros != 0) return method.patience_micros;
+  return method.kind == Method::Kind::kUnary ? scenario.request_timeout_micros : kStreamTimeoutMicros;
+}
+
 bool IsInternal(RpcCode code) {
   return code == RpcCode::kInternal || code == RpcCode::kUnknown || code == RpcCode::kDataLoss ||
          code == RpcCode::kUnimplemented;
@@ -125,7 +130,7 @@ void Api::CallOnChannel(const Host& host, const std::string& user, const Method&
   const uint64_t id = next_id_++;
   channel_calls_[id] = channel;
   channel->client.SetToken(token(*host.cluster(), user));
-  channel->client.Call(method.grpc_name, request.SerializeAsString(), context_.world.scenario.request_timeout_micros,
+  channel->client.Call(method.grpc_name, request.SerializeAsString(), TimeoutOf(method, context_.world.scenario),
                        [this, id, key, add_response = std::move(add_response), finish = std::move(finish)](
                            const RpcStatus& status, const std::string& message) {
                          const std::shared_ptr<Channel> used = std::move(channel_calls_.extract(id).mapped());
@@ -176,7 +181,7 @@ void Api::CallOnOwnConnection(const Host& host, const std::string& user, const M
     if (ends_at_first && !response.messages.empty()) return finish({});
     finish(response.status.value_or(RpcStatus{RpcCode::kDeadlineExceeded, "timeout"}));
   };
-  Fetch(std::move(call), streams ? kStreamTimeoutMicros : context_.world.scenario.request_timeout_micros, done,
+  Fetch(std::move(call), TimeoutOf(method, context_.world.scenario), done,
         [=](const HttpResult& result) { return ends_at_first && !decode(result).messages.empty(); });
 }
 

@@ -37,7 +37,11 @@ struct Method {
   const char* grpc_name;
   const char* json_path;  // The path is null if the JSON gateway does not offer the method.
   Kind kind = Kind::kUnary;
+  int64_t patience_micros = 0;  // If this is not 0, the client cancels the call after this time.
 };
+
+inline constexpr Method kLeaseGrant{"/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant"};
+inline constexpr Method kLeaseRevoke{"/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke"};
 
 // These constants are the user names that simulated clients use. The empty name means that the client does not
 // log in. Every other user's password equals the user's name.
@@ -75,6 +79,9 @@ class Api {
   // failed, when `is_enough` returns true for the partial response, or at the timeout. `is_enough` may be null.
   void Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
              std::function<bool(const HttpResult&)> is_enough = nullptr);
+
+  // Makes later calls open new connections.
+  void Reconnect() { channels_.clear(); }
 
   // Returns the auth token of `user`, or an empty string if the user has not logged in.
   std::string token(const ClusterRecord& cluster, const std::string& user) const;

@@ -40,13 +40,8 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
 
 }  // namespace
 
-Context::Context(World& run)
-    : world(run), tuning(DrawTuning(run.choices, run.scenario)), tasks(run.now), wires(run), clusters(1) {
+Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices, run.scenario)), clusters(1) {
   world.counters.service.resize(kGoalNames.size());
-}
-
-void Context::Log(uint32_t server, std::string_view text) const {
-  if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);
 }
 
 }  // namespace lockstep::sim::member

@@ -8,15 +8,12 @@
 #include <map>
 #include <memory>
 #include <span>
-#include <string_view>
-#include <vector>
 
 #include "server/zookeeper/options.h"
-#include "sim/full/wires.h"
 #include "sim/history.h"
 #include "sim/member/goals.h"
-#include "sim/process/task_list.h"
-#include "sim/world.h"
+#include "sim/process/stack_context.h"
+#include "sim/process/step_checker.h"
 
 namespace lockstep::runtime {
 struct Command;
@@ -75,27 +72,17 @@ struct Tuning {
 // Each member may use this many bytes for the buffers of its client connections.
 inline constexpr uint64_t kClientBufferBytes = 1 << 20;
 
-struct Context {
+struct Context : StackContext {
   explicit Context(World& run);
 
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
-  // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
-  void Log(uint32_t server, std::string_view text) const;
-  // Returns a random duration in microseconds, for a fault or for a delay of the operator.
-  int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
-  // Returns a random element of `items`, which must not be empty.
-  template <typename T>
-  T Pick(const std::vector<T>& items) {
-    return items[world.choices.Below(items.size())];
-  }
 
-  World& world;
   const Tuning tuning;
-  TaskList tasks;  // Schedules the tasks of the clients, the operator and the fault injection.
-  StackWires wires;
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
-  uint64_t processes_started = 0;
+  std::map<uint64_t, GroupChecks> checks;  // The key is the cluster id.
+  // If this is set, it is called when a member begins a clean shutdown.
+  std::function<void()> before_shutdown;
   // If this is set, it is called before the member on `server` applies some of `commands`.
   std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
 };

@@ -69,6 +69,9 @@ enum class Goal : uint8_t {
   kTypedLockLost,
   kTypedLeaseKept,
   kTypedBackupSaved,
+  kLockRetried,
+  kHolderReported,
+  kServedUnderLoad,
   kStalledClientEvicted,
   kStalledClientPaused,
 };
@@ -131,6 +134,9 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "lock lost",
     "lease kept alive",
     "typed backup saved",
+    "lock retried",
+    "holder reported",
+    "served under load",
     "stalled client evicted",
     "stalled client paused",
 });

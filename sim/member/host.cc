@@ -46,12 +46,7 @@ struct Host::Program {
 };
 
 Host::Host(Context& context, uint32_t number)
-    : context_(context),
-      world_(context.world),
-      number_(number),
-      disk_(std::make_shared<MemoryDisk>()),
-      restore_(context, number),
-      restart_timer_(context.tasks) {}
+    : Supervisor(context, number), context_(context), restore_(context, number) {}
 
 Host::~Host() { Retire(); }
 
@@ -61,7 +56,7 @@ void Host::Retire() {
   cluster_ = nullptr;
   damage_.reset();
   if (process_ != nullptr) Crash();
-  restart_timer_.Stop();
+  CancelStart();
   ++generation_;
   disk_ = std::make_shared<MemoryDisk>();
   restore_.End();
@@ -97,19 +92,15 @@ std::shared_ptr<MemoryDisk> Host::SwapDisk(std::shared_ptr<MemoryDisk> disk) {
   ++generation_;
   next_damage_ = nullptr;
   has_exited_as_expected_ = false;
-  StartSoon(0);
+  StartSoon(context_.DrawDuration());
   return std::exchange(disk_, std::move(disk));
-}
-
-void Host::Crash() {
-  process_->Kill();
-  EndProcess();
 }
 
 void Host::Shutdown() {
   // Like lockstepd, a process that has not finished starting exits at once.
   if (state() == nullptr) return Crash();
   if (std::exchange(is_stopping_, true)) return;
+  if (context_.before_shutdown != nullptr) context_.before_shutdown();
   process_->tasks().RunAfter(0, [this] {
     program_->server->Shutdown([this] {
       is_exiting_ = true;
@@ -130,10 +121,6 @@ bool Host::has_guest() const { return program_->guest != nullptr; }
 
 // ---- Starting and ending processes.
 
-void Host::StartSoon(int64_t delay_micros) {
-  restart_timer_.Set(delay_micros, [this] { Start(); });
-}
-
 void Host::Start() {
   if (next_damage_ != nullptr) {
     damage_ = std::exchange(next_damage_, nullptr)(*disk_);
@@ -141,6 +128,8 @@ void Host::Start() {
     if (damage_.has_value()) {
       world_.Inject(damage_->fault(), FaultPhase::kOnce, {number_, 0});
       context_.Log(number_, damage_->description());
+      // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
+      context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
     }
   }
   restore_.DrawRepetition(*disk_);
@@ -148,10 +137,11 @@ void Host::Start() {
   program_ = std::make_unique<Program>(context_, number_, SettingsOf(context_, number_, *cluster_, line_));
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
   const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
-  if (!damage_.has_value()) process_->DrawStartupFaults(rewrites_directory);
+  if (!damage_.has_value()) process()->DrawStartupFaults(rewrites_directory);
+  if (expectation_ == Expectation::kRefusal) process()->MarkAsForgetful();
   process_->tasks().RunAfter(0, [this] {
     if (!restore_.is_due()) return RunServer();
-    restore_.Run(*process_, *disk_, program_->settings, program_->log);
+    restore_.Run(*process(), *disk_, program_->settings, program_->log);
     is_exiting_ = true;
   });
 }
@@ -170,7 +160,7 @@ void Host::RunServer() {
   callbacks.stopped = [this](const absl::Status& why) {
     if (!process_->is_dead()) OnFailure(why);
   };
-  program_->server.emplace(*process_, program_->settings, program_->log, std::move(callbacks)).Start();
+  program_->server.emplace(*process(), program_->settings, program_->log, std::move(callbacks)).Start();
 }
 
 void Host::OnStarted() {
@@ -229,7 +219,7 @@ void Host::OnFailure(const absl::Status& why) {
     ++failed_starts_;
   } else if (process_->has_had_full_disk() && state() == nullptr && absl::IsResourceExhausted(why)) {
     context_.Reach(Goal::kFullDiskFailedStart);
-  } else if (process_->has_failed_stat() && state() == nullptr) {
+  } else if (process()->has_failed_stat() && state() == nullptr) {
     context_.Reach(Goal::kStatFailureRefused);
   } else if (expectation_ == Expectation::kRefusal ||
              (expectation_ == Expectation::kRemoval && absl::IsCancelled(why))) {
@@ -244,17 +234,15 @@ void Host::OnFailure(const absl::Status& why) {
   }
 }
 
-std::optional<int64_t> Host::next_due() const {
-  return process_ == nullptr ? std::nullopt : process_->tasks().next_due();
-}
-
 void Host::RunNextTask() {
   try {
     process_->tasks().RunNext();
   } catch (const ProcessExit&) {
     return;  // Process::Exit has already recorded that the process exited.
   }
-  if (!process_->is_dead() && state() != nullptr) Observe();
+  if (process_->is_dead() || state() == nullptr) return;
+  Observe();
+  if (context_.has_fault(Fault::kVersionChange)) CheckVersion();
 }
 
 void Host::Observe() {
@@ -269,24 +257,29 @@ void Host::Observe() {
   if (keys.HasAlarm(etcdserverpb::CORRUPT)) Fail("StatesAgree", "the members have raised the alarm CORRUPT");
 }
 
-void Host::Reap() {
-  if (process_ == nullptr) return;
-  if (process_->has_exited()) OnFailure(absl::InternalError(program_->last_error));
-  if (process_->is_dead() || is_exiting_) EndProcess();
+// Checks that the cluster version is one that every member supports, including members that are not running.
+void Host::CheckVersion() {
+  const uint32_t old_version = context_.tuning.old_release_version;
+  const bool has_znodes = store()->znodes() != nullptr;
+  if (store()->cluster_version() <= old_version && !has_znodes) return;
+  for (const Supervisor* supervisor : context_.supervisors) {
+    const auto& other = static_cast<const Host&>(*supervisor);
+    if (other.cluster_ != cluster_ || other.expectation_ != Expectation::kNone || !other.line_.is_old_release) continue;
+    Fail("ClusterVersion",
+         absl::StrCat("the cluster is at version ", store()->cluster_version(), has_znodes ? " and has znodes" : "",
+                      ", but server ", other.number(), " runs a release that supports only version ", old_version));
+  }
 }
 
-void Host::EndProcess() {
-  const bool has_started = !process_->is_starting();
-  process_->BeginTeardown();
+void Host::StopProgram() {
+  if (process_->has_exited()) OnFailure(absl::InternalError(program_->last_error));
   program_.reset();
-  disk_ = process_->EndTeardown();
-  const bool has_crashed = process_->is_dead() && !process_->has_exited();
-  process_.reset();
-  is_ready_ = is_stopping_ = is_exiting_ = false;
-  if (cluster_ == nullptr) return;
+}
 
-  if (has_crashed) OnCrashed();
-  if (has_crashed && !has_started) {
+bool Host::OnEnded(bool has_crashed) {
+  is_ready_ = is_stopping_ = false;
+  if (cluster_ == nullptr) return false;
+  if (has_crashed && process_->is_starting()) {
     context_.Reach(is_forcing_ ? Goal::kForceInterrupted : Goal::kStartInterrupted);
     if (used_disk_engine_ == !line_.uses_disk_engine) context_.Reach(Goal::kSwitchInterrupted);
   }
@@ -296,21 +289,12 @@ void Host::EndProcess() {
     damage_->Undo(*disk_);
     damage_.reset();
   }
-  if (has_exited_as_expected_) return;
-  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
-  StartSoon(is_prompt ? 10'000 : context_.DrawDuration());
-}
-
-void Host::OnCrashed() {
-  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
-  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
-  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
-  const bool tears = world_.Strikes(Fault::kTornWrite);
-  if (tears) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
-  disk_->Crash([this, tears] { return tears && world_.choices.Below(2) != 0; });
+  return !has_exited_as_expected_;
 }
 
 // ---- Status.
+
+Process* Host::process() const { return static_cast<Process*>(process_.get()); }
 
 const State* Host::state() const {
   const bool has_started = program_ != nullptr && program_->server.has_value() && program_->server->daemon() != nullptr;

@@ -1,4 +1,4 @@
-// Host is one simulated computer: a disk, and a supervisor that keeps a MemberServer running on it.
+// Host keeps a MemberServer running on one simulated computer.
 //
 // It checks the properties that concern a single member: a start or a process fails only for a reason that the
 // simulator has caused, a restart loses no committed entry, and a member has the identity of the cluster that it is
@@ -19,6 +19,7 @@
 #include "sim/member/context.h"
 #include "sim/member/damage.h"
 #include "sim/member/restore_command.h"
+#include "sim/process/supervisor.h"
 
 namespace lockstep::kvsm {
 class Machine;
@@ -32,7 +33,7 @@ namespace lockstep::sim::member {
 
 class Process;
 
-class Host {
+class Host final : public Supervisor {
  public:
   using DamageMaker = std::function<std::optional<Damage>(runtime::MemoryDisk&)>;
 
@@ -52,7 +53,7 @@ class Host {
 
   // `context` outlives the host.
   Host(Context& context, uint32_t number);
-  ~Host();
+  ~Host() override;
 
   // ---- The operator's actions. None may be called from code that runs in a simulated server's process.
 
@@ -65,9 +66,6 @@ class Host {
   void ForceNewCluster(ClusterRecord& cluster);
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
-  // The supervisor restarts the member after Crash or Shutdown. Both require can_be_stopped().
-  void Crash();
-  void Shutdown();
   // Damages the data directory before the next start. After two failed starts the damage is undone.
   void DamageNextStart(DamageMaker make) { next_damage_ = std::move(make); }
   // Sets whether the member is expected to exit, and why. The supervisor does not restart it after an expected exit.
@@ -87,23 +85,23 @@ class Host {
   void SetGuest(std::unique_ptr<Guest> guest);
   bool has_guest() const;
 
-  // ---- Methods that the simulation's main loop calls.
+  // ---- Supervisor.
 
-  std::optional<int64_t> next_due() const;
-  void RunNextTask();
-  // Destroys the process if it has died or exited. Call it after every scheduler task of the simulation.
-  void Reap();
+  bool can_be_stopped() const override { return process_ != nullptr && !damage_.has_value(); }
+  // A Guest's calls would miss their deadlines during a pause.
+  bool can_be_paused() const override { return is_listening() && !has_guest(); }
+  bool Leads() override { return state() != nullptr && state()->role == Role::kLeader; }
+  void Shutdown() override;
+  void RunNextTask() override;
 
   // ---- Status.
 
-  uint32_t number() const { return number_; }
   // Returns the cluster of the installed member, or null if the host is unused.
   ClusterRecord* cluster() const { return cluster_; }
   // Returns a number that changes whenever the member's data directory is replaced or its cluster changes.
   uint64_t generation() const { return generation_; }
   // Returns null if no process runs.
-  Process* process() const { return process_.get(); }
-  bool can_be_stopped() const { return process_ != nullptr && !damage_.has_value(); }
+  Process* process() const;
   // state() and store() return null unless a member has started.
   const State* state() const;
   std::shared_ptr<kvsm::Machine> store() const;
@@ -119,33 +117,29 @@ class Host {
   NodeId node_id() const { return node_id_; }
   // Returns an index up to which all entries are committed, and durable in this member's log.
   Index stable_index() const { return stable_index_; }
-  const runtime::MemoryDisk& disk() const { return *disk_; }
 
  private:
   struct Program;
 
-  void StartSoon(int64_t delay_micros);
-  void Start();
+  void Start() override;
+  void StopProgram() override;
+  bool OnEnded(bool has_crashed) override;
   void RunServer();
   void OnStarted();
   void OnReady();
   void OnFailure(const absl::Status& why);
   void CheckIdentity(uint64_t cluster_id);
   void Observe();
-  void EndProcess();
-  void OnCrashed();
+  void CheckVersion();
   void Fail(std::string property, std::string evidence);
 
   Context& context_;
-  World& world_;
-  const uint32_t number_;
   std::function<void()> started_callback_;
   uint64_t generation_ = 0;
 
   // These fields describe the member that Install has set up on this host, whether or not it is running.
   ClusterRecord* cluster_ = nullptr;
   CommandLine line_;
-  std::shared_ptr<runtime::MemoryDisk> disk_;
   RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
@@ -162,12 +156,9 @@ class Host {
   int64_t stable_zxid_ = 0;
 
   // These fields describe the current process.
-  std::unique_ptr<Process> process_;
   std::unique_ptr<Program> program_;
   bool is_ready_ = false;
   bool is_stopping_ = false;
-  bool is_exiting_ = false;
-  runtime::Timer restart_timer_;
 };
 
 }  // namespace lockstep::sim::member

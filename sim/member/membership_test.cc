@@ -57,17 +57,8 @@ class QuietCluster {
   bool RunUntil(const std::function<bool()>& done) {
     const int64_t deadline = world_.now + kWaitMicros;
     while (!done()) {
-      Host* next = nullptr;
-      int64_t due = context_.tasks.next_due().value_or(INT64_MAX);
-      for (Host& each : fleet_.all()) {
-        if (each.next_due().value_or(INT64_MAX) >= due) continue;
-        due = *each.next_due();
-        next = &each;
-      }
-      if (due > deadline || world_.failed()) return false;
-      world_.now = due;
-      next == nullptr ? context_.tasks.RunNext() : next->RunNextTask();
-      for (Host& each : fleet_.all()) each.Reap();
+      if (world_.now > deadline || world_.failed()) return false;
+      context_.RunNextTask();
     }
     return true;
   }

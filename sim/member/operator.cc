@@ -180,7 +180,8 @@ void Operator::ReplaceMember() {
   const NodeId node = host.node_id();
   world_.Inject(Fault::kWipe, FaultPhase::kOnce, {host.number(), 0});
   const bool is_founder = host.cluster()->parent == nullptr && !host.command_line().joins;
-  if (is_founder && world_.choices.Below(2) != 0) {
+  // A sole founder elects itself if a fault keeps its peers away (docs/limits.md), so EmptySoleFounder covers that one.
+  if (is_founder && host.command_line().initial_cluster.size() > 1 && world_.choices.Below(2) != 0) {
     StartWithEmptyDirectory(host);
   } else {
     host.Retire();
@@ -353,14 +354,31 @@ void Operator::TryOlderCopy() {
     Host& host = *copy_.host;
     if (!LeaderKnowsNewerState(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
     world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
-    const std::shared_ptr<runtime::MemoryDisk> newest = host.SwapDisk(copy_.disk);
-    host.Expect(Host::Expectation::kRefusal);
-    procedure_.Await("the older copy is refused", [&host] { return host.has_exited_as_expected(); });
-    procedure_.Do([this, &host, newest] {
-      context_.Reach(Goal::kOlderCopyRefused);
-      host.Expect(Host::Expectation::kNone);
-      host.SwapDisk(newest);
-    });
+    ExpectRefusal(host, copy_.disk, Goal::kOlderCopyRefused);
+  });
+}
+
+void Operator::EmptySoleFounder() {
+  Host* const founder = fleet_.Pick([this](const Host& host) {
+    return fleet_.IsMember(host) && host.cluster()->parent == nullptr &&
+           host.command_line().initial_cluster.size() == 1;
+  });
+  if (founder == nullptr || fleet_.Members().size() == 1) return;
+  procedure_.Sleep(kPositionSampleMicros);
+  procedure_.Do([this, founder] {
+    context_.Log(founder->number(), "the directory is emptied");
+    ExpectRefusal(*founder, std::make_shared<runtime::MemoryDisk>(), Goal::kEmptyFounderKeptOut);
+  });
+}
+
+void Operator::ExpectRefusal(Host& host, std::shared_ptr<runtime::MemoryDisk> disk, Goal goal) {
+  const std::shared_ptr<runtime::MemoryDisk> newest = host.SwapDisk(std::move(disk));
+  host.Expect(Host::Expectation::kRefusal);
+  procedure_.Await("the member that has forgotten stops", [&host] { return host.has_exited_as_expected(); });
+  procedure_.Do([this, &host, newest, goal] {
+    context_.Reach(goal);
+    host.Expect(Host::Expectation::kNone);
+    host.SwapDisk(newest);
   });
 }
 

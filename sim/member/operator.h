@@ -37,6 +37,8 @@ class Operator {
   // That is guaranteed only if a member that has seen the newer state is reachable, so call this after the faults have
   // ended. Requires: procedure().is_idle().
   void TryOlderCopy();
+  // Does the same with an empty directory, for the only founder of a cluster that has grown.
+  void EmptySoleFounder();
 
   Procedure& procedure() { return procedure_; }
 
@@ -68,6 +70,8 @@ class Operator {
   // Waits until each current member of the cluster has become ready at least once, and has stored a committed
   // configuration whose voters are exactly the current members.
   void Settle();
+  // Starts `host` on `disk`, waits until it has stopped, and puts its own disk back.
+  void ExpectRefusal(Host& host, std::shared_ptr<runtime::MemoryDisk> disk, Goal goal);
   bool LeaderKnowsNewerState(const OlderCopy& copy);
 
   Context& context_;

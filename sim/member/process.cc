@@ -1,6 +1,5 @@
 #include "sim/member/process.h"
 
-#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -61,25 +60,14 @@ class SimulatedLock final : public runtime::DirectoryLock {
 }  // namespace
 
 Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk)
-    : context_(context),
-      world_(context.world),
-      server_(server),
-      id_(++context.processes_started),
-      disk_(std::move(disk)),
-      random_(Choices::Seeded(world_.choices.Bits() + id_)),
-      tasks_(world_.now),
-      files_(*disk_, tasks_, *this),
-      network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
+    : SimulatedProcess(context, server, std::move(disk), context.tuning.drift_ppm_max),
+      context_(context),
+      files_(*disk_, tasks_, *this) {
   if (context.tuning.links_checkpoints) disk_->SetPlace("/disk");
-  const int64_t drift_max = context.tuning.drift_ppm_max;
-  if (drift_max == 0 || is_stranger() || !world_.Strikes(Fault::kClockDrift)) return;
-  const int64_t drift = context.Pick<int64_t>({drift_max, -drift_max, world_.choices.Between(-drift_max, drift_max)});
-  world_.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server_, 0}, kNoNode, drift);
-  tasks_.SetDrift(drift);
 }
 
 void Process::DrawStartupFaults(bool rewrites_directory) {
-  if (is_stranger()) return;
+  if (!meets_faults()) return;
   Choices& choices = world_.choices;
   // An ordinary process start has only a few file operations. A start that switches the storage engine or restores a
   // backup has hundreds, so it is given a higher probability of crashing.
@@ -93,95 +81,25 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   } else if (dies) {
     operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
   }
-  if (world_.Strikes(Fault::kDiskFull)) {
-    world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, {server_, 0});
-    FillDiskUntil(world_.now + context_.DrawDuration());
-  }
+  MaybeStartOnFullDisk();
   if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
 }
 
-void Process::EndStartup() {
-  is_starting_ = false;
-  operations_until_death_ = 0;
-  replacements_until_death_ = 0;
-  stats_until_failure_ = 0;
-}
-
-absl::Status Process::MaybeDie(uint32_t weight) {
-  if (is_dead_ || !world_.faults_on || is_stranger()) return absl::OkStatus();
-  const uint32_t ppm = is_starting_ ? 0 : world_.scenario.fault_ppm[Fault::kCrashAtFile];
-  const bool is_due = operations_until_death_ != 0 && --operations_until_death_ == 0;
-  if (is_due || world_.choices.Chance(std::min(ppm * weight, 200'000u))) {
-    world_.Inject(is_due ? Fault::kCrashAtStartup : Fault::kCrashAtFile, FaultPhase::kOnce, {server_, 0});
-    Kill();
-  }
-  return absl::OkStatus();
-}
-
-void Process::InjectIoError(Fault fault) {
-  has_had_io_error_ = true;
-  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
-}
-
-absl::Status Process::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {
-  MaybeDie(1).IgnoreError();
-  if (!can_have_io_error() || !world_.Strikes(Fault::kWriteFailure)) return absl::OkStatus();
-  InjectIoError(Fault::kWriteFailure);
-  return absl::DataLossError(path + ": cannot write: Input/output error");
-}
-
-absl::Status Process::OnSync(const std::string& path) {
-  MaybeDie(4).IgnoreError();
-  if (!can_have_io_error() || !world_.faults_on || world_.now >= syncs_fail_until_) return absl::OkStatus();
-  has_had_io_error_ = true;
-  return absl::DataLossError(path + ": cannot sync: Input/output error");
-}
-
-// Corrupts some reads, but none during startup. Recovery cannot distinguish a corrupt read at the end of the log from a
-// torn write.
-absl::Status Process::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
-  if (!can_have_io_error() || is_starting_ || bytes.empty() || !world_.Strikes(Fault::kDamagedRead)) {
-    return absl::OkStatus();
-  }
-  InjectIoError(Fault::kDamagedRead);
-  bytes[world_.choices.Below(bytes.size())] ^= 1;
-  return absl::OkStatus();
-}
-
-int64_t Process::DelayMicros() {
-  if (is_dead_) return 0;
-  const int64_t delay = world_.DiskDelay();
-  return world_.now < slow_until_ ? delay * world_.choices.Between(8, 64) : delay;
-}
-
-void Process::FillDiskUntil(int64_t micros) {
-  full_until_ = micros;
-  if (micros == 0) return;
-  has_had_full_disk_ = true;
-  full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
-}
-
-void Process::Kill() {
-  if (!std::exchange(is_dead_, true)) disk_at_death_ = std::make_shared<runtime::MemoryDisk>(disk_->Clone());
-}
-
 void Process::Exit() {
-  has_exited_ = has_exited_ || !is_dead_;
-  Kill();
+  ExitAtOnce();
   *has_engine_ended_ = true;
   throw ProcessExit{absl::AbortedError("the member has ended its process")};
 }
 
 void Process::BeginTeardown() {
-  if (!is_dead_) return;
-  *has_engine_ended_ = true;
-  network_.Disconnect();
+  if (is_dead()) *has_engine_ended_ = true;
+  SimulatedProcess::BeginTeardown();
 }
 
 std::shared_ptr<runtime::MemoryDisk> Process::EndTeardown() {
-  tasks_.Clear();
+  std::shared_ptr<runtime::MemoryDisk> left = SimulatedProcess::EndTeardown();
   *has_engine_ended_ = true;
-  return is_dead_ ? disk_at_death_ : disk_;
+  return left;
 }
 
 std::unique_ptr<runtime::Executor> Process::MakeExecutor() {
@@ -204,7 +122,7 @@ absl::StatusOr<std::unique_ptr<runtime::DirectoryLock>> Process::LockDirectory(c
 }
 
 absl::StatusOr<bool> Process::Exists(const std::string& path) {
-  if (stats_until_failure_ != 0 && --stats_until_failure_ == 0) {
+  if (is_starting() && stats_until_failure_ != 0 && --stats_until_failure_ == 0) {
     has_failed_stat_ = true;
     world_.Inject(Fault::kStatFailure, FaultPhase::kOnce, {server_, 0});
     return absl::UnavailableError(path + ": cannot stat: Input/output error");
@@ -232,7 +150,7 @@ absl::StatusOr<runtime::BboltInput> Process::OpenInput(const std::string& path) 
 
 absl::Status Process::WriteFile(const std::string& directory, const std::string& name, std::string_view content) {
   if (absl::Status status = CreateDirectory(directory); !status.ok()) return status;
-  if (replacements_until_death_ != 0 && --replacements_until_death_ == 0) operations_until_death_ = 1;
+  if (is_starting() && replacements_until_death_ != 0 && --replacements_until_death_ == 0) operations_until_death_ = 1;
   return runtime::ReplaceFile(files_, directory, name, content);
 }
 
@@ -266,23 +184,23 @@ absl::Status Process::RemoveEngine(const std::string& directory) {
 
 absl::StatusOr<runtime::PeerNetwork> Process::OpenPeerNetwork(const runtime::Settings& /*settings*/,
                                                               runtime::SeldomLines& /*log*/) {
-  return runtime::PeerNetwork{.network = network_.Open()};
+  return runtime::PeerNetwork{.network = network().Open()};
 }
 
 absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtime::Settings& settings,
                                                                     runtime::SeldomLines& /*log*/,
                                                                     runtime::ClientPortEvents /*events*/) {
   runtime::ClientNetworks networks;
-  for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network_.Open();
-  for (const runtime::Url& url : settings.listen_metrics) networks.ports[url.address].network = network_.Open();
-  if (!settings.zookeeper.address.empty()) networks.zookeeper = network_.Open();
+  for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network().Open();
+  for (const runtime::Url& url : settings.listen_metrics) networks.ports[url.address].network = network().Open();
+  if (!settings.zookeeper.address.empty()) networks.zookeeper = network().Open();
   return networks;
 }
 
 absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& settings,
                                                                          const runtime::GroupOptions& options,
                                                                          const runtime::NodeParts& parts) {
-  return StartSimulatedNode(context_, server_, *this, network_.Open(), settings, options, parts);
+  return StartSimulatedNode(context_, *this, settings, options, parts);
 }
 
 }  // namespace lockstep::sim::member

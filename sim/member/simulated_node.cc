@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "runtime/group/forwarding_observer.h"
+#include "absl/strings/str_cat.h"
 #include "runtime/group/group.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/machine/forwarding_machine.h"
@@ -25,19 +25,22 @@ runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptio
   return options;
 }
 
-class StepCounter final : public runtime::ForwardingObserver {
+GroupChecks& ChecksOf(Context& context, uint64_t cluster) {
+  GroupChecks& checks = context.checks[cluster];
+  checks.name = absl::StrCat("cluster ", absl::Hex(cluster));
+  return checks;
+}
+
+class MemberChecker final : public StepChecker {
  public:
-  StepCounter(Context& context, runtime::NodeObserver& next) : ForwardingObserver(&next), context_(context) {}
+  MemberChecker(Context& context, const Process& process, const runtime::GroupOptions& options,
+                runtime::NodeObserver& next)
+      : StepChecker(context.world, process, ChecksOf(context, options.cluster), options.id, process.is_intact(), &next),
+        context_(context) {}
 
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
-    World& world = context_.world;
-    const size_t action = ActionOf(input.event);
-    ++world.step;
-    ++world.counters.actions[action];
-    world.digest.Add(static_cast<uint64_t>(world.now) << 16 | action << 8 | state.id.number);
-    world.digest.Add(state.current_term << 32 | state.log.last_index());
     if (std::holds_alternative<input::SnapshotInstalled>(input.event)) context_.Reach(Goal::kSnapshotInstalled);
-    ForwardingObserver::OnStep(input, state, effects);
+    StepChecker::OnStep(input, state, effects);
   }
 
  private:
@@ -66,11 +69,11 @@ class ApplyTap final : public runtime::ForwardingMachine {
 
 class SimulatedNode final : public runtime::RunningNode {
  public:
-  SimulatedNode(Context& context, uint32_t server, std::unique_ptr<runtime::Network> network,
+  SimulatedNode(Context& context, Process& process, const runtime::GroupOptions& options,
                 const runtime::NodeParts& parts)
-      : counter_(context, parts.observer),
-        machine_(context, server, parts.machine),
-        network_(std::move(network)),
+      : checker_(context, process, options, parts.observer),
+        machine_(context, process.server(), parts.machine),
+        network_(process.network().Open()),
         shared_network_(parts.wrap_network(*network_)) {}
   ~SimulatedNode() override {
     if (is_started_) group_->Flush();
@@ -88,13 +91,13 @@ class SimulatedNode final : public runtime::RunningNode {
     auto group = runtime::Group::Open({env.clock(), env.scheduler(), env.entropy(), *files_}, options);
     if (!group.ok()) return group.status();
     group_ = *std::move(group);
-    runtime::NodeObserver* observer = &counter_;
+    runtime::NodeObserver* observer = &checker_;
     if (recording_bytes != 0) {
       observer = &recorded_.emplace(*recording_files_, env.clock(),
                                     runtime::RecorderOptionsOf(options, recording_bytes), observer);
     }
     runtime::Files* const background = runtime::NeedsMachineFiles(options, machine_) ? machine_files_.get() : nullptr;
-    absl::Status status = group_->Start({*shared_network_, machine_, observer, background, {}});
+    absl::Status status = group_->Start({*shared_network_, machine_, observer, background, checker_.MakeHooks()});
     is_started_ = status.ok();
     return status;
   }
@@ -104,7 +107,7 @@ class SimulatedNode final : public runtime::RunningNode {
   std::vector<absl::Status> exposed_directories() const override { return {}; }
 
  private:
-  StepCounter counter_;
+  MemberChecker checker_;
   ApplyTap machine_;
   std::unique_ptr<runtime::DirectoryLock> lock_;
   std::unique_ptr<runtime::Files> files_;
@@ -119,11 +122,13 @@ class SimulatedNode final : public runtime::RunningNode {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(
-    Context& context, uint32_t server, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
-    const runtime::Settings& settings, const runtime::GroupOptions& options, const runtime::NodeParts& parts) {
-  auto node = std::make_unique<SimulatedNode>(context, server, std::move(network), parts);
-  const absl::Status status = node->Start(env, WithLimitsOf(context.world.scenario, options), settings.recording_bytes);
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context, Process& process,
+                                                                         const runtime::Settings& settings,
+                                                                         const runtime::GroupOptions& options,
+                                                                         const runtime::NodeParts& parts) {
+  auto node = std::make_unique<SimulatedNode>(context, process, options, parts);
+  const absl::Status status =
+      node->Start(process, WithLimitsOf(context.world.scenario, options), settings.recording_bytes);
   if (!status.ok()) return status;
   return std::unique_ptr<runtime::RunningNode>(std::move(node));
 }

@@ -7,13 +7,15 @@
 #include "absl/status/statusor.h"
 #include "server/member/environment.h"
 #include "sim/member/context.h"
+#include "sim/member/process.h"
 
 namespace lockstep::sim::member {
 
-// The node adds each of its Raft steps to the simulation's counters and digest. `context` and `env` outlive it.
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(
-    Context& context, uint32_t server, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
-    const runtime::Settings& settings, const runtime::GroupOptions& options, const runtime::NodeParts& parts);
+// Each Raft step of the node is checked. `context` and `process` outlive it.
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context, Process& process,
+                                                                         const runtime::Settings& settings,
+                                                                         const runtime::GroupOptions& options,
+                                                                         const runtime::NodeParts& parts);
 
 }  // namespace lockstep::sim::member
 

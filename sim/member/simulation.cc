@@ -11,6 +11,7 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
+#include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
 #include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
@@ -21,8 +22,8 @@
 namespace lockstep::sim::member {
 namespace {
 
-// A simulation run fails if this many scheduler tasks run without simulated time advancing.
-constexpr uint64_t kTasksAtOneTimeMax = 200'000;
+// A delayed message arrives within this many election timeouts, and the election that it may cause is over.
+constexpr int64_t kSettlingTimeouts = 12;
 
 std::string ImageOf(const Host& host) {
   kvsm::Image image(host.store());
@@ -42,6 +43,7 @@ class Simulation {
         auth_(context_, fleet_, api_),
         operator_(context_, fleet_, api_),
         visitors_(context_, fleet_, api_),
+        locks_(context_, fleet_, api_),
         typed_(context_, fleet_, workload_),
         zookeeper_(context_, fleet_),
         nemesis_(context_, fleet_, api_, operator_, auth_, zookeeper_),
@@ -55,60 +57,26 @@ class Simulation {
     operator_.Found();
     workload_.Start();
     visitors_.Start();
+    locks_.Start();
     typed_.Start();
     zookeeper_.Start();
     nemesis_.Start();
-    const Scenario& scenario = world_.scenario;
-    while (!world_.failed() && world_.now < scenario.safety_micros && world_.step < scenario.steps_max) RunNextTask();
+    context_.RunFaultPhase();
     if (!world_.failed() && world_.checks.heals) Recover();
     return world_.failed() || !world_.checks.history ? HistoryVerdict::kNotChecked : workload_.Finish();
   }
 
  private:
-  void RunNextTask() {
-    Host* next = nullptr;
-    int64_t due = context_.tasks.next_due().value_or(INT64_MAX);
-    for (Host& host : fleet_.all()) {
-      const int64_t hosts_due = host.next_due().value_or(INT64_MAX);
-      if (hosts_due >= due) continue;
-      due = hosts_due;
-      next = &host;
-    }
-    tasks_at_this_time_ = due == world_.now ? tasks_at_this_time_ + 1 : 0;
-    if (tasks_at_this_time_ > kTasksAtOneTimeMax)
-      return world_.Fail("Liveness", kNoNode, "tasks run in an endless loop");
-    world_.now = due;
-    ++world_.events;
-    next == nullptr ? context_.tasks.RunNext() : next->RunNextTask();
-    for (Host& host : fleet_.all()) host.Reap();
-    if (next != nullptr && world_.scenario.fault_ppm[Fault::kVersionChange] != 0) CheckVersion(*next);
-  }
-
-  // Checks that the cluster version is one that every member supports, including members that are not running.
-  void CheckVersion(const Host& host) {
-    if (host.state() == nullptr) return;
-    const uint32_t old_version = context_.tuning.old_release_version;
-    const bool has_znodes = host.store()->znodes() != nullptr;
-    if (host.store()->cluster_version() <= old_version && !has_znodes) return;
-    for (const Host& other : fleet_.all()) {
-      if (other.cluster() != host.cluster() || other.expectation() != Host::Expectation::kNone) continue;
-      if (!other.command_line().is_old_release) continue;
-      world_.Fail("ClusterVersion", {host.number(), 0},
-                  absl::StrCat("the cluster is at version ", host.store()->cluster_version(),
-                               has_znodes ? " and has znodes" : "", ", but server ", other.number(),
-                               " runs a release that supports only version ", old_version));
-    }
-  }
-
   void Recover() {
     nemesis_.Heal();
     visitors_.Stop();
+    locks_.Finish();
     typed_.Stop();
     zookeeper_.Stop();
     const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {
-      while (!world_.failed() && !procedure.is_idle() && world_.now < deadline) RunNextTask();
+      while (!world_.failed() && !procedure.is_idle() && world_.now < deadline) context_.RunNextTask();
       if (!procedure.is_idle() && world_.checks.liveness) {
         world_.Fail("Liveness", kNoNode, "after the healing, this never happened: " + procedure.Describe());
       }
@@ -118,8 +86,11 @@ class Simulation {
     PlanUpgrade();
     PlanService();
     zookeeper_.PlanRecovery(recovery_);
+    recovery_.Await("every waiter gets the lock", [this] { return locks_.is_finished(); });
+    PlanLoad();
     if (!finish(recovery_)) return;
     operator_.TryOlderCopy();
+    if (operators.is_idle()) operator_.EmptySoleFounder();
     if (!finish(operators)) return;
     PlanComparison();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
@@ -183,6 +154,20 @@ class Simulation {
     }
   }
 
+  // Appends steps that load all members at once after the faults have died down. No outcome may then be unknown.
+  void PlanLoad() {
+    if (world_.choices.Below(4) != 3) return;
+    recovery_.Await("the faults have died down", [this] {
+      return world_.now >= nemesis_.calm_micros() + kSettlingTimeouts * context_.election_micros();
+    });
+    for (const Host* host : fleet_.Members()) PlanCall(*host, OperationKind::kWrite, 0);
+    recovery_.Retry("all members serve under load", [this](const Workload::Done& done) {
+      api_.Reconnect();
+      workload_.RunWithoutFaults(done);
+    });
+    recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
+  }
+
   void PlanComparison() {
     recovery_.Await("all members have applied the same entries", [this] {
       const std::vector<Host*> members = fleet_.Members();
@@ -212,11 +197,11 @@ class Simulation {
   AuthClients auth_;
   Operator operator_;
   Visitors visitors_;
+  LockClients locks_;
   TypedClients typed_;
   ZooKeeperClients zookeeper_;
   Nemesis nemesis_;
   Procedure recovery_;
-  uint64_t tasks_at_this_time_ = 0;
 };
 
 }  // namespace

@@ -128,7 +128,8 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kDiskFull}, {Goal::kFullDiskReported, Goal::kFullDiskFailedStart}},
       {{Fault::kPartition},
        {Goal::kWebSocketResponse, Goal::kEventsWatched, Goal::kUnhealthyReported, Goal::kHashesCompared,
-        Goal::kLeaseGranted, Goal::kBadRequestRefused}},
+        Goal::kLeaseGranted, Goal::kLockRetried, Goal::kHolderReported, Goal::kServedUnderLoad,
+        Goal::kBadRequestRefused}},
   };
   for (const Case& each : cases) {
     std::vector<Goal> missing = each.goals;

@@ -33,6 +33,15 @@ class TypedClients::Client final : public Host::Guest {
     });
   }
 
+  // Sends a burst of operations, so that some are in flight while a server shuts down.
+  void Rush() {
+    for (int i = 0; i < 8; ++i) {
+      client_.RunAfter(i * client_.context.world.NetworkDelay(), [this] {
+        if (!owner_.is_stopped_ && !is_closed_) registers_.Act();
+      });
+    }
+  }
+
  private:
   void Think() {
     client_.RunAfter(client_.choices().Between(10'000, 200'000), [this] { Act(); });
@@ -66,7 +75,11 @@ TypedClients::TypedClients(Context& context, Fleet& fleet, Workload& workload)
 TypedClients::~TypedClients() = default;
 
 void TypedClients::Start() {
-  if (context_.tuning.has_typed_clients) ManageClients();
+  if (!context_.tuning.has_typed_clients) return;
+  context_.before_shutdown = [this] {
+    if (remote_ != nullptr) remote_->Rush();
+  };
+  ManageClients();
 }
 
 void TypedClients::ManageClients() {

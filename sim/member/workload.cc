@@ -61,10 +61,30 @@ Command Workload::DrawOperation(uint32_t client) {
   return operation;
 }
 
-Command Workload::BeginGuest(ClusterRecord& cluster) {
+void Workload::RunWithoutFaults(const Done& done) {
+  constexpr int kClients = 4;
+  constexpr int kCallsPerClient = 12;
+  first_calm_sequence_ = next_sequence_;
+  const auto join = [running = std::make_shared<int>(kClients), done](bool) {
+    if (--*running == 0) done(true);
+  };
+  for (int i = 0; i < kClients; ++i) CallRepeatedly(NewGuest(), kCallsPerClient, join);
+}
+
+void Workload::CallRepeatedly(uint32_t client, int count, const Done& done) {
+  if (count == 0) return done(true);
+  const Host& host = *context_.Pick(fleet_.Members());
+  Invoke(host, DrawOperation(client), [=, this](bool) { CallRepeatedly(client, count - 1, done); });
+}
+
+uint32_t Workload::NewGuest() {
   uint32_t client = clients_ + 1;
   while (!guests_.insert(client).second) ++client;
-  Command operation = DrawOperation(client);
+  return client;
+}
+
+Command Workload::BeginGuest(ClusterRecord& cluster) {
+  Command operation = DrawOperation(NewGuest());
   Begin(cluster, operation);
   return operation;
 }
@@ -142,6 +162,10 @@ void Workload::Complete(ClusterRecord& cluster, const Command& operation, const 
   Answer answer = Answer::kOk;
   if (!status.ok()) answer = reads || HadNoEffect(status) ? Answer::kFailed : Answer::kUnknown;
   if (!status.ok()) context_.Log(0, status.text);
+  if (operation.sequence >= first_calm_sequence_ && !status.ok() && !HadNoEffect(status) && world_.checks.liveness) {
+    world_.Fail("OutcomeKnown", kNoNode,
+                absl::StrCat("without faults, a ", ToString(operation.kind), " ends with: ", status.text));
+  }
   if (Is(status, kvsm::Error::kDiskFull)) context_.Reach(Goal::kFullDiskReported);
   if (revision != 0 && !reads && !api_.token(cluster, kWriter).empty()) context_.Reach(Goal::kAuthenticatedWrite);
   End(cluster, operation, answer, result, revision);

@@ -62,7 +62,13 @@ class Workload {
   // Checks the histories of all clusters for linearizability.
   HistoryVerdict Finish();
 
+  // Calls all members concurrently and without pauses, and then calls done(true). From now on, the run fails if the
+  // outcome of a new call is unknown.
+  void RunWithoutFaults(const Done& done);
+
  private:
+  uint32_t NewGuest();
+  void CallRepeatedly(uint32_t client, int count, const Done& done);
   void Think(uint32_t client);
   void Act(uint32_t client);
   Command DrawOperation(uint32_t client);
@@ -86,6 +92,7 @@ class Workload {
   // numbers that are in use.
   std::set<uint32_t> guests_;
   uint64_t next_value_ = 1;
+  uint64_t first_calm_sequence_ = UINT64_MAX;
   uint64_t next_sequence_ = 1;
   bool is_stopped_ = false;
 };

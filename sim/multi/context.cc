@@ -6,13 +6,9 @@
 
 namespace lockstep::sim::multi {
 
-Context::Context(World& run) : world(run), tuning(DrawTuning(run.choices, run.scenario)), tasks(run.now), wires(run) {
+Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices, run.scenario)) {
   world.counters.service.resize(kGoalNames.size());
   for (uint32_t server = 1; server <= world.scenario.servers; ++server) processes.push_back({server, 0});
-}
-
-void Context::Log(uint32_t server, std::string_view text) const {
-  if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);
 }
 
 void Context::Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence) {

@@ -6,12 +6,10 @@
 #include <map>
 #include <string>
 
-#include "absl/container/flat_hash_set.h"
 #include "core/configuration.h"
 #include "runtime/multi/group_id.h"
 #include "sim/history.h"
-#include "spec/properties/monitor.h"
-#include "spec/refinement/refinement.h"
+#include "sim/process/step_checker.h"
 
 namespace lockstep::sim::multi {
 
@@ -34,7 +32,7 @@ struct ReplicaRecord {
   bool has_thrown = false;   // The replica's state machine has thrown an injected exception.
 };
 
-struct GroupRecord {
+struct GroupRecord : GroupChecks {
   bool stores_objects() const { return kind == kObjectsKind; }
 
   GroupId id = 0;
@@ -48,9 +46,6 @@ struct GroupRecord {
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
 
-  spec::Monitor monitor;
-  spec::RefinementChecker refinement;
-  absl::flat_hash_set<uint64_t> sent;  // Holds the fingerprints of the messages that the replicas have sent.
   History history{0};
   // For a group that stores registers, holds the executed commands by log index.
   std::map<Index, std::string> executed;

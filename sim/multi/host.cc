@@ -1,5 +1,6 @@
 #include "sim/multi/host.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>
@@ -53,12 +54,7 @@ struct Host::Program {
 };
 
 Host::Host(Context& context, uint32_t number)
-    : context_(context),
-      world_(context.world),
-      number_(number),
-      disk_(std::make_shared<runtime::MemoryDisk>()),
-      start_timer_(context.tasks),
-      restart_timer_(context.tasks) {
+    : Supervisor(context, number), context_(context), restart_timer_(context.tasks) {
   StartSoon(world_.NetworkDelay());
 }
 
@@ -100,9 +96,11 @@ runtime::Files& Host::Mount(std::shared_ptr<runtime::MemoryDisk> disk) {
   return *program_->mounted.back().files;
 }
 
-void Host::Crash() {
-  process_->Kill();
-  EndProcess();
+bool Host::Leads() {
+  return std::ranges::any_of(context_.groups, [this](const auto& group) {
+    const runtime::Group* const replica = FindWorking(group.first);
+    return replica != nullptr && replica->state().role == Role::kLeader;
+  });
 }
 
 void Host::Shutdown() {
@@ -110,7 +108,7 @@ void Host::Shutdown() {
   if (std::exchange(program_->is_shutting_down, true)) return;
   const auto exit = [this] {
     program_->groups->Flush();
-    is_exiting_ = true;
+    process_->ExitAtOnce();
     context_.Reach(Goal::kCleanShutdown);
   };
   TaskList& tasks = process_->tasks();
@@ -127,21 +125,16 @@ void Host::ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk) {
 
 void Host::Retire() {
   if (process_ != nullptr) Crash();
-  start_timer_.Stop();
+  CancelStart();
 }
 
 // ---- Starting and ending processes.
 
-void Host::StartSoon(int64_t delay_micros) {
-  start_timer_.Set(delay_micros, [this] {
-    process_ = std::make_unique<Process>(context_, number_, disk_);
-    program_ = std::make_unique<Program>(context_, *process_, was_full_);
-    if (world_.Strikes(Fault::kDiskFull)) {
-      world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, id());
-      process_->FillDiskUntil(world_.now + context_.DrawDuration());
-    }
-    process_->tasks().RunAfter(0, [this] { Open(); });
-  });
+void Host::Start() {
+  process_ = std::make_unique<Process>(context_, number_, disk_);
+  program_ = std::make_unique<Program>(context_, *process(), was_full_);
+  process_->MaybeStartOnFullDisk();
+  process_->tasks().RunAfter(0, [this] { Open(); });
 }
 
 // A process is configured with the ids that the other processes have when it starts. If one of those ids changes
@@ -170,7 +163,7 @@ runtime::GroupSetHooks Host::MakeHooks() {
       if (serves_beside_failure) context_.Reach(Goal::kMachineFailedAlone);
     };
     events.stopped = [this, &group, replica](const absl::Status& why) { OnReplicaStopped(group, replica, why, false); };
-    auto checker = std::make_unique<ReplicaChecker>(context_, *process_, group, replica, std::move(events));
+    auto checker = std::make_unique<ReplicaChecker>(context_, *process(), group, replica, std::move(events));
     program.newest_checker = checker.get();
     return checker;
   };
@@ -188,22 +181,22 @@ runtime::GroupSetHooks Host::MakeHooks() {
 }
 
 void Host::Open() {
-  Process& process = *process_;
+  Process& process = *this->process();
   context_.Log(number_, "starts as process " + ToString(id()));
   const auto make_machine = [this, &process](const runtime::ReplicaContext& replica) {
     return absl::StatusOr<std::unique_ptr<runtime::ReplicaMachine>>(MakeCheckedMachine(context_, process, replica));
   };
-  auto opened = runtime::GroupSet::Open({process.tasks(), process.tasks(), process, process.network(), process.files(),
+  auto opened = runtime::GroupSet::Open({process.tasks(), process.tasks(), process, process.sockets(), process.files(),
                                          process, make_machine, nullptr, MakeHooks()},
                                         MakeOptions());
   absl::Status status = opened.status();
   if (opened.ok()) {
     program_->groups = *std::move(opened);
-    status = program_->groups->ServeClients(process.network(), StackWires::ClientAddress(number_));
+    status = program_->groups->ServeClients(process.sockets(), StackWires::ClientAddress(number_));
   }
   if (process.is_dead()) return context_.Reach(Goal::kStartInterrupted);
   if (!status.ok()) {
-    is_exiting_ = true;
+    process_->ExitAtOnce();
     context_.Log(number_, "exits: " + status.ToString());
     const bool is_full = process.has_had_full_disk() && absl::IsResourceExhausted(status);
     if (!is_full && !process.has_had_io_error()) world_.Fail("UnexpectedExit", id(), status.ToString());
@@ -218,7 +211,7 @@ void Host::Open() {
 void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": removes ", ToString(replica)));
   program_->removing.insert(group.id);
-  process_->cleanups().removes_replica = true;
+  process()->cleanups().removes_replica = true;
   if (group.is_destroyed || group.replicas[replica].may_go || !context_.checks_steps) return;
   context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
 }
@@ -226,7 +219,7 @@ void Host::OnRemoving(GroupRecord& group, NodeId replica) {
 void Host::OnRemoved(GroupRecord& group, NodeId replica) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": has removed ", ToString(replica)));
   program_->removing.erase(group.id);
-  process_->cleanups().removes_replica = !program_->removing.empty();
+  process()->cleanups().removes_replica = !program_->removing.empty();
   if (replica != kNoNode) group.replicas[replica].is_removed = true;
 }
 
@@ -251,45 +244,24 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   }
 }
 
-std::optional<int64_t> Host::next_due() const {
-  return process_ == nullptr ? std::nullopt : process_->tasks().next_due();
-}
-
 void Host::RunNextTask() {
   was_full_ = was_full_ || process_->has_had_full_disk();
   const uint64_t given = placement() != nullptr ? placement()->stats().leaders_given : 0;
   process_->tasks().RunNext();
-  if (process_->is_dead() || is_exiting_) return EndProcess();
-  if (groups() == nullptr) return;
+  if (process_->is_dead() || groups() == nullptr) return;
   program_->checker.AfterTask(*groups());
   if (placement()->stats().leaders_given > given) context_.Reach(Goal::kLeaderBalanced);
 }
 
-void Host::EndProcess() {
-  const bool has_crashed = process_->is_dead();
-  const bool has_started = !process_->is_starting();
-  process_->BeginTeardown();
+void Host::StopProgram() {
   program_->placement.reset();
   program_->groups.reset();
-  disk_ = process_->EndTeardown();
-  program_.reset();
-  process_.reset();
-  restart_timer_.Stop();
-  is_exiting_ = false;
-  if (world_.over) return;
-  if (has_crashed) LosePower();
-  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
-  StartSoon(is_prompt ? context_.election_micros() / 10 : context_.DrawDuration());
 }
 
-void Host::LosePower() {
-  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
-  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
-  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
-  // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
-  const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;
-  if (odds != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
-  disk_->Crash([this, odds] { return odds != 0 && world_.choices.Below(8) < odds; });
+bool Host::OnEnded(bool /*has_crashed*/) {
+  program_.reset();
+  restart_timer_.Stop();
+  return true;
 }
 
 }  // namespace lockstep::sim::multi

@@ -1,4 +1,4 @@
-// Host is one simulated server, with its disk and a supervisor that restarts its process.
+// Host keeps a GroupSet running on one simulated computer.
 #ifndef LOCKSTEP_SIM_MULTI_HOST_H_
 #define LOCKSTEP_SIM_MULTI_HOST_H_
 
@@ -6,27 +6,25 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 
 #include "runtime/memory/memory_files.h"
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/placement/placement.h"
 #include "sim/multi/context.h"
 #include "sim/multi/process.h"
+#include "sim/process/supervisor.h"
 
 namespace lockstep::sim::multi {
 
-class Host {
+class Host final : public Supervisor {
  public:
   // `context` outlives the host. The constructor schedules the first start of the host's process.
   Host(Context& context, uint32_t number);
-  ~Host();
+  ~Host() override;
 
-  uint32_t number() const { return number_; }
   NodeId id() const { return context_.processes[number_ - 1]; }
-  runtime::MemoryDisk& disk() { return *disk_; }
   // Returns null while no process exists on this host.
-  Process* process() { return process_.get(); }
+  Process* process() const { return static_cast<Process*>(process_.get()); }
   // groups() and placement() return null unless the process is running.
   runtime::GroupSet* groups();
   runtime::Placement* placement();
@@ -42,41 +40,33 @@ class Host {
   // Makes the backup disk `disk` accessible to the running process, and returns its files. No faults are injected
   // there.
   runtime::Files& Mount(std::shared_ptr<runtime::MemoryDisk> disk);
-  // Crash and Shutdown require that the host has a process.
-  void Crash();
-  void Shutdown();
   // Ends the process, and starts the next one on `disk`.
   void ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk);
   // Ends the process, and never starts another.
   void Retire();
 
-  // ---- The run loop.
+  // ---- Supervisor.
 
-  std::optional<int64_t> next_due() const;
-  void RunNextTask();
+  bool Leads() override;
+  void Shutdown() override;
+  void RunNextTask() override;
 
  private:
   struct Program;
 
-  void StartSoon(int64_t delay_micros);
+  void Start() override;
+  void StopProgram() override;
+  bool OnEnded(bool has_crashed) override;
   void Open();
   runtime::GroupSetOptions MakeOptions() const;
   runtime::GroupSetHooks MakeHooks();
   void OnRemoving(GroupRecord& group, NodeId replica);
   void OnRemoved(GroupRecord& group, NodeId replica);
   void OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting);
-  void EndProcess();
-  void LosePower();
 
   Context& context_;
-  World& world_;
-  const uint32_t number_;
-  std::shared_ptr<runtime::MemoryDisk> disk_;
   bool was_full_ = false;
-  bool is_exiting_ = false;
-  std::unique_ptr<Process> process_;
   std::unique_ptr<Program> program_;
-  runtime::Timer start_timer_;
   runtime::Timer restart_timer_;  // After a replica has failed, this timer restarts the process, as an operator would.
 };
 

@@ -98,7 +98,7 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
       const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
       group_.monitor.AppliedCommand(world.step, id_, command.index, payload, /*operation=*/0);
     }
-    ReportMonitor(context_, group_);
+    group_.Report(context_.world);
     return applied;
   }
 

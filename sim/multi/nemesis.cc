@@ -10,47 +10,17 @@
 namespace lockstep::sim::multi {
 
 Nemesis::Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& workload)
-    : context_(context),
-      world_(context.world),
-      hosts_(hosts),
-      operator_(person),
-      workload_(workload),
-      tick_timer_(context.tasks),
-      cut_timer_(context.tasks) {}
+    : ProcessNemesis(context), context_(context), hosts_(hosts), operator_(person), workload_(workload) {}
 
-// Delays the first periodic fault by a short random time, because the first groups can bootstrap only while all
-// their initial members are up.
-void Nemesis::Start() {
-  tick_timer_.Set(world_.choices.Between(1, 4 * context_.election_micros()), [this] { Tick(); });
-}
-
-void Nemesis::Tick() {
-  tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
+void Nemesis::InjectOwnFaults() {
   operator_.ReplaceLostReplicas();
   StartProcedures();
-  InjectNetworkFaults();
-  InjectDiskFaults();
+  InjectFileFaults();
   InjectReplicaFaults();
-  InjectProcessFaults();
-}
-
-void Nemesis::Heal() {
-  world_.faults_on = false;
-  context_.wires.Cut({}, 0, 0);
-  for (Host& host : hosts_) {
-    if (host.process() == nullptr) continue;
-    host.process()->SlowDiskUntil(0);
-    host.process()->FillDiskUntil(0);
+  if (world_.Strikes(Fault::kClientRestart)) {
+    world_.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);
+    workload_.RestartProcess();
   }
-  if (world_.observer != nullptr) world_.observer->OnHealed(world_.now);
-}
-
-Host* Nemesis::Victim(Fault fault) {
-  if (!world_.Strikes(fault)) return nullptr;
-  Host& host = hosts_[world_.choices.Below(hosts_.size())];
-  if (host.process() == nullptr) return nullptr;
-  world_.Inject(fault, FaultPhase::kOnce, {host.number(), 0});
-  return &host;
 }
 
 GroupRecord* Nemesis::PickGroup() {
@@ -58,45 +28,7 @@ GroupRecord* Nemesis::PickGroup() {
   return groups.empty() ? nullptr : context_.Pick(groups);
 }
 
-Host* Nemesis::Leader(Fault fault) {
-  const GroupRecord* const group = world_.Strikes(fault) ? PickGroup() : nullptr;
-  const std::vector<Host*> leaders = group != nullptr ? FindLeaders(hosts_, group->id) : std::vector<Host*>();
-  return leaders.empty() ? nullptr : context_.Pick(leaders);
-}
-
-void Nemesis::Cut(Fault fault, LinkSet links) {
-  const int64_t duration = context_.DrawDuration();
-  world_.Inject(fault, FaultPhase::kOnce, kNoNode, kNoNode, duration);
-  context_.wires.Cut(links, world_.choices.Below(2) == 0 ? 0 : 1'000'000, world_.now + duration);
-  cut_timer_.Set(duration, [this] { context_.wires.Cut({}, 0, 0); });
-}
-
-void Nemesis::InjectNetworkFaults() {
-  if (cut_timer_.is_set()) return;
-  const auto draw_side = [this] { return static_cast<ServerSet>(world_.choices.Below(1 << hosts_.size()) << 1); };
-  const auto draw_one = [this] { return Only(context_.Pick(context_.processes).number); };
-  if (world_.Strikes(Fault::kPartition)) {
-    const ServerSet side = draw_side();
-    Cut(Fault::kPartition, LinkSet::Both(side, ~side));
-  } else if (world_.Strikes(Fault::kOneWay)) {
-    const ServerSet side = draw_side();
-    Cut(Fault::kOneWay, LinkSet::Between(side, ~side));
-  } else if (world_.Strikes(Fault::kPartial)) {
-    const ServerSet one = draw_one();
-    Cut(Fault::kPartial, LinkSet::Both(one, draw_one()));
-  } else if (const Host* leader = Leader(Fault::kIsolateLeader)) {
-    Cut(Fault::kIsolateLeader, LinkSet::Both(Only(leader->number()), ~ServerSet{0}));
-  }
-}
-
-void Nemesis::InjectDiskFaults() {
-  const auto until = [this] { return world_.now + context_.DrawDuration(); };
-  if (Host* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(until());
-  if (Host* host = Victim(Fault::kDiskStall)) host->process()->StallDiskUntil(until());
-  if (Host* host = Victim(Fault::kDiskFull)) host->process()->FillDiskUntil(until() + 4 * context_.election_micros());
-  if (Host* host = Victim(Fault::kSyncFailure)) {
-    host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
-  }
+void Nemesis::InjectFileFaults() {
   // A short run seldom has a file that bit rot can damage, so each round of fault injection tries several times.
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
@@ -151,30 +83,6 @@ void Nemesis::InjectReplicaFaults() {
           if (runtime::Group* const replica = host->FindWorking(id)) replica->HandOver(StatusOfAnswer(std::move(done)));
         },
         ignore);
-  }
-}
-
-void Nemesis::InjectProcessFaults() {
-  constexpr int64_t kWallOffsetMillisMax = 1000;
-  if (Host* host = Victim(Fault::kClockJump)) {
-    host->process()->tasks().SetWallOffset(world_.choices.Between(-kWallOffsetMillisMax, kWallOffsetMillisMax));
-  }
-  if (Host* host = Victim(Fault::kPause)) host->process()->tasks().PauseUntil(world_.now + context_.DrawDuration());
-  if (Host* host = Victim(Fault::kCrash)) host->Crash();
-  if (Host* host = Victim(Fault::kShutdown)) host->Shutdown();
-  if (Host* leader = Leader(Fault::kCrashLeader)) {
-    world_.Inject(Fault::kCrashLeader, FaultPhase::kOnce, {leader->number(), 0});
-    leader->Crash();
-  }
-  if (world_.Strikes(Fault::kCrashAll)) {
-    world_.Inject(Fault::kCrashAll, FaultPhase::kOnce, kNoNode);
-    for (Host& host : hosts_) {
-      if (host.process() != nullptr) host.Crash();
-    }
-  }
-  if (world_.Strikes(Fault::kClientRestart)) {
-    world_.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);
-    workload_.RestartProcess();
   }
 }
 

@@ -1,4 +1,4 @@
-// Nemesis schedules the faults and the simulated operator's procedures, such as moving a replica.
+// Nemesis schedules the faults of replicas and the simulated operator's procedures, such as moving a replica.
 #ifndef LOCKSTEP_SIM_MULTI_NEMESIS_H_
 #define LOCKSTEP_SIM_MULTI_NEMESIS_H_
 
@@ -11,6 +11,7 @@
 #include "sim/multi/host.h"
 #include "sim/multi/operator.h"
 #include "sim/multi/workload.h"
+#include "sim/process/process_nemesis.h"
 
 namespace lockstep::sim::multi {
 
@@ -21,41 +22,28 @@ struct OlderCopy {
   std::shared_ptr<runtime::MemoryDisk> disk;
 };
 
-class Nemesis {
+class Nemesis final : public ProcessNemesis {
  public:
   // The arguments outlive this object.
   Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& workload);
 
-  void Start();
-  // Ends all faults permanently. The operator keeps replacing lost replicas.
-  void Heal();
   const std::optional<OlderCopy>& older_copy() const { return older_copy_; }
 
  private:
-  void Tick();
-  // Decides at random whether to inject `fault`. If so, returns a random host that has a process, and otherwise null.
-  Host* Victim(Fault fault);
+  void InjectOwnFaults() override;
+  Host* Victim(Fault fault) { return static_cast<Host*>(ProcessNemesis::Victim(fault)); }
   // Returns a random group that clients may use, or null if there is none.
   GroupRecord* PickGroup();
-  // Decides at random whether to inject `fault`. If so, returns the host of a random group's leader. Otherwise
-  // returns null.
-  Host* Leader(Fault fault);
-  void Cut(Fault fault, LinkSet links);
-  void InjectNetworkFaults();
-  void InjectDiskFaults();
+  void InjectFileFaults();
   void DamageFile();
-  void InjectProcessFaults();
   void InjectReplicaFaults();
   void StartProcedures();
 
   Context& context_;
-  World& world_;
   Hosts& hosts_;
   Operator& operator_;
   Workload& workload_;
   std::optional<OlderCopy> older_copy_;
-  runtime::Timer tick_timer_;
-  runtime::Timer cut_timer_;
 };
 
 }  // namespace lockstep::sim::multi

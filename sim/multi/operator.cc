@@ -41,7 +41,7 @@ Procedure& Operator::AddGroup(const std::string& kind) {
   GroupRecord& group = context_.groups[id];
   group.id = id;
   group.kind = kind;
-  if (!world_.checks.properties) group.monitor.Mute();
+  group.name = absl::StrCat("group ", group.id);
   return procedures_.try_emplace(id, context_, hosts_, group).first->second;
 }
 

@@ -22,6 +22,11 @@ GroupId GroupOfDirectory(const std::string& directory) {
 
 bool IsOfSharedLog(const std::string& path) { return absl::StrContains(path, "/shared-log"); }
 
+// With leader leases, the drift must stay within the bound that the scenario gives for them.
+int64_t DriftPpmMax(const Scenario& scenario) {
+  return scenario.options.lease_micros != 0 ? scenario.clock_drift_ppm_max : 50'000;
+}
+
 }  // namespace
 
 std::string PathOn(const Tuning& tuning, DiskRole disk, const std::string& directory) {
@@ -39,45 +44,19 @@ class Process::ViewFaults final : public runtime::DiskFaults {
  public:
   ViewFaults(Process& process, DiskRole disk, GroupId group) : process_(process), disk_(disk), group_(group) {}
 
-  absl::Status OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) override {
-    process_.MaybeDie(path, 1);
-    if (!process_.MaybeInjectIoError(Fault::kWriteFailure)) return absl::OkStatus();
-    return absl::DataLossError(path + ": cannot write: Input/output error");
+  absl::Status OnWrite(const std::string& path, uint64_t offset, size_t size) override {
+    return process_.OnWrite(path, offset, size);
   }
-
-  absl::Status OnSync(const std::string& path) override {
-    process_.MaybeDie(path, 4);
-    const World& world = process_.world_;
-    if (!world.faults_on || world.now >= process_.syncs_fail_until_) return absl::OkStatus();
-    process_.has_had_io_error_ = true;
-    return absl::DataLossError(path + ": cannot sync: Input/output error");
+  absl::Status OnSync(const std::string& path) override { return process_.OnSync(path); }
+  absl::Status OnNames(const std::string& path) override { return process_.OnNames(path); }
+  absl::Status OnRead(const std::string& path, uint64_t offset, std::span<char> bytes) override {
+    return process_.OnRead(path, offset, bytes);
   }
-
-  absl::Status OnNames(const std::string& path) override {
-    process_.MaybeDie(path, 8);
-    return absl::OkStatus();
-  }
-
-  // Corrupts reads only after startup. During recovery, a corrupted read at the end of the log would be
-  // indistinguishable from a torn write.
-  absl::Status OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) override {
-    if (!process_.is_starting_ && !bytes.empty() && process_.MaybeInjectIoError(Fault::kDamagedRead)) {
-      bytes[process_.world_.choices.Below(bytes.size())] ^= 1;
-    }
-    return absl::OkStatus();
-  }
-
   uint64_t capacity_bytes() override {
-    const bool is_full = process_.world_.now < process_.full_until_ && process_.full_disk_.value_or(disk_) == disk_;
-    return is_full ? process_.full_bytes_ : UINT64_MAX;
+    return process_.full_disk_.value_or(disk_) == disk_ ? process_.capacity_bytes() : UINT64_MAX;
   }
-
   int64_t DelayMicros() override {
-    World& world = process_.world_;
-    if (process_.is_dead_) return 0;
-    int64_t delay = world.DiskDelay();
-    if (world.now < process_.slow_until_) delay *= world.choices.Between(8, 64);
-    return delay + std::max({world.now, process_.stalled_until_, process_.replicas_stalled_until_[group_]}) - world.now;
+    return std::max(process_.DelayMicros(), process_.replicas_stalled_until_[group_] - process_.world_.now);
   }
 
  private:
@@ -87,14 +66,9 @@ class Process::ViewFaults final : public runtime::DiskFaults {
 };
 
 Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk)
-    : context_(context),
-      world_(context.world),
-      server_(server),
-      disk_(std::move(disk)),
-      random_(Choices::Seeded(world_.choices.Bits() + ++context.processes_started)),
-      tasks_(world_.now),
-      network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_),
-      handle_(network_.Open()),
+    : SimulatedProcess(context, server, std::move(disk), DriftPpmMax(context.world.scenario)),
+      context_(context),
+      handle_(network().Open()),
       files_(OpenView(DiskRole::kLog, "")) {
   runtime::DiskFaults no_faults;
   runtime::MemoryFiles mounts(*disk_, tasks_, no_faults);
@@ -103,28 +77,12 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
   }
   Choices& choices = world_.choices;
   if (world_.Strikes(Fault::kCrashAtStartup)) operations_until_death_ = 1 + choices.Below(4 << choices.Below(4));
-  // If the scenario uses leader leases, the clock drift must stay within the bound that the scenario gives for them.
-  const Scenario& scenario = world_.scenario;
-  const int64_t drift_max = scenario.options.lease_micros != 0 ? scenario.clock_drift_ppm_max : 50'000;
-  if (world_.Strikes(Fault::kClockDrift)) {
-    const int64_t drift = choices.Between(-drift_max, drift_max);
-    world_.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server_, 0}, kNoNode, drift);
-    tasks_.SetDrift(drift);
-  }
 }
 
 Process::~Process() = default;
 
-void Process::EndStartup() {
-  is_starting_ = false;
-  operations_until_death_ = 0;
-}
-
 void Process::FillDiskUntil(int64_t micros) {
-  full_until_ = micros;
-  if (micros == 0) return;
-  has_had_full_disk_ = true;
-  full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
+  SimulatedProcess::FillDiskUntil(micros);
   using Which = std::optional<DiskRole>;
   full_disk_ = context_.tuning.has_data_disk ? context_.Pick<Which>({DiskRole::kData, DiskRole::kLog, {}}) : Which();
 }
@@ -136,42 +94,13 @@ std::optional<Goal> Process::FindCleanup(const std::string& path) const {
   return std::nullopt;
 }
 
-void Process::MaybeDie(const std::string& path, uint32_t weight) {
-  if (is_dead_ || !world_.faults_on) return;
+std::optional<Fault> Process::DrawDeath(const std::string& path, uint32_t weight) {
+  std::optional<Fault> fault = SimulatedProcess::DrawDeath(path, weight);
   const std::optional<Goal> cleanup = FindCleanup(path);
-  Fault fault = Fault::kCrashAtFile;
-  if (operations_until_death_ != 0 && --operations_until_death_ == 0) {
-    fault = Fault::kCrashAtStartup;
-  } else if (cleanup.has_value() && world_.Strikes(Fault::kCrashAtCleanup)) {
-    fault = Fault::kCrashAtCleanup;
-  } else if (!world_.choices.Chance(std::min(world_.scenario.fault_ppm[fault] * weight / 2, 200'000u))) {
-    return;
-  }
-  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
-  context_.Log(server_, "dies at an operation on " + path);
-  if (cleanup.has_value()) context_.Reach(*cleanup);
-  Kill();
-}
-
-bool Process::MaybeInjectIoError(Fault fault) {
-  if (is_dead_ || !world_.Strikes(fault)) return false;
-  has_had_io_error_ = true;
-  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
-  return true;
-}
-
-void Process::Kill() {
-  if (!std::exchange(is_dead_, true)) disk_at_death_ = std::make_shared<runtime::MemoryDisk>(disk_->Clone());
-}
-
-void Process::BeginTeardown() {
-  Kill();
-  network_.Disconnect();
-}
-
-std::shared_ptr<runtime::MemoryDisk> Process::EndTeardown() {
-  tasks_.Clear();
-  return disk_at_death_;
+  if (!cleanup.has_value()) return fault;
+  if (!fault.has_value() && world_.Strikes(Fault::kCrashAtCleanup)) fault = Fault::kCrashAtCleanup;
+  if (fault.has_value()) context_.Reach(*cleanup);
+  return fault;
 }
 
 runtime::DiskFaults& Process::FaultsOfView(DiskRole disk, GroupId group) {

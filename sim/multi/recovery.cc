@@ -32,14 +32,12 @@ bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) 
 
 }  // namespace
 
-Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload,
-                   std::function<void()> run_next_task)
+Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload)
     : context_(context),
       world_(context.world),
       hosts_(hosts),
       operator_(person),
       workload_(workload),
-      run_next_task_(std::move(run_next_task)),
       steps_(context.tasks, context.election_micros() / 2,
              [&context](const std::string& line) { context.Log(0, line); }) {}
 
@@ -52,7 +50,7 @@ void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
 
 bool Recovery::Finish(const char* property, int64_t bound_micros) {
   const int64_t deadline = world_.now + bound_micros;
-  while (!world_.failed() && !steps_.is_idle() && world_.now < deadline) run_next_task_();
+  while (!world_.failed() && !steps_.is_idle() && world_.now < deadline) context_.RunNextTask();
   if (!steps_.is_idle() && world_.checks.liveness) {
     world_.Fail(property, kNoNode, "after the healing, this never happened: " + steps_.Describe());
   }
@@ -306,7 +304,7 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   context_.Log(host.number(), "gets an older copy of its disk");
   context_.checks_steps = false;
   host.ReplaceDisk(copy.disk);
-  while (!world_.failed() && host.groups() == nullptr) run_next_task_();
+  while (!world_.failed() && host.groups() == nullptr) context_.RunNextTask();
   if (world_.failed()) return false;
   // A group with fewer than three voters has no majority without the rolled-back replica. A replica that is the only
   // voter of its old configuration must stop too, but may answer clients until a peer reaches it.

@@ -19,8 +19,8 @@ namespace lockstep::sim::multi {
 
 class Recovery {
  public:
-  // `run_next_task` runs one task of the simulation. All arguments outlive this object.
-  Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload, std::function<void()> run_next_task);
+  // All arguments outlive this object.
+  Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload);
 
   // Runs the checks that must pass once fault injection has ended, one after the other. Stops at the first violation.
   void Run(const std::optional<OlderCopy>& older_copy);
@@ -59,7 +59,6 @@ class Recovery {
   Hosts& hosts_;
   Operator& operator_;
   Workload& workload_;
-  const std::function<void()> run_next_task_;
   StepQueue steps_;
 };
 

@@ -824,30 +824,34 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h sim/member/etcd_wal.cc
     sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
     sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h
-    sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc
-    sim/member/operator.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
-    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
-    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
-    sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc
-    sim/member/typed_errands.h sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_registers.cc
-    sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc
-    sim/member/watcher.h sim/member/workload.cc sim/member/workload.h sim/member/zookeeper_clients.cc
-    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
-    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
-    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
-    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
-    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h
-    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h
+    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h sim/member/procedure.cc
+    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
+    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
+    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
+    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_registers.cc sim/member/typed_registers.h
+    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
+    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
+    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/goals.h sim/multi/group_record.h
+    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc
+    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
+    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
+    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
+    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc
+    sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h
+    sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h
+    sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h
+    sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
     sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
     sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h sim/process/directories.cc
-    sim/process/directories.h sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc
-    sim/process/run_result.h sim/process/step_queue.cc sim/process/step_queue.h sim/process/task_list.h
+    sim/process/directories.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
+    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
+    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
+    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
     sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
     sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
     sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
@@ -1128,9 +1132,11 @@ lockstep_library(lockstep.sim.disk_runner
     lockstep.sim.sim)
 lockstep_library(lockstep.sim.process.process
   DIRECTORY sim/process
-  SOURCES directories.cc process_network.cc run_result.cc step_queue.cc
+  SOURCES directories.cc process_nemesis.cc process_network.cc run_result.cc simulated_process.cc stack_context.cc
+    step_checker.cc step_queue.cc supervisor.cc
   PARTS 1
-  LINKS absl::status lockstep.core.core lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.sim)
+  LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES client_process.cc context.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc procedure.cc
@@ -1154,10 +1160,10 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc command_line.cc context.cc damage.cc etcd_wal.cc
-    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc monitor.cc nemesis.cc operator.cc procedure.cc
-    process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc simulation.cc stalled_client.cc
-    typed_clients.cc typed_errands.cc typed_leases.cc typed_registers.cc visitors.cc watcher.cc workload.cc
-    zookeeper_clients.cc zookeeper_import.cc
+    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc operator.cc
+    procedure.cc process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc simulation.cc
+    stalled_client.cc typed_clients.cc typed_errands.cc typed_leases.cc typed_registers.cc visitors.cc watcher.cc
+    workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes

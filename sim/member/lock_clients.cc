@@ -1,0 +1,125 @@
+#include "sim/member/lock_clients.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/api/election.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/api/lock.pb.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+constexpr int64_t kLockLeaseSeconds = 3600;
+constexpr int64_t kLockPauseMicros = 100'000;
+
+// A restored cluster inherits the keys of its parent, so it gets a name of its own.
+std::string LockNameOf(const ClusterRecord& cluster) { return absl::StrCat("lock", cluster.number); }
+
+}  // namespace
+
+void LockClients::Start() {
+  if (context_.world.choices.Below(4) != 3) return;
+  for (Client& client : clients_) {
+    ++running_;
+    ActAfter(client, kLockPauseMicros);
+  }
+}
+
+void LockClients::ActAfter(Client& client, int64_t micros_max) {
+  context_.tasks.RunAfter(context_.world.choices.Between(micros_max / 10, micros_max),
+                          [this, &client] { Act(client); });
+}
+
+void LockClients::Act(Client& client) {
+  const Host* const host = fleet_.PickListeningMember();
+  if (host == nullptr) return ActAfter(client, kLockPauseMicros);
+  if (client.cluster != host->cluster()) client = {host->cluster()};
+  switch (client.stage) {
+    case Stage::kGranting:
+      return Grant(client, *host);
+    case Stage::kAcquiring:
+      return Acquire(client, *host);
+    case Stage::kHolding:
+      return Observe(client, *host);
+    case Stage::kReleasing:
+      return Release(client, *host);
+  }
+}
+
+void LockClients::Grant(Client& client, const Host& host) {
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(kLockLeaseSeconds);
+  api_.Call<etcdserverpb::LeaseGrantResponse>(host, kRoot, kLeaseGrant, grant,
+                                              [this, &client](const auto& status, const auto& responses) {
+                                                if (status.ok())
+                                                  client = {client.cluster, Stage::kAcquiring, responses.front().id()};
+                                                ActAfter(client, kLockPauseMicros);
+                                              });
+}
+
+void LockClients::Acquire(Client& client, const Host& host) {
+  Choices& choices = context_.world.choices;
+  const int64_t patience_max = 1'000'000 >> choices.Below(10);
+  const int64_t patience = patience_max - choices.Between(0, patience_max / 2);
+  const auto done = [this, &client](const runtime::RpcStatus& status, const auto& /*responses*/) {
+    if (status.ok()) OnAcquired(client);
+    if (status.code != runtime::RpcCode::kDeadlineExceeded) return ActAfter(client, kLockPauseMicros);
+    context_.Reach(Goal::kLockRetried);
+    ActAfter(client, 0);
+  };
+  const auto fill = [&client](auto request) {
+    request.set_name(LockNameOf(*client.cluster));
+    request.set_lease(client.lease);
+    return request;
+  };
+  if (client.lease % 2 == 0) {
+    const Method lock{"/v3lockpb.Lock/Lock", "/v3/lock/lock", Method::Kind::kUnary, patience};
+    return api_.Call<v3lockpb::LockResponse>(host, kRoot, lock, fill(v3lockpb::LockRequest()), done);
+  }
+  const Method campaign{"/v3electionpb.Election/Campaign", "/v3/election/campaign", Method::Kind::kUnary, patience};
+  api_.Call<v3electionpb::CampaignResponse>(host, kRoot, campaign, fill(v3electionpb::CampaignRequest()), done);
+}
+
+void LockClients::OnAcquired(Client& client) {
+  context_.Log(0, absl::StrCat("lease ", client.lease, " holds ", LockNameOf(*client.cluster)));
+  for (const Client& other : clients_) {
+    if (other.cluster != client.cluster || other.stage != Stage::kHolding) continue;
+    context_.world.Fail("LockExclusive", kNoNode,
+                        absl::StrCat("the leases ", other.lease, " and ", client.lease, " both hold the lock"));
+  }
+  client.stage = Stage::kHolding;
+}
+
+void LockClients::Observe(Client& client, const Host& host) {
+  v3electionpb::LeaderRequest request;
+  request.set_name(LockNameOf(*client.cluster));
+  const auto done = [this, &client](const runtime::RpcStatus& status, const auto& responses) {
+    const int64_t reported = status.ok() ? responses.front().kv().lease() : 0;
+    if (status.ok() && reported != client.lease) {
+      context_.world.Fail("LeaderTruthful", kNoNode,
+                          absl::StrCat("lease ", client.lease, " leads, but a member reports lease ", reported));
+    }
+    if (status.ok()) context_.Reach(Goal::kHolderReported);
+    if (context_.world.choices.Below(2) == 0) client.stage = Stage::kReleasing;
+    ActAfter(client, kLockPauseMicros);
+  };
+  // A response that there is no leader has the code Unknown, which Api reports as a violation.
+  api_.Call<v3electionpb::LeaderResponse>(host, kRoot, {"/v3electionpb.Election/Leader", "/v3/election/leader"},
+                                          request, done);
+}
+
+void LockClients::Release(Client& client, const Host& host) {
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(client.lease);
+  api_.Call<etcdserverpb::LeaseRevokeResponse>(host, kRoot, kLeaseRevoke, revoke,
+                                               [this, &client](const auto& status, const auto& /*responses*/) {
+                                                 if (status.ok() || Is(status, kvsm::Error::kLeaseNotFound))
+                                                   client.stage = Stage::kGranting;
+                                                 if (!is_finishing_ || client.stage != Stage::kGranting)
+                                                   return ActAfter(client, kLockPauseMicros);
+                                                 --running_;
+                                               });
+}
+
+}  // namespace lockstep::sim::member

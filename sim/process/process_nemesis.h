@@ -1,0 +1,56 @@
+// ProcessNemesis injects the faults that any process can meet: those of the network, of disks and of clocks, pauses,
+// crashes and shutdowns. A stack derives its nemesis from it, and adds its program's faults and procedures.
+#ifndef LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_
+#define LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_
+
+#include <cstdint>
+#include <functional>
+
+#include "runtime/clock.h"
+#include "sim/process/stack_context.h"
+#include "sim/process/supervisor.h"
+
+namespace lockstep::sim {
+
+class ProcessNemesis {
+ public:
+  // `context` outlives this object.
+  explicit ProcessNemesis(StackContext& context)
+      : world_(context.world), stack_(context), tick_timer_(context.tasks), cut_timer_(context.tasks) {}
+  virtual ~ProcessNemesis() = default;
+
+  // Begins to inject faults, once per Scenario::fault_interval_micros.
+  void Start();
+  // Injects no further fault, and repairs the network and the disks.
+  void Heal();
+  // Returns the time at which the last pause or stall ends. Those may outlast Heal.
+  int64_t calm_micros() const { return calm_micros_; }
+
+ protected:
+  // Injects the stack's own faults. It is also called after Heal, when World::Strikes is always false.
+  virtual void InjectOwnFaults() = 0;
+
+  // Decides at random whether `fault` strikes. If so, it reports the fault and returns a random supervisor whose
+  // process can be stopped, and which `is_wanted` accepts unless that is null. Otherwise it returns null.
+  Supervisor* Victim(Fault fault, const std::function<bool(Supervisor&)>& is_wanted = nullptr);
+
+  World& world_;
+
+ private:
+  void Tick();
+  int64_t DrawEnd(int64_t durations);
+  void Cut(LinkSet links);
+  void InjectNetworkFaults();
+  void InjectDiskFaults();
+  void InjectClockFaults();
+  void EndProcesses();
+
+  StackContext& stack_;
+  int64_t calm_micros_ = 0;
+  runtime::Timer tick_timer_;
+  runtime::Timer cut_timer_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_

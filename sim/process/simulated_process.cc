@@ -1,0 +1,116 @@
+#include "sim/process/simulated_process.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::sim {
+
+SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk,
+                                   int64_t drift_ppm_max)
+    : world_(context.world),
+      server_(server),
+      id_(++context.processes_started),
+      disk_(std::move(disk)),
+      tasks_(world_.now),
+      stack_(context),
+      random_(Choices::Seeded(world_.choices.Bits() + id_)),
+      network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
+  if (drift_ppm_max == 0 || !can_fail() || !world_.Strikes(Fault::kClockDrift)) return;
+  const int64_t drift =
+      context.Pick<int64_t>({drift_ppm_max, -drift_ppm_max, world_.choices.Between(-drift_ppm_max, drift_ppm_max)});
+  world_.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server_, 0}, kNoNode, drift);
+  tasks_.SetDrift(drift);
+}
+
+void SimulatedProcess::MaybeStartOnFullDisk() {
+  if (!can_fail() || !world_.Strikes(Fault::kDiskFull)) return;
+  world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, {server_, 0});
+  FillDiskUntil(world_.now + stack_.DrawDuration());
+}
+
+void SimulatedProcess::EndStartup() {
+  is_starting_ = false;
+  operations_until_death_ = 0;
+}
+
+void SimulatedProcess::FillDiskUntil(int64_t micros) {
+  full_until_ = micros;
+  if (micros == 0) return;
+  has_had_full_disk_ = true;
+  full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
+}
+
+void SimulatedProcess::Kill() {
+  if (!std::exchange(is_dead_, true)) disk_at_death_ = std::make_shared<runtime::MemoryDisk>(disk_->Clone());
+}
+
+void SimulatedProcess::ExitAtOnce() {
+  has_exited_ = has_exited_ || !is_dead_;
+  Kill();
+}
+
+void SimulatedProcess::BeginTeardown() {
+  if (is_dead_) network_.Disconnect();
+}
+
+std::shared_ptr<runtime::MemoryDisk> SimulatedProcess::EndTeardown() {
+  tasks_.Clear();
+  return is_dead_ ? disk_at_death_ : disk_;
+}
+
+std::optional<Fault> SimulatedProcess::DrawDeath(const std::string& /*path*/, uint32_t weight) {
+  if (operations_until_death_ != 0 && --operations_until_death_ == 0) return Fault::kCrashAtStartup;
+  const uint32_t ppm = is_starting_ ? 0 : world_.scenario.fault_ppm[Fault::kCrashAtFile];
+  if (world_.choices.Chance(std::min(ppm * weight, 200'000u))) return Fault::kCrashAtFile;
+  return std::nullopt;
+}
+
+void SimulatedProcess::MaybeDie(const std::string& path, uint32_t weight) {
+  const std::optional<Fault> fault = can_fail() ? DrawDeath(path, weight) : std::nullopt;
+  if (!fault.has_value()) return;
+  world_.Inject(*fault, FaultPhase::kOnce, {server_, 0});
+  stack_.Log(server_, "dies at an operation on " + path);
+  Kill();
+}
+
+bool SimulatedProcess::DrawIoError(Fault fault) {
+  if (!can_fail() || !world_.Strikes(fault)) return false;
+  has_had_io_error_ = true;
+  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
+  return true;
+}
+
+absl::Status SimulatedProcess::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {
+  MaybeDie(path, 1);
+  if (!DrawIoError(Fault::kWriteFailure)) return absl::OkStatus();
+  return absl::DataLossError(path + ": cannot write: Input/output error");
+}
+
+absl::Status SimulatedProcess::OnSync(const std::string& path) {
+  MaybeDie(path, 4);
+  if (!can_fail() || world_.now >= syncs_fail_until_) return absl::OkStatus();
+  has_had_io_error_ = true;
+  return absl::DataLossError(path + ": cannot sync: Input/output error");
+}
+
+// No read of a start is damaged, because recovery cannot tell a damaged read at the end of the log from a torn write.
+absl::Status SimulatedProcess::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
+  if (!is_starting_ && !bytes.empty() && DrawIoError(Fault::kDamagedRead)) {
+    bytes[world_.choices.Below(bytes.size())] ^= 1;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SimulatedProcess::OnNames(const std::string& path) {
+  MaybeDie(path, 8);
+  return absl::OkStatus();
+}
+
+int64_t SimulatedProcess::DelayMicros() {
+  if (is_dead_) return 0;
+  int64_t delay = world_.DiskDelay();
+  if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);
+  return delay + std::max<int64_t>(0, stalled_until_ - world_.now);
+}
+
+}  // namespace lockstep::sim

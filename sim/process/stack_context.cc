@@ -1,0 +1,42 @@
+#include "sim/process/stack_context.h"
+
+#include "sim/process/supervisor.h"
+
+namespace lockstep::sim {
+namespace {
+
+// A run fails if this many tasks run without simulated time advancing.
+constexpr uint64_t kTasksAtOneTimeMax = 200'000;
+
+}  // namespace
+
+void StackContext::RunNextTask() {
+  Supervisor* next = nullptr;
+  int64_t due = tasks.next_due().value_or(INT64_MAX);
+  for (Supervisor* supervisor : supervisors) {
+    const int64_t its_due = supervisor->next_due();
+    if (its_due >= due) continue;
+    due = its_due;
+    next = supervisor;
+  }
+  if (due == INT64_MAX) return world.Fail("Liveness", kNoNode, "no task is left");
+  tasks_at_this_time_ = due == world.now ? tasks_at_this_time_ + 1 : 0;
+  if (tasks_at_this_time_ > kTasksAtOneTimeMax) {
+    return world.Fail("Liveness", {next != nullptr ? next->number() : 0, 0}, "tasks run in an endless loop");
+  }
+  world.now = due;
+  ++world.events;
+  next == nullptr ? tasks.RunNext() : next->RunNextTask();
+  for (Supervisor* supervisor : supervisors) supervisor->Reap();
+}
+
+void StackContext::RunFaultPhase() {
+  const Scenario& scenario = world.scenario;
+  while (!world.failed() && world.now < scenario.safety_micros && world.step < scenario.steps_max) RunNextTask();
+}
+
+void StackContext::Log(uint32_t server, std::string_view text) const {
+  if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);
+}
+
+}  // namespace lockstep::sim

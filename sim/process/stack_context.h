@@ -1,0 +1,50 @@
+// StackContext holds what all parts of a run of simulated processes share, and runs their tasks in virtual time.
+#ifndef LOCKSTEP_SIM_PROCESS_STACK_CONTEXT_H_
+#define LOCKSTEP_SIM_PROCESS_STACK_CONTEXT_H_
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "sim/full/wires.h"
+#include "sim/process/task_list.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+class Supervisor;
+
+class StackContext {
+ public:
+  explicit StackContext(World& run) : world(run), tasks(run.now), wires(run) {}
+
+  // Advances the time to the task that is due first, in any process or outside, and runs it.
+  void RunNextTask();
+  // Runs tasks until the run fails, or the scenario's time for faults is over.
+  void RunFaultPhase();
+
+  // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
+  void Log(uint32_t server, std::string_view text) const;
+  // Returns a random duration in microseconds, for a fault or for a delay of the operator.
+  int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
+  bool has_fault(Fault fault) const { return world.scenario.fault_ppm[fault] != 0; }
+  int64_t election_micros() const { return world.scenario.election_timeout_micros; }
+  // Returns a random element of `items`, which must not be empty.
+  template <typename T>
+  T Pick(const std::vector<T>& items) {
+    return items[world.choices.Below(items.size())];
+  }
+
+  World& world;
+  TaskList tasks;  // Schedules the tasks of the clients, the operator and the fault injection.
+  StackWires wires;
+  std::vector<Supervisor*> supervisors;  // Each supervisor adds itself.
+  uint64_t processes_started = 0;
+
+ private:
+  uint64_t tasks_at_this_time_ = 0;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_STACK_CONTEXT_H_

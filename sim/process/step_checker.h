@@ -1,0 +1,64 @@
+// StepChecker checks every step and message of one node against the Raft properties and the specification.
+#ifndef LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_
+#define LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_set.h"
+#include "runtime/group/forwarding_observer.h"
+#include "runtime/group/group.h"
+#include "runtime/message_sender.h"
+#include "sim/process/simulated_process.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+// The checkers of one Raft group share a GroupChecks.
+struct GroupChecks {
+  // Fails the run with the monitor's violation, if it has found one.
+  void Report(World& world) const;
+
+  std::string name;  // The evidence of a violation begins with this name.
+  spec::Monitor monitor;
+  spec::RefinementChecker refinement;
+  absl::flat_hash_set<uint64_t> sent;  // Holds the fingerprints of the messages that the nodes have sent.
+};
+
+class StepChecker : public runtime::ForwardingObserver, private runtime::MessageSender {
+ public:
+  // The arguments outlive this object, and `next` may be null. While `is_enabled` is false, the steps are only counted,
+  // and the other nodes' checkers take this node to be down.
+  StepChecker(World& world, const SimulatedProcess& process, GroupChecks& group, NodeId id, const bool& is_enabled,
+              runtime::NodeObserver* next);
+  ~StepChecker() override;
+
+  // Returns hooks that refer to this object.
+  runtime::GroupHooks MakeHooks();
+
+  void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override;
+  void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
+
+ protected:
+  bool is_checking() const { return is_enabled_ && !process_.is_dead() && !world_.over; }
+
+  World& world_;
+  const SimulatedProcess& process_;
+  const NodeId id_;
+
+ private:
+  void Send(runtime::Envelope envelope) override;
+  bool DefersCatchUp(NodeId peer) override { return sender_->DefersCatchUp(peer); }
+  void Check(const Input& input, const State& state, const EffectSink& effects);
+  void Report(const std::optional<spec::Mismatch>& mismatch);
+
+  GroupChecks& checks_;
+  const bool& is_enabled_;
+  bool has_started_ = false;
+  runtime::MessageSender* sender_ = nullptr;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_

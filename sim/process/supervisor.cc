@@ -1,0 +1,48 @@
+#include "sim/process/supervisor.h"
+
+#include <vector>
+
+namespace lockstep::sim {
+
+Supervisor::Supervisor(StackContext& context, uint32_t number)
+    : world_(context.world), number_(number), stack_(context), start_timer_(context.tasks) {
+  context.supervisors.push_back(this);
+}
+
+Supervisor::~Supervisor() { std::erase(stack_.supervisors, this); }
+
+void Supervisor::Crash() {
+  process_->Kill();
+  EndProcess();
+}
+
+void Supervisor::StartSoon(int64_t delay_micros) {
+  start_timer_.Set(delay_micros, [this] { Start(); });
+}
+
+void Supervisor::EndProcess() {
+  process_->BeginTeardown();
+  StopProgram();
+  disk_ = process_->EndTeardown();
+  const bool has_crashed = process_->is_dead() && !process_->has_exited();
+  const bool has_started = !process_->is_starting();
+  if (has_crashed && !world_.over) MaybeLosePower();
+  const bool restarts = OnEnded(has_crashed);
+  process_.reset();
+  is_exiting_ = false;
+  if (!restarts || world_.over) return;
+  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
+  StartSoon(is_prompt ? stack_.election_micros() / 10 : stack_.DrawDuration());
+}
+
+void Supervisor::MaybeLosePower() {
+  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
+  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
+  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
+  // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
+  const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;
+  if (odds != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
+  disk_->Crash([this, odds] { return odds != 0 && world_.choices.Below(8) < odds; });
+}
+
+}  // namespace lockstep::sim
