@@ -2,6 +2,7 @@
 """Prints the results of `./run test`: a line for each target, the skipped cases, and `N passed, N failed`.
 
 Usage: test_report.py TESTLOGS BAZEL_STATUS BAZEL_OPTIONS, with Bazel's summary lines on standard input.
+It exits with 0 only if some case passed and none failed.
 
 GoogleTest reports its cases in test.xml. Any other test counts as one case. It reports skipped cases with lines of the
 form `SKIPPED: REASON` or `SKIPPED N: REASON`, and prints `SKIPPED ALL` if it ran nothing.
@@ -32,7 +33,13 @@ def add_run(report: pathlib.Path, counts: Counts) -> None:
         return
     # A test's output may contain characters that XML forbids.
     text = re.sub(r"[\x00-\x08\x0b\x0c\x0e-\x1f]", "", report.read_text(encoding="utf-8", errors="replace"))
-    for case in ElementTree.fromstring(text).iter("testcase"):
+    try:
+        cases = ElementTree.fromstring(text).iter("testcase")
+    except ElementTree.ParseError as error:
+        print(f"{report} is not a test report: {error}")
+        counts.failed += 1
+        return
+    for case in cases:
         skipped = case.find("skipped")
         if case.find("failure") is not None or case.find("error") is not None:
             counts.failed += 1
@@ -58,7 +65,7 @@ def count_target(directory: pathlib.Path, status: str, is_repeated: bool) -> Cou
     return counts
 
 
-def main(testlogs: str, bazel_status: str, options: str) -> None:
+def main(testlogs: str, bazel_status: str, options: str) -> int:
     total = Counts()
     has_unbuilt = False
     for line in sys.stdin:
@@ -68,6 +75,8 @@ def main(testlogs: str, bazel_status: str, options: str) -> None:
             # Any report of this target is from an earlier run.
             counts = Counts(failed=1)
             has_unbuilt = True
+        elif result.startswith("SKIPPED"):
+            counts = Counts(skipped=collections.Counter(["Bazel skipped the target"]))
         else:
             directory = pathlib.Path(testlogs, target.removeprefix("//").replace(":", "/").lstrip("/"))
             counts = count_target(directory, result.split()[0], "--runs_per_test" in options)
@@ -84,7 +93,8 @@ def main(testlogs: str, bazel_status: str, options: str) -> None:
     for reason, number in total.skipped.most_common():
         print(f"  {number:5} {reason}")
     print(f"{total.passed} passed, {total.failed} failed")
+    return 0 if total.passed > 0 and total.failed == 0 else 1
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    sys.exit(main(*sys.argv[1:]))

@@ -9,6 +9,7 @@
 set -euo pipefail
 headers="$1" source="$2"
 flags=(-xc++ -std=c++20 -I. -Iinclude -Ibazel-bin)
+for installed in bazel-bin/packaged/*/include; do flags+=(-idirafter "$installed"); done
 notes="$HOME/.cache/lockstep-bazel/tidy"
 
 state="$({

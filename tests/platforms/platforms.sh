@@ -15,7 +15,8 @@ source tests/platforms/toolchains.sh
 
 install_debian() {
   dpkg-query -s "$@" >/dev/null 2>&1 && return
-  if [[ $EUID -eq 0 ]]; then apt-get install -y -q "$@"; else sudo apt-get install -y -q "$@"; fi
+  echo "Installing from Debian: $*"
+  if [[ $EUID -eq 0 ]]; then tools/apt_install.sh "$@"; else sudo tools/apt_install.sh "$@"; fi
 }
 
 # Prints the directory of a conda-forge environment with Bazel 7 and the Abseil that comes with it.

@@ -1,0 +1,36 @@
+#!/usr/bin/env -S python3 -B
+"""`./run test` succeeds only if some case passed and none failed."""
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+ONE_CASE = '<testsuites><testcase/></testsuites>'
+
+
+def report(summary, xml):
+    """Returns the exit status and the last line for a successful Bazel run in which //a:b wrote `xml`."""
+    with tempfile.TemporaryDirectory() as logs:
+        pathlib.Path(logs, 'a/b').mkdir(parents=True)
+        pathlib.Path(logs, 'a/b/test.xml').write_text(xml)
+        result = subprocess.run(['tools/test_report.py', logs, '0', ''], input=summary, text=True, capture_output=True)
+    return result.returncode, result.stdout.splitlines()[-1]
+
+
+class TestReportTest(unittest.TestCase):
+    def test_a_case_passes(self):
+        self.assertEqual(report('//a:b PASSED', ONE_CASE), (0, '1 passed, 0 failed'))
+
+    def test_a_run_without_a_case_fails(self):
+        self.assertEqual(report('//a:b PASSED', '<testsuites/>'), (1, '0 passed, 0 failed'))
+        self.assertEqual(report('', ONE_CASE), (1, '0 passed, 0 failed'))
+
+    def test_the_old_report_of_a_skipped_target_does_not_count(self):
+        self.assertEqual(report('//a:b SKIPPED', ONE_CASE), (1, '0 passed, 0 failed'))
+
+    def test_an_unreadable_report_is_a_failure(self):
+        self.assertEqual(report('//a:b PASSED', ''), (1, '0 passed, 1 failed'))
+
+
+if __name__ == '__main__':
+    unittest.main()
