@@ -46,8 +46,18 @@ TEST(InodeFuzzTest, ARenameThatIsNotAtomic) {
   EXPECT_THAT(FailureOf<RenamesInTwoSteps>(), AnyOf(HasSubstr("ModelAgreesProp"), HasSubstr("Linearizability")));
 }
 
+// The stale answer shows only if the same query follows the snapshot before any command does.
+class MostlyListing final : public With<AnswersFromBeforeTheSnapshot> {
+ public:
+  lockstep::sim::Operation Draw(lockstep::sim::Choices& choices) override {
+    using lockstep::sim::Operation;
+    if (choices.Below(4) != 3) return Operation::Question("/");
+    return Operation::Command("create /" + std::to_string(choices.Below(100)));
+  }
+};
+
 TEST(InodeFuzzTest, AnAnswerFromBeforeTheSnapshot) {
-  EXPECT_THAT(FailureOf<AnswersFromBeforeTheSnapshot>(), HasSubstr("Linearizability"));
+  EXPECT_THAT(Fuzz(MostlyListing(), {.seeds = 2000}).failure, HasSubstr("Linearizability"));
 }
 
 TEST(InodeFuzzTest, ASnapshotThatGoesOnChanging) { EXPECT_NE(FailureOf<FreezesNothing>(), ""); }
