@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/group/save_snapshot.h"
 #include "server/etcd/service/kv_machine.h"
-#include "server/member/keys_tie.h"
+#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -70,7 +70,7 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
 }
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
-  const absl::Status status = RemoveKeysTie(env, settings.data_dir, kRetiredKeysDirectory + 1);
+  const absl::Status status = RemoveTie(env, settings.data_dir, kRetiredKeysDirectory + 1);
   return status.ok() ? env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory) : status;
 }
 

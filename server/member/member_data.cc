@@ -8,8 +8,8 @@
 #include "runtime/group/data_directory.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
-#include "server/member/keys_tie.h"
 #include "server/member/survivor.h"
+#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -78,7 +78,7 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
   data->lock_ = *std::move(lock);
   absl::Status status = SyncDataDirectory(env, settings);
   if (status.ok()) status = CheckComplete(env, settings, log);
-  if (status.ok()) status = CheckKeysTie(env, settings.data_dir);
+  if (status.ok()) status = CheckTies(env, settings.data_dir);
   if (status.ok()) status = data->LoadIdentity();
   if (!status.ok()) return status;
   return data;
@@ -144,10 +144,12 @@ absl::Status MemberData::OpenEngine() {
 
 absl::Status MemberData::FinishStart() {
   has_created_keys_ = false;
-  // A member must start on a full disk too, so it goes on with the previous tie.
-  const absl::Status tied = settings_.keeps_on_disk ? RenewKeysTie(env_, settings_.data_dir) : absl::OkStatus();
-  if (!tied.ok()) log_.Warn("cannot tie keys/ to this start", {{"why", std::string(tied.message())}});
-  return has_saved_keys_ ? RemoveKeys(env_, settings_) : RemoveRetiredKeys(env_, settings_);
+  absl::Status removed = has_saved_keys_ ? RemoveKeys(env_, settings_) : RemoveRetiredKeys(env_, settings_);
+  if (!removed.ok()) return removed;
+  // A member must start on a full disk too, so it goes on with the previous ties.
+  const absl::Status tied = RenewTies(env_, settings_.data_dir, settings_.keeps_on_disk);
+  if (!tied.ok()) log_.Warn("cannot tie the directories to this start", {{"why", std::string(tied.message())}});
+  return absl::OkStatus();
 }
 
 }  // namespace lockstep::runtime

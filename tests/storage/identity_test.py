@@ -91,6 +91,23 @@ class IdentityTest(MemberTest):
         shutil.rmtree(member.directory / 'keys')
         self.assertEqual(member.start().count(), 20)
 
+    def test_a_directory_of_another_cluster_with_the_same_flags_is_refused(self):
+        member = self.member('memory').start()
+        member.fill(600)
+        member.stop()
+        foreign = member.directory.rename(self.scratch / 'foreign')
+        member.start().fill(610)
+        member.stop()
+        for part in 'member/log', 'member/snapshots':
+            own = (member.directory / part).rename(self.scratch / 'own')
+            (foreign / part).rename(member.directory / part)
+            for member.engine, member.flags in ('disk', []), ('memory', ['--force-new-cluster']), ('memory', []):
+                self.assertFalse(member.try_start())
+                self.assertIn(f'{part} was last used with another copy', member.log())
+            shutil.rmtree(member.directory / part)
+            own.rename(member.directory / part)
+        self.assertEqual(member.start().count(), 610)
+
     def check_migration(self, name, number, engine, keys):
         with tarfile.open(TESTDATA / f'{name}.tar.xz') as archive:
             archive.extractall(self.scratch)

@@ -364,10 +364,10 @@ lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
   SOURCES auth_token.cc auto_compaction.cc backup_file.cc bootstrap_monitor.cc certificate_monitor.cc
     client_servers.cc daemon.cc etcd_advice.cc etcd_replay.cc former_sessions.cc full_disk_batch.cc health_pages.cc
-    introduction.cc join.cc keys_on_disk.cc keys_tie.cc member_book.cc member_data.cc member_file.cc member_monitor.cc
+    introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc member_monitor.cc
     member_server.cc members_page.cc metrics_page.cc networks.cc node_monitor.cc pages.cc publication.cc refusals.cc
-    restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc survivor.cc zookeeper_import.cc
-    zookeeper_port.cc
+    restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc survivor.cc ties.cc
+    zookeeper_import.cc zookeeper_port.cc
   PARTS 4
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -758,29 +758,28 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
     server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
     server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
-    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/keys_tie.cc server/member/keys_tie.h
-    server/member/member_book.cc server/member/member_book.h server/member/member_data.cc server/member/member_data.h
-    server/member/member_file.cc server/member/member_file.h server/member/member_monitor.cc
-    server/member/member_monitor.h server/member/member_server.cc server/member/member_server.h
-    server/member/members_page.cc server/member/members_page.h server/member/metrics_page.cc
-    server/member/metrics_page.h server/member/networks.cc server/member/networks.h server/member/node_monitor.cc
-    server/member/node_monitor.h server/member/pages.cc server/member/pages.h server/member/publication.cc
-    server/member/publication.h server/member/refusals.cc server/member/refusals.h server/member/restore.cc
-    server/member/restore.h server/member/restore_finish.cc server/member/restore_finish.h
-    server/member/restore_options.h server/member/restore_progress.h server/member/service_monitor.cc
-    server/member/service_monitor.h server/member/service_options.cc server/member/service_options.h
-    server/member/settings.cc server/member/settings.h server/member/space_guard.cc server/member/space_guard.h
-    server/member/survivor.cc server/member/survivor.h server/member/zookeeper_import.cc
-    server/member/zookeeper_import.h server/member/zookeeper_port.cc server/member/zookeeper_port.h
-    server/rpc/health.cc server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc
-    server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc
-    server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc
-    server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
-    server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
-    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
-    server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
-    server/telemetry/timed_machine.h server/telemetry/write_times.h server/zookeeper/batcher.cc
-    server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
+    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
+    server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
+    server/member/member_server.cc server/member/member_server.h server/member/members_page.cc
+    server/member/members_page.h server/member/metrics_page.cc server/member/metrics_page.h server/member/networks.cc
+    server/member/networks.h server/member/node_monitor.cc server/member/node_monitor.h server/member/pages.cc
+    server/member/pages.h server/member/publication.cc server/member/publication.h server/member/refusals.cc
+    server/member/refusals.h server/member/restore.cc server/member/restore.h server/member/restore_finish.cc
+    server/member/restore_finish.h server/member/restore_options.h server/member/restore_progress.h
+    server/member/service_monitor.cc server/member/service_monitor.h server/member/service_options.cc
+    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
+    server/member/space_guard.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
+    server/member/ties.h server/member/zookeeper_import.cc server/member/zookeeper_import.h
+    server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/health.cc server/rpc/health.h
+    server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
+    server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
+    server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
+    server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
+    server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
+    server/telemetry/process_metrics.cc server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc
+    server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h server/telemetry/write_times.h
+    server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
     server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
     server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/four_letter_words.cc
     server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
