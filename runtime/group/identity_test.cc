@@ -172,6 +172,10 @@ TEST_F(IdentityTest, ANewSoleFounderStopsIfItsAddressIsThatOfAnotherMember) {
     options_.founding.emplace().voters.insert(Id(4));
     Start(4, AddressOf(3));
     clock_.Advance(3 * kSecond);
+    if (cluster == 43) {  // A wrong address in another cluster must not stop a new one.
+      EXPECT_EQ(At(4).state().role, Role::kLeader);
+      continue;
+    }
     ExpectStopped(4, "expects its member 3 at this address");
     EXPECT_EQ(At(4).state().current_term, 0U);
   }

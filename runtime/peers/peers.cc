@@ -463,7 +463,7 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
     if (!status.ok()) reply = {0, std::string(status.message()), options_.self};
   }
   incoming->Write(EncodeHelloReply(reply));
-  const bool is_misdirected = hello.cluster != options_.cluster || hello.dest != options_.self;
+  const bool is_misdirected = hello.cluster == options_.cluster && hello.dest != options_.self;
   if (is_misdirected && options_.on_misdirected != nullptr && CheckCertificate(*incoming, hello).ok()) {
     options_.on_misdirected(hello);
   }

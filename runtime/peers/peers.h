@@ -60,7 +60,7 @@ struct PeersOptions {
   // While this function returns true, `checks_hosts` lets a node with an unknown address show its roster, and nothing
   // else. Its certificate must be valid for the address that it announces. The function may be null.
   std::function<bool()> hears_strangers;
-  // This function is told of a hello for another node or cluster. It may be null, and must not call the peers.
+  // This function is told of a hello for another node of this cluster. It may be null, and must not call the peers.
   std::function<void(const Hello&)> on_misdirected;
 
   // Derives the intervals of pings and reconnections from the election timeout. A node that returns is reached before
