@@ -161,7 +161,7 @@ TEST_F(IdentityTest, AnEmptiedSoleFounderStopsBeforeItLeadsHoweverLongItWasDown)
   }
 }
 
-TEST_F(IdentityTest, ANewSoleFounderStopsIfItsAddressIsThatOfAnotherMember) {
+TEST_F(IdentityTest, ANewSoleFounderAtAnotherMembersAddressStopsOnlyForItsOwnCluster) {
   Bootstrap();
   for (const ClusterId cluster : {42, 43}) {
     processes_.erase(3);

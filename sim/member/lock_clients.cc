@@ -50,12 +50,11 @@ void LockClients::Act(Client& client) {
 void LockClients::Grant(Client& client, const Host& host) {
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(kLockLeaseSeconds);
-  api_.Call<etcdserverpb::LeaseGrantResponse>(host, kRoot, kLeaseGrant, grant,
-                                              [this, &client](const auto& status, const auto& responses) {
-                                                if (status.ok())
-                                                  client = {client.cluster, Stage::kAcquiring, responses.front().id()};
-                                                ActAfter(client, kLockPauseMicros);
-                                              });
+  const auto done = [this, &client](const auto& status, const auto& responses) {
+    if (status.ok()) client = {client.cluster, Stage::kAcquiring, responses.front().id()};
+    ActAfter(client, kLockPauseMicros);
+  };
+  api_.Call<etcdserverpb::LeaseGrantResponse>(host, kRoot, kLeaseGrant, grant, done);
 }
 
 void LockClients::Acquire(Client& client, const Host& host) {
@@ -112,14 +111,12 @@ void LockClients::Observe(Client& client, const Host& host) {
 void LockClients::Release(Client& client, const Host& host) {
   etcdserverpb::LeaseRevokeRequest revoke;
   revoke.set_id(client.lease);
-  api_.Call<etcdserverpb::LeaseRevokeResponse>(host, kRoot, kLeaseRevoke, revoke,
-                                               [this, &client](const auto& status, const auto& /*responses*/) {
-                                                 if (status.ok() || Is(status, kvsm::Error::kLeaseNotFound))
-                                                   client.stage = Stage::kGranting;
-                                                 if (!is_finishing_ || client.stage != Stage::kGranting)
-                                                   return ActAfter(client, kLockPauseMicros);
-                                                 --running_;
-                                               });
+  const auto done = [this, &client](const auto& status, const auto& /*responses*/) {
+    if (status.ok() || Is(status, kvsm::Error::kLeaseNotFound)) client.stage = Stage::kGranting;
+    if (!is_finishing_ || client.stage != Stage::kGranting) return ActAfter(client, kLockPauseMicros);
+    --running_;
+  };
+  api_.Call<etcdserverpb::LeaseRevokeResponse>(host, kRoot, kLeaseRevoke, revoke, done);
 }
 
 }  // namespace lockstep::sim::member

@@ -9,15 +9,14 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 
 for check in "$@"; do
   if [[ $check == slurm ]] && ! command -v slurmctld >/dev/null; then
-    # The packages enable services, so they are installed into an overlay of the root file system that is thrown away.
+    # The packages add users and a key, so they go into an overlay of the root file system that is thrown away.
     echo 'Installing from Debian, for this check only: slurm-wlm munge' >&2
     logs="$(mktemp -d)"
     chmod 755 "$logs"
-    # shellcheck disable=SC2016  # The inner shell expands $0.
+    # shellcheck disable=SC2016  # The inner shell expands $0 and $1.
     TMPDIR="$logs" unshare --mount --pid --fork --kill-child "$here/../adoption/throwaway.sh" "$logs" sh -ec '
-      printf "#!/bin/sh\nexit 101\n" >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
-      DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends slurm-wlm munge >/dev/null
-      command -v slurmctld >/dev/null && exec "$0" slurm' "$here/run.sh"
+      "$1" slurm-wlm munge >/dev/null
+      command -v slurmctld >/dev/null && exec "$0" slurm' "$here/run.sh" "$here/../../tools/apt_install.sh"
     rm -r "$logs"
     continue
   fi

@@ -69,8 +69,8 @@ class PackStore::Impl {
 
   absl::StatusOr<SharedBytes> ReadAndRecord(const absl::StatusOr<std::unique_ptr<File>>& file,
                                             const Location& location);
-  bool MayHoldMissing(const Pack& pack) const;
-  bool IsDead(const Pack& pack) const { return pack.live_bytes == 0 && !MayHoldMissing(pack); }
+  bool MustBeKept(const Pack& pack) const;
+  bool IsDead(const Pack& pack) const { return pack.live_bytes == 0 && !MustBeKept(pack); }
   bool IsThin(const Pack& pack) const;
   std::vector<ThinPack> ListThinPacks() const;
   bool RetireDeadPacks();
@@ -197,13 +197,13 @@ absl::Status PackStore::Impl::KeepPacksBeyond(Index last) {
 
 // Returns true if `pack` may hold entries of a newer log, or a missing entry in a part that recovery could not read.
 // Such a pack is left as it is. Requires: `state.mutex` is held.
-bool PackStore::Impl::MayHoldMissing(const Pack& pack) const {
+bool PackStore::Impl::MustBeKept(const Pack& pack) const {
   return state.kept.contains(pack.id) || (state.catalog.missing_entries() > 0 && state.doubtful.contains(pack.id));
 }
 
 // Returns true if so little of `pack` is live that it is worth rewriting. Requires: `state.mutex` is held.
 bool PackStore::Impl::IsThin(const Pack& pack) const {
-  if (MayHoldMissing(pack)) return false;
+  if (MustBeKept(pack)) return false;
   if (pack.live_bytes == pack.damaged_bytes) return false;  // The pack has no intact live record to copy.
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
   // Rewrite the pack that is being appended to only if that frees enough space. Otherwise many small files would
