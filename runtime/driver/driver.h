@@ -228,7 +228,7 @@ class Driver final : public Consensus, public MessageReceiver {
   PeerActivity peer_activity_;
   std::vector<HeldTransfer> held_transfers_;
   NodeId avoided_successor_;  // This node was the last leader before this one, or the last target of a handover.
-  std::optional<Index> full_at_;  // Holds the applied index if the last HandOverIfUnfit found no room to apply more.
+  std::optional<Index> blocked_at_;  // Holds the applied index if nothing could be applied at the last HandOverIfUnfit.
   int64_t next_handover_micros_ = INT64_MIN;
 
   Leadership leadership_;

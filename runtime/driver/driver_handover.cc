@@ -64,16 +64,19 @@ void Driver::OnStallChanged() {
   for (const RequestId id : stale) Finish(id, {.status = machine_status_, .leader = state_.leader});
 }
 
-// Transfers leadership if this leader cannot serve. That is the case if its state machine is stalled or has no disk
-// space, since it would commit entries but answer no request. It is also the case if a failed transfer has revoked its
-// lease for the rest of its term, because OnLeading would not be called again in that term.
+// Transfers leadership if this leader cannot serve. That is the case if:
+// - its state machine is stalled, has no disk space or is being restored, since it would answer no request;
+// - it cannot make the snapshot that a follower needs, since that follower would never catch up;
+// - a failed transfer has revoked its lease, because OnLeading would not be called again in this term.
 void Driver::HandOverIfUnfit() {
-  // A busy state machine lacks room for moments too, so it must have applied nothing since the previous check.
-  const std::optional<Index> full_at = applier_.is_full() ? std::optional(applier_.applied()) : std::nullopt;
-  const bool stays_full = std::exchange(full_at_, full_at) == full_at && full_at.has_value();
+  // A busy state machine is blocked for moments too, so it must have applied nothing since the previous check.
+  const bool is_blocked = applier_.is_full() || snapshotter_.restoring();
+  const std::optional<Index> blocked_at = is_blocked ? std::optional(applier_.applied()) : std::nullopt;
+  const bool stays_blocked = std::exchange(blocked_at_, blocked_at) == blocked_at && is_blocked;
+  const bool fails_follower = snapshotter_.TakePeerFailure();
   if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
   const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;
-  if (!stalls_.is_stalled() && !stays_full && !has_lost_lease) return;
+  if (!stalls_.is_stalled() && !stays_blocked && !fails_follower && !has_lost_lease) return;
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
   if (successor == kNoNode || now < next_handover_micros_) return;

@@ -226,6 +226,19 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
   }
 }
 
+TEST_F(DurableTest, ALeaderThatCannotWriteAFollowersSnapshotHandsOver) {
+  Make(3, /*in_memory=*/{3});
+  cluster->Stop(3);
+  const uint32_t leader = Put(35);
+  ASSERT_GT(cluster->driver(leader).state().log.base_index(), 0U);
+  cluster->disk(leader).sync_fails = true;
+  cluster->disk(leader).sync_fails_in = "snapshots";
+  ASSERT_TRUE(Start(3).ok());
+  cluster->clock().Advance(10'000'000);
+  EXPECT_NE(cluster->AwaitLeader(), leader);
+  ExpectAllEqual();
+}
+
 // The restarted leader needs a lagging follower for a majority, and has no newer state than the on-disk state that it
 // started with. It must send that state to the follower.
 TEST_F(DurableTest, RestartedLeaderSendsItsState) {

@@ -164,6 +164,7 @@ void Snapshotter::Retain(const std::vector<LogPosition>& in_use) {
 
 void Snapshotter::EndTaking(LogPosition last_included, const absl::StatusOr<uint64_t>& bytes) {
   taking_ = false;
+  if (!waiting_.empty()) has_failed_peer_ = !bytes.ok();
   if (!bytes.ok()) callbacks_.storage(bytes.status());
   callbacks_.input(input::SnapshotTaken{last_included.index, bytes.value_or(0), bytes.ok()});
   // They are sent the current snapshot from now on.

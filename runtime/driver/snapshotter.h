@@ -65,6 +65,9 @@ class Snapshotter {
   // The same as a checkpoint, of the state that there is by then.
   void TakeCheckpoint(NodeId peer);
 
+  // Returns true, once, if the last attempt to take a snapshot for a peer has failed.
+  bool TakePeerFailure() { return std::exchange(has_failed_peer_, false); }
+
   bool taking() const { return taking_; }
   // A state machine has at most one frozen state at a time, so no image is taken while one is being exported.
   void SetExporting(bool exporting) { exporting_ = exporting; }
@@ -74,7 +77,7 @@ class Snapshotter {
   // Snapshots that are being sent; others may go. To be called with each heartbeat.
   void Retain(const std::vector<LogPosition>& in_use);
   // This node does not lead any more, and sends nothing.
-  void StopSending() { is_needed_ = false; }
+  void StopSending() { is_needed_ = has_failed_peer_ = false; }
   // Entries of so many bytes are being applied.
   void Count(uint64_t bytes) { bytes_since_image_ += bytes; }
 
@@ -120,6 +123,7 @@ class Snapshotter {
   Lifetime lifetime_;
   bool taking_ = false;
   bool exporting_ = false;
+  bool has_failed_peer_ = false;
   // On its way from the state machine's thread.
   const std::shared_ptr<Frozen> frozen_ = std::make_shared<Frozen>();
   std::set<NodeId> waiting_;                      // These peers need an image of the state on disk.

@@ -96,6 +96,23 @@ TEST_F(MachineFaultsTest, ALeaderWhoseApplyHangsReportsItAndHandsOver) {
   EXPECT_EQ(Read(1, "k", ReadLevel::kStale).reply, "w");
 }
 
+TEST_F(MachineFaultsTest, ALeaderWhoseRestoreHangsHandsOver) {
+  options_.driver.machine_thread = true;
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  At(2).TakeSnapshot();
+  clock_.Advance(kSecond);
+  ASSERT_EQ(TryStart(2), absl::OkStatus());
+  ProcessOf(2).machine_thread.Hang();
+  clock_.Advance(2 * kSecond);
+  const Term term = At(1).state().current_term;
+  ASSERT_TRUE(At(1).TransferLeadership(Id(2), [](const Answer&) {}).ok());
+  clock_.Advance(5 * kSecond);
+  ASSERT_EQ(At(1).state().current_term, term + 2);
+  EXPECT_EQ(Put(At(1).state().leader.number), absl::OkStatus());
+}
+
 TEST_F(MachineFaultsTest, TheOnlyWorkingMachineEndsUpLeading) {
   options_.driver.machine_thread = true;
   Bootstrap();
