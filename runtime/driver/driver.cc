@@ -182,6 +182,7 @@ absl::Status Driver::Begin(const StoredLog& stored) {
     absl::Status status = snapshotter_.RestoreAtStart();
     if (!status.ok()) return status;
   }
+  host_.snapshots.DropBefore(durable.snapshot.last_included.index);
   if (observer_ != nullptr) observer_->OnStarted(durable, state_, effects_);
   CarryOutAll();
   ScheduleTurn();

@@ -208,5 +208,23 @@ TEST_F(MixedFilesTest, AnOlderSnapshotIsKeptWhileTheNewestIsDamaged) {
   ExpectRefusedAndKept(path, content);
 }
 
+TEST_F(MixedFilesTest, AStartThatRefusesAPeersSnapshotKeepsItsOwn) {
+  Bootstrap();
+  const auto take_snapshot = [this](uint32_t number) {
+    EXPECT_EQ(Put(number), absl::OkStatus());
+    At(number).TakeSnapshot();
+    clock_.Advance(kSecond);
+    return "snapshots/" + MemoryFiles(disks_[number], clock_, faults_).List("snapshots")->back();
+  };
+  const std::string own = take_snapshot(1);
+  processes_.erase(1);
+  clock_.Advance(10 * kSecond);
+  const uint32_t leader = At(2).state().leader.number;
+  const std::string newer = take_snapshot(leader);
+  disks_[1].SetContent(newer, disks_[leader].Content(newer));
+  EXPECT_FALSE(TryStart(1).ok());
+  EXPECT_TRUE(disks_[1].Exists(own));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

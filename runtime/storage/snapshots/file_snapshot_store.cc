@@ -141,7 +141,7 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     if (header.last_included != *newest) {
       return absl::DataLossError(absl::StrCat(PathOf(*newest), " holds the snapshot of another index than its name"));
     }
-    // An older snapshot is removed below, so the newest one must first prove to be intact.
+    // An older snapshot is removed once the node has started, so the newest one must first prove to be intact.
     const auto is_older = [&](const std::string& name) {
       return ParseName(name).value_or(*newest).index < newest->index;
     };
@@ -163,8 +163,8 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     const bool ours = ParseName(name.substr(0, name.find('.'))).has_value() || name.ends_with(kPartSuffix);
     if (!ours || (newest.has_value() && name == NameOf(*newest)) || path.starts_with(parts)) continue;
     const auto position = ParseName(name.substr(0, name.find('.')));
-    if (position.has_value() && (!newest.has_value() || position->index > newest->index)) {
-      incomplete_.emplace_back(position->index, path);
+    if (position.has_value() && (!newest.has_value() || position->index != newest->index)) {
+      others_.emplace_back(position->index, path);
       continue;
     }
     if (absl::Status status = files_.Remove(path); !status.ok()) return status;
@@ -277,11 +277,11 @@ std::string FileSnapshotStore::checkpoint_form() const {
 // knows nothing of it. Or it is the same one again: then its files have taken the others' place.
 void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<const CheckpointImage> checkpoint) {
   transfers_begun_ = 0;
-  RemoveIncompleteBefore(snapshot.last_included.index);
+  RemoveOthersBefore(snapshot.last_included.index);
   if (checkpoint != nullptr) {
     // The files of an interrupted installation of this checkpoint had the same names, so those names are now in use.
     const std::string path = PathOf(snapshot.last_included);
-    std::erase_if(incomplete_, [&path](const auto& file) { return file.second.starts_with(path); });
+    std::erase_if(others_, [&path](const auto& file) { return file.second.starts_with(path); });
   }
   if (current_.has_value() && current_->last_included != snapshot.last_included) Retire();
   if (current_.has_value() && checkpoint_ != checkpoint) ahead_.Retain({});
@@ -315,8 +315,8 @@ void FileSnapshotStore::Retire() {
   RemoveLater(last);
 }
 
-void FileSnapshotStore::RemoveIncompleteBefore(Index index) {
-  std::erase_if(incomplete_, [this, index](const auto& file) {
+void FileSnapshotStore::RemoveOthersBefore(Index index) {
+  std::erase_if(others_, [this, index](const auto& file) {
     if (file.first >= index) return false;
     files_.RunInBackground([&files = files_, path = file.second] { return files.Remove(path); },
                            [](const absl::Status&) {});
@@ -325,7 +325,7 @@ void FileSnapshotStore::RemoveIncompleteBefore(Index index) {
 }
 
 void FileSnapshotStore::DropBefore(Index index) {
-  RemoveIncompleteBefore(index);
+  RemoveOthersBefore(index);
   if (current_.has_value() && current_->last_included.index < index) Retire();
 }
 

@@ -28,7 +28,7 @@ struct SnapshotStoreOptions {
 
 class FileSnapshotStore final : public SnapshotStore {
  public:
-  // Finds the newest snapshot and removes what is not needed.
+  // Finds the newest snapshot and removes unfinished files. Other snapshots stay until DropBefore or a newer one.
   // Errors: DataLoss naming the file if that one is damaged as far as can be seen at once; FailedPrecondition if it is
   // another cluster's or of another format; those of the disk.
   static absl::StatusOr<std::unique_ptr<FileSnapshotStore>> Open(Files& files, const SnapshotStoreOptions& options);
@@ -93,7 +93,7 @@ class FileSnapshotStore final : public SnapshotStore {
   void MakeCurrent(const Snapshot& snapshot, std::shared_ptr<const CheckpointImage> checkpoint);
   // The current one goes, once nobody is sent it any more.
   void Retire();
-  void RemoveIncompleteBefore(Index index);
+  void RemoveOthersBefore(Index index);
   void RemoveLater(LogPosition last_included);
   void RemoveLater(LogPosition last_included, std::shared_ptr<const File> checkpoint);
 
@@ -108,9 +108,9 @@ class FileSnapshotStore final : public SnapshotStore {
   std::optional<Incoming> incoming_;
   ReadAhead ahead_;
   std::vector<std::string> removed_;
-  // Files of incomplete checkpoints that are newer than the current snapshot. Either an installation was interrupted or
-  // a file is missing and may be put back, so they stay until the node's state has passed them.
-  std::vector<std::pair<Index, std::string>> incomplete_;
+  // Holds the files of other snapshots that Open has found. They stay until the node's state has passed them: a newer
+  // checkpoint's missing file may be put back, and an older snapshot is needed if the node refuses the current one.
+  std::vector<std::pair<Index, std::string>> others_;
 };
 
 }  // namespace lockstep::runtime

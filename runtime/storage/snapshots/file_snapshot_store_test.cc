@@ -450,7 +450,11 @@ TEST_F(SnapshotStoreTest, WhatIsLeftOverIsRemovedAtAStart) {
   node.disk.SetContent("snapshots/taking.part", "half");
   node.disk.SetContent("snapshots/of-an-operator", "not ours");
   node.Open();
-  EXPECT_EQ(node.store->removed(), (std::vector<std::string>{"incoming.part", older, "taking.part"}));
+  EXPECT_EQ(node.store->removed(), (std::vector<std::string>{"incoming.part", "taking.part"}));
+  // The older snapshot stays until the node has accepted the newer one.
+  EXPECT_TRUE(node.disk.Exists("snapshots/" + older));
+  node.store->DropBefore(7);
+  clock.Advance(1'000'000);
   EXPECT_EQ(*node.files->List("snapshots"), (std::vector<std::string>{"of-an-operator", seven}));
   EXPECT_EQ(*node.Content(), "seven");
 }
