@@ -45,7 +45,8 @@ bool Leases::Open(const Engine& engine) {
     if (is_whole) Grant(IdIn(name), static_cast<int64_t>(ttl), static_cast<int64_t>(deadline));
   });
   engine.ScanRows({&kKeyRow, 1}, [&](std::string_view name, std::string_view) {
-    const auto at = name.size() > 1 + kIdBytes ? leases_.find(IdIn(name)) : leases_.end();
+    // Earlier releases let Proclaim store the empty key.
+    const auto at = name.size() >= 1 + kIdBytes ? leases_.find(IdIn(name)) : leases_.end();
     is_whole = is_whole && at != leases_.end();
     if (is_whole) at->second.keys.emplace(name.substr(1 + kIdBytes));
   });

@@ -21,8 +21,10 @@ using kvsm::proto::ChangeAuth;
 constexpr size_t kPasswordJobsMax = 100;
 // No password matches this hash. An empty hash would turn the user into one that can never have a password.
 constexpr char kLockedHash[] = "!";
-constexpr size_t kNameBytesMax = 1000;  // A command carries its user's name.
+constexpr size_t kNameBytesMax = 1000;    // A command carries its user's name.
+constexpr size_t kRoleBytesMax = 32'768;  // In a backup, a role's name is a key of bbolt, which allows no more.
 
+const RpcStatus kLongRole = {RpcCode::kInvalidArgument, "lockstep: a role's name has at most 32768 bytes"};
 const RpcStatus kNoEntropy = {RpcCode::kUnimplemented, "lockstep: this store has no source of randomness for users"};
 const RpcStatus kBadPassword = {RpcCode::kInvalidArgument,
                                 "lockstep: a password has at most 72 bytes, none of them zero"};
@@ -72,6 +74,7 @@ void AuthService::Register(RpcMethods& methods) {
 }
 
 void AuthService::Change(const ChangeAuth& change, const Call& call) {
+  if (change.add_role().name().size() > kRoleBytesMax) return call->Finish(kLongRole);
   versions_.Require(kvsm::kClusterVersionAuth, call, [this, call, body = change.SerializeAsString()] {
     context_.submitter.Submit(context_.access.Of(*call), CommandKind::kChangeAuth, body,
                               [this, call](const RpcStatus& status, const kvsm::Reply& reply) {

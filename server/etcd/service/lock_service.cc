@@ -198,6 +198,7 @@ void LockService::Proclaim(std::string_view bytes, Call call) {
   v3electionpb::ProclaimRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
   if (!request.has_leader()) return call->Finish(kNoLeaderGiven);
+  if (request.leader().key().empty()) return Refuse(*call, kvsm::Error::kEmptyKey);
   TxnRequest txn = WhileLeading(request.leader());
   auto& put = *txn.add_success()->mutable_request_put();
   put.set_key(request.leader().key());
@@ -231,6 +232,7 @@ void LockService::Resign(std::string_view bytes, Call call) {
   v3electionpb::ResignRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
   if (!request.has_leader()) return call->Finish(kNoLeaderGiven);
+  if (request.leader().key().empty()) return Refuse(*call, kvsm::Error::kEmptyKey);
   TxnRequest txn = WhileLeading(request.leader());
   txn.add_success()->mutable_request_delete_range()->set_key(request.leader().key());
   context_.submitter.Submit(context_.access.Of(*call), CommandKind::kTxn, txn.SerializeAsString(),

@@ -213,6 +213,15 @@ TEST_F(LockServiceTest, WaitingGoesOnUnderTheNextLeader) {
   EXPECT_TRUE(cluster.Await(*second, &held).ok());
 }
 
+TEST_F(LockServiceTest, ALeaderWithoutAKeyIsRefused) {
+  v3electionpb::ProclaimRequest request;
+  request.mutable_leader()->set_lease(Grant(60));
+  v3electionpb::ProclaimResponse response;
+  for (const char* const method : {"/v3electionpb.Election/Proclaim", "/v3electionpb.Election/Resign"}) {
+    EXPECT_EQ(cluster.Call(leader, method, request, &response).text, "etcdserver: key is not provided");
+  }
+}
+
 TEST_F(LockServiceTest, ElectionsAreWonProclaimedObservedAndResigned) {
   v3electionpb::LeaderRequest named;
   named.set_name("e");

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
@@ -10,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/disk/database.h"
 #include "runtime/lifetime.h"
+#include "runtime/node/addresses.h"
 #include "runtime/node/node.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/folders.h"
@@ -176,6 +178,15 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
   }
   node_options.wrap_network = parts.wrap_network;
   node_options.recording_bytes = settings.recording_bytes;
+  // The cluster may have accepted a peer URL that nobody can dial, such as one with port 99999. That member is merely
+  // unreachable, as it was before the restart. Only such a URL in a founder's own flags is an error.
+  std::erase_if(node_options.addresses, [&settings](const auto& member) {
+    const bool is_in_flags =
+        !settings.joins && std::ranges::any_of(settings.initial_cluster, [&member](const auto& founder) {
+          return !founder.second.empty() && ParseUrl(founder.second.front()).value_or(Url()).address == member.second;
+        });
+    return !is_in_flags && !CheckAddress("addresses", member.second, /*needs_port=*/true).ok();
+  });
   auto node = Node::Start(loop_, node_options, parts.machine, &parts.observer);
   if (!node.ok()) return node.status();
   return std::make_unique<PosixNode>(*std::move(node));
