@@ -21,6 +21,8 @@ SharedBytes Join(const Parts& parts) {
   return SharedBytes(std::move(joined));
 }
 
+absl::Status ClosedByPeer() { return absl::UnavailableError("the other side closed the connection"); }
+
 }  // namespace
 
 // A connection: two sides and what travels to each of them.
@@ -30,6 +32,9 @@ struct MemoryLink {
     ConnectionHandler* handler = nullptr;  // Null until it is set, and once this side has closed.
     std::deque<SharedBytes> arriving;      // Written by the other side, oldest first.
     size_t unsent = 0;                     // Bytes written here that have not arrived.
+    size_t held = 0;                       // Counts the deliveries that wait until this side reads.
+    bool is_paused = false;
+    bool lingers = false;  // This side has closed, which the other learns after the last byte.
   };
   const uint64_t number = 0;
   std::array<Side, 2> sides;
@@ -45,12 +50,20 @@ class MemoryConnection final : public Connection {
     if (mine.host == nullptr) return;  // Its process has ended: that tells the other side.
     // A host may have connected to itself: then the other side is still its.
     if (link_->sides[1 - side_].host != mine.host) mine.host->links_.erase(link_->number);
+    mine.lingers = mine.unsent != 0 && unsent_bytes() == 0 && !link_->sides[1 - side_].is_paused;
     mine.host = nullptr;
     // Over one that is cut nothing is told: the other side learns of the cut, or does not.
-    if (!link_->cut) MemoryHost::Break(link_, 0, absl::UnavailableError("the other side closed the connection"));
+    if (!link_->cut && !mine.lingers) MemoryHost::Break(link_, 0, ClosedByPeer());
   }
 
-  void SetHandler(ConnectionHandler& handler) override { link_->sides[side_].handler = &handler; }
+  void SetHandler(ConnectionHandler& handler) override {
+    link_->sides[side_].handler = &handler;
+    MemoryHost::DeliverHeld(link_, side_);
+  }
+  void SetReadPaused(bool paused) override {
+    link_->sides[side_].is_paused = paused;
+    if (!paused) MemoryHost::DeliverHeld(link_, side_);
+  }
 
   void Write(std::vector<SharedBytes> parts) override {
     SharedBytes bytes = parts.size() == 1 ? std::move(parts.front()) : Join(parts);
@@ -60,12 +73,17 @@ class MemoryConnection final : public Connection {
     LinkFaults& faults = mine.host->network_.faults_;
     const auto delay = faults.DelayMicros(mine.host->name_, theirs.host->name_);
     if (!delay.has_value()) return mine.host->Cut(link_, absl::UnavailableError("the network is cut"));
+    const int64_t transfer = faults.TransferMicros(mine.host->name_, theirs.host->name_, bytes.size());
     mine.unsent += bytes.size();
     theirs.arriving.push_back(std::move(bytes));
-    theirs.host->RunAfter(*delay, [link = link_, to = 1 - side_] { MemoryHost::Deliver(link, to); });
+    theirs.host->RunAfter(*delay + transfer, [link = link_, to = 1 - side_] { MemoryHost::Deliver(link, to); });
   }
 
-  size_t unsent_bytes() const override { return link_->sides[side_].unsent; }
+  size_t unsent_bytes() const override {
+    const MemoryLink::Side& mine = link_->sides[side_];
+    const size_t buffer = mine.host == nullptr ? 0 : mine.host->network_.faults_.SocketBufferBytes();
+    return mine.unsent - std::min(mine.unsent, buffer);
+  }
   std::string peer_name() const override {
     const MemoryHost* mine = link_->sides[side_].host;
     const MemoryHost* other = link_->sides[1 - side_].host;
@@ -156,9 +174,14 @@ absl::StatusOr<std::unique_ptr<Listener>> MemoryHost::Listen(const std::string& 
 void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   MemoryLink::Side& side = link->sides[to];
   if (side.arriving.empty() || side.host == nullptr) return;
+  MemoryLink::Side& from = link->sides[1 - to];
+  if (!link->cut && (side.handler == nullptr || side.is_paused)) {
+    ++side.held;
+    if (from.lingers && side.is_paused) Break(link, 0, ClosedByPeer());
+    return;
+  }
   SharedBytes bytes = std::move(side.arriving.front());
   side.arriving.pop_front();
-  MemoryLink::Side& from = link->sides[1 - to];
   LinkFaults& faults = side.host->network_.faults_;
   if (!link->cut && from.host != nullptr && !faults.Carries(from.host->name_, side.host->name_)) {
     return side.host->Cut(link, absl::UnavailableError("the network is cut"));
@@ -178,12 +201,18 @@ void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
     left.remove_prefix(count);
     side.handler->OnBytes(count);
   }
+  if (from.lingers && from.unsent == 0 && !link->cut) return Break(link, 0, ClosedByPeer());
   const auto tell = [link, from = 1 - to] {
     ConnectionHandler* const handler = link->sides[from].handler;
     if (handler != nullptr && !link->cut) handler->OnProgress();
   };
   if (from.host != nullptr && faults.IsBusy(from.host->name_)) return from.host->RunAfter(0, tell);
   tell();
+}
+
+void MemoryHost::DeliverHeld(const std::shared_ptr<MemoryLink>& link, size_t to) {
+  MemoryLink::Side& side = link->sides[to];
+  for (; side.held > 0 && side.host != nullptr; --side.held) side.host->RunAfter(0, [link, to] { Deliver(link, to); });
 }
 
 void MemoryHost::Break(const std::shared_ptr<MemoryLink>& link, int64_t delay_micros, const absl::Status& why) {

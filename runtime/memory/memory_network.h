@@ -28,6 +28,10 @@ class LinkFaults {
   virtual int64_t BreakMicros(const std::string& /*host*/) { return 1'000'000; }
   // Asked when bytes arrive: whether the link carries them still. If not, the connection is cut here.
   virtual bool Carries(const std::string& /*from*/, const std::string& /*to*/) { return true; }
+  // Returns how much longer a write of `bytes` takes because of the link's bandwidth.
+  virtual int64_t TransferMicros(const std::string& /*from*/, const std::string& /*to*/, size_t /*bytes*/) { return 0; }
+  // Returns how many undelivered bytes count as sent. They still arrive after the sender has closed the connection.
+  virtual size_t SocketBufferBytes() { return 0; }
   // After how long the other side learns that a process has ended.
   virtual int64_t EndMicros() { return 0; }
   // The size of the next piece that arrives, at least 1 ...
@@ -82,6 +86,8 @@ class MemoryHost final : public Network {
   }
   void Meet(const std::shared_ptr<MemoryLink>& link, const std::string& address);
   static void Deliver(const std::shared_ptr<MemoryLink>& link, size_t to);
+  // Schedules the deliveries that have waited for side `to` to read.
+  static void DeliverHeld(const std::shared_ptr<MemoryLink>& link, size_t to);
   static void Break(const std::shared_ptr<MemoryLink>& link, int64_t delay_micros, const absl::Status& why);
   // The same, each side learning it when the faults say so.
   void Cut(const std::shared_ptr<MemoryLink>& link, const absl::Status& why);

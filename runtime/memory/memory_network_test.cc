@@ -19,6 +19,12 @@ class Lines final : public LinkFaults {
   bool Carries(const std::string&, const std::string&) override { return carries; }
   int64_t EndMicros() override { return end; }
   bool Joins() override { return joins; }
+  int64_t TransferMicros(const std::string&, const std::string&, size_t bytes) override {
+    return micros_per_byte * static_cast<int64_t>(bytes);
+  }
+  size_t SocketBufferBytes() override { return buffer; }
+  int64_t micros_per_byte = 0;
+  size_t buffer = 0;
   bool cut = false;
   bool carries = true;
   bool joins = false;
@@ -78,6 +84,43 @@ TEST_F(MemoryNetworkTest, BytesArriveInOrderInPieces) {
   accepted->Write({SharedBytes("back")});
   Run();
   EXPECT_EQ(at_a.received, "back");
+}
+
+TEST_F(MemoryNetworkTest, BytesThatOvertakeTheAcceptWaitForIt) {
+  auto connection = a->Connect("b:1", at_a);
+  clock.Advance(1);
+  connection->Write({SharedBytes("early")});
+  Run();
+  EXPECT_EQ(at_b.received, "early");
+}
+
+TEST_F(MemoryNetworkTest, APausedReaderFillsTheSocketBuffer) {
+  lines.buffer = 4;
+  auto connection = a->Connect("b:1", at_a);
+  Run();
+  accepted->SetReadPaused(true);
+  connection->Write({SharedBytes("one ")});
+  connection->Write({SharedBytes("two")});
+  Run();
+  EXPECT_EQ(at_b.received, "");
+  EXPECT_EQ(connection->unsent_bytes(), 3u);
+  accepted->SetReadPaused(false);
+  Run();
+  EXPECT_EQ(at_b.received, "one two");
+}
+
+TEST_F(MemoryNetworkTest, BufferedBytesArriveAfterACloseAtTheLinksSpeed) {
+  lines.buffer = 4;
+  lines.micros_per_byte = 1000;
+  auto connection = a->Connect("b:1", at_a);
+  Run();
+  connection->Write({SharedBytes("last")});
+  connection.reset();
+  clock.Advance(4000);
+  EXPECT_EQ(at_b.received + at_b.closed, "");
+  Run();
+  EXPECT_EQ(at_b.received, "last");
+  EXPECT_EQ(at_b.closed, "the other side closed the connection");
 }
 
 TEST_F(MemoryNetworkTest, NobodyAnswers) {
