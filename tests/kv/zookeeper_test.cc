@@ -24,11 +24,20 @@ using znodes::OpCode;
 class ZooKeeperClient final : private runtime::ConnectionHandler {
  public:
   // The client uses TLS if `tls.ca_file` is set, and presents a certificate if `tls.cert_file` is set.
-  explicit ZooKeeperClient(const std::string& address, const TlsOptions& tls = {})
+  // It resumes the session of `former`, unless that is null.
+  explicit ZooKeeperClient(const std::string& address, const TlsOptions& tls = {},
+                           const ZooKeeperClient* former = nullptr)
       : network_(loop_, LoadContext(tls)), connection_(network_.Connect(address, *this)) {
     std::string handshake;
-    JuteWriter(handshake).Int(0).Long(0).Int(40'000).Long(0).String(std::string(16, '\0'));
-    has_session_ = Exchange(handshake).has_value();
+    const ZooKeeperClient& owner = former != nullptr ? *former : *this;
+    JuteWriter(handshake).Int(0).Long(0).Int(40'000).Long(owner.session_).String(owner.password_);
+    const std::string response = Exchange(handshake).value_or("");
+    JuteReader in(response);
+    in.Int();
+    const int32_t timeout_millis = in.Int();
+    session_ = in.Long();
+    password_ = in.String();
+    has_session_ = in.ok() && timeout_millis > 0;
   }
 
   bool has_session() const { return has_session_; }
@@ -106,6 +115,8 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
   const std::unique_ptr<runtime::Connection> connection_;
   std::array<char, 4096> space_{};
   std::string received_;
+  int64_t session_ = 0;
+  std::string password_ = std::string(16, '\0');
   int32_t xid_ = 0;
   bool is_closed_ = false;
   bool has_session_ = false;
@@ -149,6 +160,23 @@ TEST(ZooKeeperPortTest, ZnodesSurviveARestartAndOnlyTheOptionOpensThePort) {
   server.reset();
   options.zookeeper_address = "";
   EXPECT_EQ(Must(Server::Start(options))->zookeeper_address(), "");
+}
+
+TEST(ZooKeeperPortTest, ASessionDoesNotSurviveARestore) {
+  const auto server = Must(Server::Start(WithZooKeeperPort()));
+  const auto session = OpenSession(server->zookeeper_address());
+  EXPECT_EQ(session->Create("/kept", {"world", "anyone"}), Error::kOk);
+  const std::string backup = NewDirectory() + "/backup";
+  Must(server->client().Backup(backup));
+  EXPECT_TRUE(ZooKeeperClient(server->zookeeper_address(), {}, session.get()).has_session());
+  for (const StorageEngine engine : {StorageEngine::kMemory, StorageEngine::kDisk}) {
+    ServerOptions options = WithZooKeeperPort();
+    options.storage_engine = engine;
+    ASSERT_EQ(Server::Restore(backup, options), absl::OkStatus());
+    const auto restored = Must(Server::Start(options));
+    EXPECT_EQ(OpenSession(restored->zookeeper_address())->Read("/kept"), Error::kOk);
+    EXPECT_FALSE(ZooKeeperClient(restored->zookeeper_address(), {}, session.get()).has_session());
+  }
 }
 
 TEST(ZooKeeperPortTest, ACertificateGivesAnX509Identity) {
