@@ -9,18 +9,19 @@
 
 namespace lockstep::cli {
 
-TraceCollector::TraceCollector(uint64_t steps_max)
+TraceCollector::TraceCollector(uint64_t steps_max, uint64_t group)
     : steps_max_(steps_max),
+      group_(group),
       tracer_([this](const spec::TraceLine& line) { absl::StrAppend(&lines_, ToJson(line), "\n"); }) {}
 
 void TraceCollector::OnStart(const sim::StartEvent& event) {
-  if (steps_ < steps_max_) tracer_.Start(event.state);
+  if (event.group == group_ && steps_ < steps_max_) tracer_.Start(event.state);
 }
 void TraceCollector::OnCrash(const sim::CrashEvent& event) {
-  if (steps_ < steps_max_) tracer_.Crash(event.node);
+  if (event.group == group_ && steps_ < steps_max_) tracer_.Crash(event.node);
 }
 void TraceCollector::OnStep(const sim::StepEvent& event) {
-  if (steps_ >= steps_max_) return;
+  if (event.group != group_ || steps_ >= steps_max_) return;
   ++steps_;
   tracer_.Step(event.input, event.effects, event.state);
 }

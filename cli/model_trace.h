@@ -14,7 +14,7 @@ namespace lockstep::cli {
 // Collects the lines of a run's first steps, and writes them.
 class TraceCollector : public sim::Observer {
  public:
-  explicit TraceCollector(uint64_t steps_max);
+  explicit TraceCollector(uint64_t steps_max, uint64_t group = 0);
 
   void OnStart(const sim::StartEvent& event) override;
   void OnCrash(const sim::CrashEvent& event) override;
@@ -26,6 +26,7 @@ class TraceCollector : public sim::Observer {
 
  private:
   const uint64_t steps_max_;
+  const uint64_t group_;
   uint64_t steps_ = 0;
   std::string lines_;
   spec::Tracer tracer_;

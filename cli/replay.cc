@@ -24,6 +24,7 @@
 #include "cli/verbs.h"
 #include "sim/recording/recorded_check.h"
 #include "traces/diff.h"
+#include "traces/groups.h"
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
 #include "traces/shared_recording.h"
@@ -55,7 +56,8 @@ struct Arguments {
 };
 
 PrintOptions PrintOptionsOf(const Arguments& arguments) {
-  return {.ndjson = arguments.ndjson, .from = arguments.from, .to = arguments.to, .effects = arguments.verbose};
+  return {.ndjson = arguments.ndjson, .from = arguments.from, .to = arguments.to, .effects = arguments.verbose,
+          .group = arguments.group};
 }
 
 int Fail(const absl::Status& status) {
@@ -200,7 +202,9 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
     if (record.has_end()) end = record.end();
     if (arguments.tla.empty()) printer.Print(record);
   };
-  TraceCollector collector(arguments.to);
+  const auto group = arguments.tla.empty() ? arguments.group : traces::ChooseGroup(arguments.path, arguments.group);
+  if (!group.ok()) return Fail(group.status());
+  TraceCollector collector(arguments.to, *group);
   if (!arguments.tla.empty()) view.observer = &collector;
   if (arguments.verbose) view.state = [&printer](const State& state) { printer.Print(state); };
   const absl::StatusOr<sim::ReplayReport> report = sim::Replay(*replayable, view);
@@ -238,7 +242,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
       "Write the steps up to --to as actions of the specification (NDJSON), for `./run tlc Trace FILE` and --model");
   app.add_flag("--model", arguments.model,
                "Check a file from --tla, line by line, against the C++ version of the specification");
-  app.add_option("--group", arguments.group, "For recordings of processes with many Raft groups: the group to replay")
+  app.add_option("--group", arguments.group, "Of several Raft groups in recordings or in a trace, the one to print")
       ->check(CLI::PositiveNumber);
   app.add_option("--scenario", arguments.scenario,
                  "For recordings: write the events of a time window as a scenario file for the simulator");
@@ -253,8 +257,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
   arguments.path = arguments.paths.front();
   const bool is_recording = traces::IsRecording(arguments.path) || traces::IsSharedRecording(arguments.path);
   if (arguments.group != 0 && !is_recording) {
-    std::fprintf(stderr, "replay: --group needs recordings, and %s is not one\n", arguments.path.c_str());
-    return kUnusable;
+    if (const auto group = traces::ChooseGroup(arguments.path, arguments.group); !group.ok()) return Fail(group.status());
   }
   if (arguments.paths.size() > 1 && !is_recording) {
     std::fprintf(stderr, "replay: %s is no recording of a member: give one trace or scenario file\n",

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/effect.h"
 #include "traces/convert.h"
+#include "traces/groups.h"
 #include "traces/json.h"
 #include "traces/state_text.h"
 
@@ -13,7 +14,7 @@ namespace lockstep::cli {
 void TracePrinter::Print(const traces::proto::Record& record) {
   if (record.has_step()) step_ = record.step().step();
   const std::string line = narrator_.Line(record);
-  visible_ = step_ >= options_.from && step_ <= options_.to;
+  visible_ = step_ >= options_.from && step_ <= options_.to && traces::Concerns(record, options_.group);
   if (!visible_) return;
   if (options_.ndjson) {
     std::printf("%s\n", traces::ToJson(record).c_str());

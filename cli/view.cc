@@ -23,6 +23,7 @@
 #include "sim/incident/window.h"
 #include "sim/recording/play_record.h"
 #include "sim/script/script.h"
+#include "traces/groups.h"
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
 #include "traces/shared_recording.h"
@@ -36,7 +37,10 @@ int Fail(const absl::Status& status) {
   return 2;
 }
 
-absl::Status ShowTrace(const std::string& path, traces::view::TracePage& page) {
+absl::Status ShowTrace(const std::string& path, uint64_t wanted_group, traces::view::TracePage& page) {
+  const absl::StatusOr<uint64_t> group = traces::ChooseGroup(path, wanted_group);
+  if (!group.ok()) return group.status();
+  if (*group != 0) page.AddFact(absl::StrCat("group ", *group));
   absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
   if (!reader.ok()) return reader.status();
   traces::proto::Record record;
@@ -45,7 +49,7 @@ absl::Status ShowTrace(const std::string& path, traces::view::TracePage& page) {
     if (!more.ok()) return more.status();
     if (!*more) return absl::OkStatus();
     if (record.has_header()) page.AddFact(absl::StrCat("seed ", record.header().seed()));
-    page.Take(record);
+    if (traces::Concerns(record, *group)) page.Take(record);
   }
 }
 
@@ -103,7 +107,7 @@ int RunView(const Program& program, int argc, char** argv) {
   app.add_option("--at", at, "For recordings: the midpoint of the time window (default: the first violation, or else the "
                  "longest period without a leader)");
   app.add_option("--seconds", seconds, "For recordings: the length of the time window")->capture_default_str();
-  app.add_option("--group", group, "For recordings of processes with many Raft groups: the group to draw")
+  app.add_option("--group", group, "Of several Raft groups, the one to draw (default in a trace: that of the last step)")
       ->check(CLI::PositiveNumber);
   app.add_option("--output", output, "The output file (default: the input's name with .html)");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
@@ -115,13 +119,13 @@ int RunView(const Program& program, int argc, char** argv) {
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";
   GroupRecordings recordings;
-  if (is_recording || group != 0) {
+  if (is_recording || (group != 0 && IsScenarioFile(path))) {
     if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return Fail(status);
   }
   traces::view::TracePage page;
   const absl::Status status = is_recording           ? ShowRecordings(recordings.paths(), at, seconds, page)
                               : IsScenarioFile(path) ? ShowScenario(path, page)
-                                                     : ShowTrace(path, page);
+                                                     : ShowTrace(path, group, page);
   if (!status.ok()) return Fail(status);
   std::ofstream file(output, std::ios::binary);
   file << page.Finish(NameOf(path));

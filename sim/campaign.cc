@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sim/choices.h"
+#include "sim/rare_moments.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim {
@@ -70,6 +71,7 @@ class Campaign {
 
  private:
   double Seconds() const { return std::chrono::duration<double>(WallClock::now() - began_).count(); }
+  bool IsLate() const { return options_.seconds > 0 && Seconds() >= options_.seconds; }
 
   // The next seed to run, if there is one.
   std::optional<uint64_t> Next() {
@@ -77,8 +79,7 @@ class Campaign {
     const uint64_t uncounted_max = kUncountedRunsPerJobMax * std::max(1u, options_.jobs);
     counted_.wait(lock, [&] { return is_ending_ || handed_out_ - result_.seeds < uncounted_max; });
     const bool enough = options_.seeds != 0 && handed_out_ >= options_.seeds;
-    const bool late = options_.seconds > 0 && Seconds() >= options_.seconds;
-    if (enough || late || stop_.load(std::memory_order_relaxed) || is_ending_) return std::nullopt;
+    if (enough || IsLate() || stop_.load(std::memory_order_relaxed) || is_ending_) return std::nullopt;
     return options_.start_seed + handed_out_++;
   }
 
@@ -101,19 +102,45 @@ class Campaign {
                                      "the same scenario and choices gave two digests"};
       }
     }
+    CampaignFailure run{seed, scenario, std::move(result)};
+    const bool is_complete = Repeat(run);
     const std::lock_guard<std::mutex> lock(mutex_);
-    if (result.violation.has_value() && !options_.keep_going) is_ending_ = true;
-    uncounted_.emplace(seed, std::move(result));
+    if (!is_complete || (run.result.violation.has_value() && !options_.keep_going)) is_ending_ = true;
+    if (is_complete) uncounted_.emplace(seed, std::move(run));
     while (options_.keep_going || !result_.failure.has_value()) {
       const auto next = uncounted_.extract(options_.start_seed + result_.seeds);
       if (next.empty()) break;
-      Count(next.key(), next.mapped());
+      Count(next.mapped());
     }
     counted_.notify_all();
   }
 
+  // Repeats a run that has passed with faults at its rare moments, unless the campaign has only some faults. The first
+  // repetition that fails replaces `run`. Returns false if the campaign is stopped meanwhile.
+  bool Repeat(CampaignFailure& run) const {
+    if (run.result.violation.has_value() || swarm_.faults.has_value()) return true;
+    const std::vector<Scenario> repetitions = RepetitionsOf(run.scenario, run.result);
+    if (!IsRepeated(run.seed, repetitions.size())) return true;
+    for (const Scenario& scenario : repetitions) {
+      if (stop_.load(std::memory_order_relaxed)) return false;
+      if (IsLate()) break;
+      Choices choices = Choices::Seeded(run.seed);
+      RunResult result = options_.run(scenario, choices, nullptr, options_.checks);
+      if (result.violation.has_value()) {
+        run = {run.seed, scenario, std::move(result)};
+        break;
+      }
+      run.result.steps += result.steps;
+      run.result.events += result.events;
+      run.result.simulated_micros += result.simulated_micros;
+      run.result.counters.Add(result.counters);
+    }
+    return true;
+  }
+
   // Adds a run to the result. The caller holds the mutex.
-  void Count(uint64_t seed, const RunResult& result) {
+  void Count(const CampaignFailure& run) {
+    const RunResult& result = run.result;
     ++result_.seeds;
     result_.steps += result.steps;
     result_.events += result.events;
@@ -121,11 +148,10 @@ class Campaign {
     result_.times.Add(result.counters);
     result_.seeds_with.Add(Once(result.counters));
     if (!result.violation.has_value()) return;
-    const CampaignFailure failure{seed, DrawScenario(seed, swarm_), result};
-    if (!result_.failure.has_value()) result_.failure = failure;
+    if (!result_.failure.has_value()) result_.failure = run;
     PropertyFailures& group = result_.failures[result.violation->property];
-    if (group.count++ == 0 || result.violation->step < group.smallest.result.violation->step) group.smallest = failure;
-    if (group.seeds.size() < kFailingSeedsListedMax) group.seeds.push_back(seed);
+    if (group.count++ == 0 || result.violation->step < group.smallest.result.violation->step) group.smallest = run;
+    if (group.seeds.size() < kFailingSeedsListedMax) group.seeds.push_back(run.seed);
   }
 
   const CampaignOptions& options_;
@@ -136,7 +162,7 @@ class Campaign {
   std::mutex mutex_;
   std::condition_variable finished_;
   std::condition_variable counted_;
-  std::map<uint64_t, RunResult> uncounted_;  // These runs have ended before one with an earlier seed.
+  std::map<uint64_t, CampaignFailure> uncounted_;  // These runs have ended before one with an earlier seed.
   bool is_ending_ = false;                   // A run has failed, and the campaign does not keep going.
   uint64_t handed_out_ = 0;
   uint32_t working_ = 0;

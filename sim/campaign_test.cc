@@ -1,7 +1,9 @@
 #include "sim/campaign.h"
 
 #include <atomic>
+#include <set>
 #include <thread>
+#include <utility>
 
 #include "gtest/gtest.h"
 
@@ -37,6 +39,25 @@ TEST(CampaignTest, FaultsThatAreNotAskedForDoNotStrike) {
   for (const FaultRow& row : FaultTable()) {
     EXPECT_EQ(result.times.faults[row.fault] != 0, row.fault == Fault::kCrash) << row.name;
   }
+}
+
+TEST(CampaignTest, ARareProcedureMeetsEachFaultAtEachOperation) {
+  const std::atomic<bool> stop = false;
+  CampaignOptions options = Quiet(200, 1);
+  std::set<std::pair<uint64_t, uint32_t>> tried;
+  options.run = [&tried](const Scenario& scenario, Choices&, Observer*, const Checks&) {
+    RunResult result;
+    result.rare_operations[7] = 4;
+    if (scenario.rare_process == 7) tried.emplace(scenario.rare_operation, scenario.rare_fault);
+    if (tried.size() == 12) result.violation = Violation{"Durability"};
+    return result;
+  };
+  EXPECT_FALSE(RunCampaign(options, stop).failure.has_value()) << "a campaign without faults repeats nothing";
+  options.faults = FaultsOf(options.stack);
+  const CampaignResult result = RunCampaign(options, stop);
+  ASSERT_TRUE(result.failure.has_value());
+  EXPECT_EQ(result.failure->scenario.rare_operation, 3u);
+  EXPECT_EQ(result.failure->scenario.rare_fault, 2u);
 }
 
 TEST(CampaignTest, ARunIsCountedOnlyAfterAllEarlierSeeds) {

@@ -28,6 +28,8 @@ struct StartEvent {
   const DurableState& durable;
   const State& state;
   const EffectSink& effects;
+  uint64_t group = 0;   // This is 0 in a run that has only one Raft group, as in the events below.
+  uint32_t server = 0;  // If this is not 0, the node runs on this server, whatever its own number.
 };
 
 // A node stopped; what its disk lost shows at its next start. Between its last step's effects when
@@ -35,6 +37,7 @@ struct StartEvent {
 struct CrashEvent {
   int64_t time_micros = 0;
   NodeId node;
+  uint64_t group = 0;
 };
 
 struct StepEvent {
@@ -45,6 +48,7 @@ struct StepEvent {
   const EffectSink& effects;
   size_t effects_done = 0;  // Only the first so many were carried out before the node crashed.
   const State& state;       // Afterwards.
+  uint64_t group = 0;
 };
 
 enum class MessageFate : uint8_t {
@@ -60,6 +64,7 @@ struct MessageEvent {
   MessageFate fate = MessageFate::kSent;
   uint64_t id = 0;  // Of the sending; a duplicate keeps it.
   const Message& message;
+  uint64_t group = 0;
 };
 
 enum class FaultPhase : uint8_t { kOnce, kBegin, kEnd };

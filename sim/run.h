@@ -8,6 +8,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -100,6 +101,8 @@ struct RunResult {
   int64_t simulated_micros = 0;
   Fingerprint digest;  // Over all events: equal for equal runs.
   uint64_t draws = 0;
+  // Maps the id of a process to the number of file operations of its rare procedures (rare_moments.h).
+  std::map<uint64_t, uint64_t> rare_operations = {};
 };
 
 // Which checks may end a run. All of them, but where the question is what one kind finds by itself.

@@ -102,6 +102,12 @@ struct Scenario {
   int64_t fault_interval_micros = 50'000;       // How often faults that come from time to time may begin.
   int64_t fault_duration_max_micros = 800'000;  // How long they last.
 
+  // If this is not 0, the run is a repetition (rare_moments.h): the process with this id meets the RareFault
+  // `rare_fault` at file operation number `rare_operation` of its rare procedures, counted from 0.
+  uint64_t rare_process = 0;
+  uint64_t rare_operation = 0;
+  uint32_t rare_fault = 0;
+
   Stack stack() const {
     if (member_stack) return Stack::kMember;
     if (multi_stack) return Stack::kMulti;
@@ -182,6 +188,9 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("new_leader_ppm", s.new_leader_ppm);
   visit("fault_interval_micros", s.fault_interval_micros);
   visit("fault_duration_max_micros", s.fault_duration_max_micros);
+  visit("rare_process", s.rare_process);
+  visit("rare_operation", s.rare_operation);
+  visit("rare_fault", s.rare_fault);
   for (const FaultRow& row : FaultTable()) visit(row.name, s.fault_ppm[row.fault]);
 }
 

@@ -111,6 +111,7 @@ class World {
   std::optional<Violation> violation;
   Counters counters;
   Fingerprinter digest;
+  std::map<uint64_t, uint64_t> rare_operations;  // This becomes RunResult::rare_operations.
 
   CommandTable commands;
   Pool<Request> requests;

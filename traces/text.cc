@@ -74,7 +74,8 @@ std::string StepEnd(const proto::Step& step) {
 }
 
 std::string StartText(const proto::Start& start) {
-  return absl::StrCat("STARTS with term ", start.durable_term(), ", voted for ", InWords(start.durable_vote()),
+  const std::string name = start.server() == 0 ? "" : absl::StrCat("node ", InWords(start.node()), " ");
+  return absl::StrCat(name, "STARTS with term ", start.durable_term(), ", voted for ", InWords(start.durable_vote()),
                       ", log up to ", InWords(start.durable_log()), " on disk");
 }
 
@@ -208,13 +209,14 @@ proto::NodeId NodeOf(const proto::Record& record) {
   return record.has_fault() ? record.fault().node() : proto::NodeId();
 }
 
+std::string GroupPrefix(uint64_t group) { return group == 0 ? "" : absl::StrCat("group ", group, ": "); }
+
 // `changes` is put behind what the event was.
-std::string LineWith(const proto::Record& record, const std::string& changes) {
-  const std::string text = absl::StrCat(Happening(record), changes, Consequences(record));
+std::string LineWith(const proto::Record& record, const std::string& changes, const std::string& node) {
+  const std::string text = absl::StrCat(GroupPrefix(record.group()), Happening(record), changes, Consequences(record));
   if (record.has_header() || record.has_choices() || record.content_case() == proto::Record::CONTENT_NOT_SET)
     return text;
-  return Columns(TimeMicros(record), record.has_step() ? std::to_string(record.step().step()) : "",
-                 NodeName(NodeOf(record)), text);
+  return Columns(TimeMicros(record), record.has_step() ? std::to_string(record.step().step()) : "", node, text);
 }
 
 void Change(std::string& words, const char* name, const std::string& before, const std::string& after) {
@@ -227,12 +229,24 @@ void Change(std::string& words, const char* name, const std::string& before, con
 std::string LineHeading() { return "            ms     step  node  what happened"; }
 
 std::string Narrator::Follow(const proto::Record& record) {
-  if (record.has_step()) return Changes(FromProto(record.step().node()), record.step().state());
-  if (record.has_start()) states_[FromProto(record.start().node())] = record.start().state();
+  const Replica replica(record.group(), FromProto(NodeOf(record)));
+  if (record.has_step()) return Changes(replica, record.step().state());
+  if (record.has_start()) states_[replica] = record.start().state();
+  if (record.start().server() != 0) servers_[replica] = record.start().server();
   return "";
 }
 
-std::string Narrator::Line(const proto::Record& record) { return LineWith(record, Follow(record)); }
+uint32_t Narrator::ServerOf(uint64_t group, const proto::NodeId& node) const {
+  const auto found = servers_.find({group, FromProto(node)});
+  return found == servers_.end() ? node.number() : found->second;
+}
+
+std::string Narrator::Line(const proto::Record& record) {
+  const std::string changes = Follow(record);
+  proto::NodeId node = NodeOf(record);
+  node.set_number(ServerOf(record.group(), node));
+  return LineWith(record, changes, NodeName(node));
+}
 
 std::string Narrator::Story(const proto::Record& record) {
   std::string story = Happening(record);
@@ -245,14 +259,14 @@ std::string Narrator::Story(const proto::Record& record) {
 
 std::vector<std::string> Narrator::States() const {
   std::vector<std::string> lines;
-  for (const auto& [node, state] : states_) {
-    lines.push_back(absl::StrCat("node ", ToString(node), ": ", StateLine(state)));
+  for (const auto& [replica, state] : states_) {
+    lines.push_back(absl::StrCat(GroupPrefix(replica.first), "node ", ToString(replica.second), ": ", StateLine(state)));
   }
   return lines;
 }
 
-std::string Narrator::Changes(NodeId node, const proto::NodeState& after) {
-  const proto::NodeState before = std::exchange(states_[node], after);
+std::string Narrator::Changes(Replica replica, const proto::NodeState& after) {
+  const proto::NodeState before = std::exchange(states_[replica], after);
   std::string words;
   Change(words, "", InWords(before.role()), InWords(after.role()));
   Change(words, "term", std::to_string(before.term()), std::to_string(after.term()));
@@ -269,7 +283,7 @@ std::string Narrator::Changes(NodeId node, const proto::NodeState& after) {
   return words;
 }
 
-std::string Line(const proto::Record& record) { return LineWith(record, ""); }
+std::string Line(const proto::Record& record) { return LineWith(record, "", NodeName(NodeOf(record))); }
 
 std::string StateLine(const proto::NodeState& state) {
   std::string line = absl::StrCat(

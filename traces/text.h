@@ -11,6 +11,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/types.h"
@@ -33,12 +34,18 @@ class Narrator {
   // One line for each node that has started: all that its record holds of its state.
   std::vector<std::string> States() const;
 
+  // Returns the number of the server on which a node has last started.
+  uint32_t ServerOf(uint64_t group, const proto::NodeId& node) const;
+
  private:
+  using Replica = std::pair<uint64_t, NodeId>;  // A Replica is a group and a node.
+
   // Keeps the state behind `record`; returns what it changed.
   std::string Follow(const proto::Record& record);
-  std::string Changes(NodeId node, const proto::NodeState& after);
+  std::string Changes(Replica replica, const proto::NodeState& after);
 
-  std::map<NodeId, proto::NodeState> states_;
+  std::map<Replica, proto::NodeState> states_;
+  std::map<Replica, uint32_t> servers_;
 };
 
 // The line of `record` alone: without what it changed.

@@ -9,6 +9,7 @@
 #include "server/http/shared_port.h"
 #include "server/member/auto_compaction.h"
 #include "server/member/certificate_monitor.h"
+#include "server/member/corrupt_leader.h"
 #include "server/member/health_pages.h"
 #include "server/member/join.h"
 #include "server/member/member_monitor.h"
@@ -41,6 +42,8 @@ struct Daemon::Parts {
   explicit Parts(Daemon& daemon)
       : members(daemon.env_, daemon.log_, *daemon.peers_.network, daemon.book_, daemon.services_,
                 daemon.node_watch_.peers(), *daemon.node_, daemon.stopped_),
+        corrupt_leader(daemon.env_.scheduler(), daemon.settings_.election_timeout_micros, daemon.machine_,
+                       *daemon.node_),
         compaction(
             daemon.env_.clock(), daemon.env_.scheduler(), daemon.settings_, daemon.log_, daemon.machine_,
             [&daemon] { return daemon.node_->state().role == Role::kLeader; },
@@ -63,6 +66,7 @@ struct Daemon::Parts {
         pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
 
   MemberMonitor members;
+  CorruptLeaderGuard corrupt_leader;
   AutoCompaction compaction;
   CertificateMonitor certificates;
   HealthPages health;

@@ -17,6 +17,19 @@ void StackWires::Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) {
   whole_at_ = whole_at;
 }
 
+void StackWires::DrawCapacities() {
+  constexpr std::array<size_t, 3> kBytesPerMicro = {SIZE_MAX, 125, 12};
+  constexpr std::array<size_t, 3> kBufferBytes = {0, 4 << 10, 256 << 10};
+  bytes_per_micro_ = kBytesPerMicro[world_.choices.Below(kBytesPerMicro.size())];
+  socket_buffer_bytes_ = kBufferBytes[world_.choices.Below(kBufferBytes.size())];
+}
+
+int64_t StackWires::TransferMicros(const std::string& from, const std::string& to, size_t bytes) {
+  const auto micros = static_cast<int64_t>(bytes / bytes_per_micro_);
+  last_arrival_[ServerOf(from)][ServerOf(to)] += micros;
+  return micros;
+}
+
 int64_t StackWires::InOrder(uint32_t from, uint32_t to, int64_t delay) {
   int64_t& last = last_arrival_[from][to];
   last = std::max(last, world_.now + delay);

@@ -40,6 +40,9 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   void Note(const Message& message) { sent_.insert(FingerprintOf(message).high); }
   bool WasSent(const Message& message) const { return sent_.contains(FingerprintOf(message).high); }
 
+  // Gives each direction between two hosts a random bandwidth, and each connection a socket buffer.
+  void DrawCapacities();
+
   void Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) override;
   LinkSet cut() const override { return cut_; }
   void ReleaseLateCopies(uint32_t, int64_t) override {}  // A connection repeats nothing.
@@ -48,6 +51,8 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   std::optional<int64_t> DelayMicros(const std::string& from, const std::string& to) override;
   int64_t BreakMicros(const std::string& host) override;
   bool Carries(const std::string& from, const std::string& to) override;
+  int64_t TransferMicros(const std::string& from, const std::string& to, size_t bytes) override;
+  size_t SocketBufferBytes() override { return socket_buffer_bytes_; }
   int64_t EndMicros() override;
   size_t PieceBytes(size_t available) override;
   bool Joins() override;
@@ -60,6 +65,8 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   World& world_;
   runtime::MemoryNetwork network_;
   absl::flat_hash_set<uint64_t> sent_;
+  size_t bytes_per_micro_ = SIZE_MAX;
+  size_t socket_buffer_bytes_ = 0;
   LinkSet cut_;
   uint32_t hold_ppm_ = 0;
   int64_t whole_at_ = 0;

@@ -3,36 +3,17 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "kvsm/api/auth.pb.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "server/etcd/service/member_id.h"
-#include "sim/member/auth_clients.h"
 #include "sim/member/workload.h"
 
 namespace lockstep::sim::member {
 namespace {
 
 namespace pb = etcdserverpb;
-
-// This is the name of both the user and the role that the administrator creates and changes.
-constexpr const char* kVisitor = "visitor";
-
-template <typename Request>
-Request Named() {
-  Request request;
-  request.set_name(kVisitor);
-  return request;
-}
-
-template <typename Request>
-Request OfRole() {
-  Request request;
-  request.set_role(kVisitor);
-  return request;
-}
 
 template <typename Request>
 Request WithId(int64_t id) {
@@ -44,9 +25,9 @@ Request WithId(int64_t id) {
 }  // namespace
 
 void Administrator::Act(const Host& host) {
-  switch (context_.world.choices.Below(10)) {
-    case 8:
-    case 9:
+  switch (context_.world.choices.Below(7)) {
+    case 4:
+    case 5:
       return Compact(host);
     case 0:
       return CompareHashes();
@@ -55,11 +36,6 @@ void Administrator::Act(const Host& host) {
       return Maintain(host);
     case 3:
       return GrantLease(host);
-    case 4:
-    case 5:
-      return ChangeUser(host);
-    case 6:
-      return ChangeRole(host);
     default:
       return ReadMuch(host);
   }
@@ -95,26 +71,17 @@ void Administrator::Maintain(const Host& host) {
   Choices& choices = context_.world.choices;
   const Host* const other = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.was_ready(); });
   const uint64_t other_id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
-  switch (choices.Below(7)) {
+  switch (choices.Below(4)) {
     case 0:
-      return Send<pb::StatusResponse>(host, {"/etcdserverpb.Maintenance/Status", "/v3/maintenance/status"},
-                                      pb::StatusRequest());
-    case 1:
-      return Send<pb::HashResponse>(host, {"/etcdserverpb.Maintenance/Hash", "/v3/maintenance/hash"},
-                                    pb::HashRequest());
-    case 2:
       return Send<pb::AlarmResponse>(host, {"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"},
                                      pb::AlarmRequest());
-    case 3:
-      return Send<pb::DefragmentResponse>(host, {"/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment"},
-                                          pb::DefragmentRequest());
-    case 4: {
+    case 1: {
       pb::MoveLeaderRequest request;
       request.set_targetid(other_id);
       return Send<pb::MoveLeaderResponse>(
           host, {"/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership"}, request);
     }
-    case 5: {
+    case 2: {
       // The member update must stay within one cluster, because another cluster may have the same member id with
       // another URL.
       if (other == nullptr || other->cluster() != host.cluster()) return;
@@ -168,65 +135,6 @@ void Administrator::UseLease(const Host& host, int64_t id) {
                                                WithId<pb::LeaseTimeToLiveRequest>(id));
     default:
       return Send<pb::LeaseRevokeResponse>(host, kLeaseRevoke, WithId<pb::LeaseRevokeRequest>(id));
-  }
-}
-
-void Administrator::ChangeUser(const Host& host) {
-  switch (context_.world.choices.Below(8)) {
-    case 0: {
-      auto request = Named<pb::AuthUserChangePasswordRequest>();
-      request.set_password("changed");
-      return Send<pb::AuthUserChangePasswordResponse>(
-          host, {"/etcdserverpb.Auth/UserChangePassword", "/v3/auth/user/changepw"}, request);
-    }
-    case 1:
-      return Send<pb::AuthUserGetResponse>(host, {"/etcdserverpb.Auth/UserGet", "/v3/auth/user/get"},
-                                           Named<pb::AuthUserGetRequest>());
-    case 2:
-      return Send<pb::AuthUserListResponse>(host, {"/etcdserverpb.Auth/UserList", "/v3/auth/user/list"},
-                                            pb::AuthUserListRequest());
-    case 3:
-      return Send<pb::AuthUserDeleteResponse>(host, {"/etcdserverpb.Auth/UserDelete", "/v3/auth/user/delete"},
-                                              Named<pb::AuthUserDeleteRequest>());
-    case 4: {
-      auto request = OfRole<pb::AuthUserRevokeRoleRequest>();
-      request.set_name(kVisitor);
-      return Send<pb::AuthUserRevokeRoleResponse>(host, {"/etcdserverpb.Auth/UserRevokeRole", "/v3/auth/user/revoke"},
-                                                  request);
-    }
-    case 5:
-      return Send<pb::AuthStatusResponse>(host, {"/etcdserverpb.Auth/AuthStatus", "/v3/auth/status"},
-                                          pb::AuthStatusRequest());
-    default: {
-      // The three calls are concurrent, so the grant sometimes arrives before the user or the role exists.
-      auto add = Named<pb::AuthUserAddRequest>();
-      add.mutable_options()->set_no_password(true);
-      Send<pb::AuthUserAddResponse>(host, kUserAdd, add);
-      Send<pb::AuthRoleAddResponse>(host, kRoleAdd, Named<pb::AuthRoleAddRequest>());
-      auto grant = OfRole<pb::AuthUserGrantRoleRequest>();
-      grant.set_user(kVisitor);
-      return Send<pb::AuthUserGrantRoleResponse>(host, kUserGrantRole, grant);
-    }
-  }
-}
-
-void Administrator::ChangeRole(const Host& host) {
-  switch (context_.world.choices.Below(4)) {
-    case 0:
-      return Send<pb::AuthRoleGetResponse>(host, {"/etcdserverpb.Auth/RoleGet", "/v3/auth/role/get"},
-                                           OfRole<pb::AuthRoleGetRequest>());
-    case 1:
-      return Send<pb::AuthRoleListResponse>(host, {"/etcdserverpb.Auth/RoleList", "/v3/auth/role/list"},
-                                            pb::AuthRoleListRequest());
-    case 2:
-      return Send<pb::AuthRoleDeleteResponse>(host, {"/etcdserverpb.Auth/RoleDelete", "/v3/auth/role/delete"},
-                                              OfRole<pb::AuthRoleDeleteRequest>());
-    default: {
-      auto request = Named<pb::AuthRoleGrantPermissionRequest>();
-      request.mutable_perm()->set_key("leased/");
-      request.mutable_perm()->set_range_end("leased0");
-      return Send<pb::AuthRoleGrantPermissionResponse>(host, kGrantPermission, request);
-    }
   }
 }
 

@@ -1,5 +1,5 @@
-// Administrator makes the calls that neither the workload nor the operator's procedures make: maintenance, leases,
-// and changes of a user and a role that nobody else uses.
+// Administrator makes the calls that concern the real members and the workload's keys, which generated requests do not
+// name, and it grants leases whose ids the cluster chooses.
 //
 // These calls change replicated state, so the members' state comparisons and the backups cover their effects.
 #ifndef LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_
@@ -23,8 +23,8 @@ class Administrator {
   // The arguments outlive this object.
   Administrator(Context& context, Fleet& fleet, Api& api) : context_(context), fleet_(fleet), api_(api) {}
 
-  // Sends `host` a randomly chosen administrative operation, such as a compaction, a lease grant or a change of
-  // users. An operation is one API call or a short sequence of calls.
+  // Sends `host` a randomly chosen administrative operation, such as a compaction or a lease grant.
+  // An operation is one API call or a short sequence of calls.
   void Act(const Host& host);
 
  private:
@@ -39,8 +39,6 @@ class Administrator {
   void Maintain(const Host& host);
   void GrantLease(const Host& host);
   void UseLease(const Host& host, int64_t id);
-  void ChangeUser(const Host& host);
-  void ChangeRole(const Host& host);
   void ReadMuch(const Host& host);
 
   Context& context_;

@@ -104,11 +104,14 @@ void Api::Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const 
                                        });
 }
 
-void Api::Start(const Host& host, const std::string& user, const Method& method,
-                const google::protobuf::Message& request, AddResponse add_response, Finish done) {
-  Finish finish = [this, &host, user, name = method.grpc_name, generation = host.generation(),
-                   done = std::move(done)](const RpcStatus& status) {
-    if (IsInternal(status.code) && !IsInjectedIoError(context_.world, status)) {
+void Api::Start(const Host& host, const std::string& user, const Method& method, const Requests& requests,
+                AddResponse add_response, Finish done) {
+  Finish finish = [this, &host, user, name = std::string(method.grpc_name), may_be_invalid = method.may_be_invalid,
+                   generation = host.generation(), done = std::move(done)](const RpcStatus& status) {
+    const bool is_refusal =
+        may_be_invalid && (status.code == RpcCode::kUnknown || status.code == RpcCode::kUnimplemented);
+    const bool is_alarm = context_.clients_raise_alarms && Is(status, kvsm::Error::kCorrupt);
+    if (IsInternal(status.code) && !is_refusal && !is_alarm && !IsInjectedIoError(context_.world, status)) {
       context_.world.Fail("WellFormedResponses", {host.number(), 0}, absl::StrCat(name, " fails with: ", status.text));
     }
     const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||
@@ -117,9 +120,9 @@ void Api::Start(const Host& host, const std::string& user, const Method& method,
     done(status);
   };
   if (method.kind == Method::Kind::kUnary && context_.world.choices.Below(4) != 3) {
-    return CallOnChannel(host, user, method, request, std::move(add_response), std::move(finish));
+    return CallOnChannel(host, user, method, *requests.front(), std::move(add_response), std::move(finish));
   }
-  CallOnOwnConnection(host, user, method, request, std::move(add_response), std::move(finish));
+  CallOnOwnConnection(host, user, method, requests, std::move(add_response), std::move(finish));
 }
 
 void Api::CallOnChannel(const Host& host, const std::string& user, const Method& method,
@@ -144,11 +147,11 @@ void Api::CallOnChannel(const Host& host, const std::string& user, const Method&
                        });
 }
 
-void Api::CallOnOwnConnection(const Host& host, const std::string& user, const Method& method,
-                              const google::protobuf::Message& request, AddResponse add_response, Finish finish) {
+void Api::CallOnOwnConnection(const Host& host, const std::string& user, const Method& method, const Requests& requests,
+                              AddResponse add_response, Finish finish) {
   Choices& choices = context_.world.choices;
   const bool streams = method.kind != Method::Kind::kUnary;
-  const bool is_grpc = method.json_path == nullptr || choices.Below(4) == 3;
+  const bool is_grpc = method.json_path == nullptr || requests.size() > 1 || choices.Below(4) == 3;
   HttpCall call{.protocol = is_grpc ? Protocol::kHttp2 : static_cast<Protocol>(choices.Below(3)),
                 .address = ClientAddress(host.number(), *host.cluster()),
                 .target = is_grpc ? method.grpc_name : method.json_path};
@@ -156,12 +159,12 @@ void Api::CallOnOwnConnection(const Host& host, const std::string& user, const M
   if (is_grpc) {
     call.headers["content-type"] = "application/grpc";
     call.keeps_sending = method.kind == Method::Kind::kOpenStream && choices.Below(2) != 0;
-    runtime::AppendGrpcMessage(request.SerializeAsString(), call.body);
+    for (const auto* request : requests) runtime::AppendGrpcMessage(request->SerializeAsString(), call.body);
   } else {
     google::protobuf::util::JsonPrintOptions options;
     options.preserve_proto_field_names = choices.Below(2) != 0;
     options.always_print_enums_as_ints = choices.Below(2) != 0;
-    LOCKSTEP_CHECK(google::protobuf::util::MessageToJsonString(request, &call.body, options).ok());
+    LOCKSTEP_CHECK(google::protobuf::util::MessageToJsonString(*requests.front(), &call.body, options).ok());
   }
 
   const auto decode = [is_grpc, streams](const HttpResult& result) {

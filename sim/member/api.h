@@ -38,6 +38,7 @@ struct Method {
   const char* json_path;  // The path is null if the JSON gateway does not offer the method.
   Kind kind = Kind::kUnary;
   int64_t patience_micros = 0;  // If this is not 0, the client cancels the call after this time.
+  bool may_be_invalid = false;  // As in etcd, some invalid requests fail with Unknown or Unimplemented.
 };
 
 inline constexpr Method kLeaseGrant{"/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant"};
@@ -61,6 +62,9 @@ class Api {
   // that arrived before the failure.
   template <typename Response>
   using Done = std::function<void(const runtime::RpcStatus& status, const std::vector<Response>& responses)>;
+  using Requests = std::vector<const google::protobuf::Message*>;
+  using AddResponse = std::function<google::protobuf::Message&()>;
+  using Finish = std::function<void(const runtime::RpcStatus&)>;
 
   explicit Api(Context& context);
   ~Api();
@@ -71,9 +75,13 @@ class Api {
             Done<Response> done) {
     auto responses = std::make_shared<std::vector<Response>>();
     Start(
-        host, user, method, request, [responses]() -> google::protobuf::Message& { return responses->emplace_back(); },
+        host, user, method, {&request},
+        [responses]() -> google::protobuf::Message& { return responses->emplace_back(); },
         [responses, done = std::move(done)](const runtime::RpcStatus& status) { done(status, *responses); });
   }
+  // Does the same for any type of response, and for a stream of several requests.
+  void Start(const Host& host, const std::string& user, const Method& method, const Requests& requests,
+             AddResponse add_response, Finish done);
 
   // Sends a plain HTTP request. `done` runs once, in a separate scheduler task: when the response is complete or has
   // failed, when `is_enough` returns true for the partial response, or at the timeout. `is_enough` may be null.
@@ -89,16 +97,12 @@ class Api {
  private:
   struct Channel;
   struct OpenFetch;
-  using AddResponse = std::function<google::protobuf::Message&()>;
-  using Finish = std::function<void(const runtime::RpcStatus&)>;
   using Login = std::pair<uint32_t, std::string>;  // A Login is a cluster's number and a user name.
 
-  void Start(const Host& host, const std::string& user, const Method& method, const google::protobuf::Message& request,
-             AddResponse add_response, Finish done);
   void CallOnChannel(const Host& host, const std::string& user, const Method& method,
                      const google::protobuf::Message& request, AddResponse add_response, Finish finish);
-  void CallOnOwnConnection(const Host& host, const std::string& user, const Method& method,
-                           const google::protobuf::Message& request, AddResponse add_response, Finish finish);
+  void CallOnOwnConnection(const Host& host, const std::string& user, const Method& method, const Requests& requests,
+                           AddResponse add_response, Finish finish);
   void LogIn(const Host& host, const std::string& user);
 
   Context& context_;

@@ -26,7 +26,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   constexpr uint64_t kRecordingBytes[] = {0, 0, 0, 16 << 10, 1 << 20};
   tuning.recording_bytes = kRecordingBytes[choices.Below(std::size(kRecordingBytes))];
   tuning.has_typed_clients = choices.Below(2) != 0;
-  if (!tuning.has_typed_clients && scenario.fault_ppm[Fault::kClockDrift] != 0) tuning.drift_ppm_max = 50'000;
+  if (scenario.fault_ppm[Fault::kClockDrift] != 0) tuning.drift_ppm_max = 50'000;
   tuning.old_release_version = choices.Below(2) == 0 ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionChecks;
   if (choices.Below(2) == 0) return tuning;
   const auto some_servers = static_cast<ServerSet>(choices.Below(1 << kServersMax) << 1) | Only(1);

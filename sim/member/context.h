@@ -59,9 +59,7 @@ struct Tuning {
   bool compacts_by_time = false;
   bool logs_everything = false;  // If this is false, log lines are formatted only in a run that has an Observer.
   uint64_t recording_bytes = 0;
-  // If true, the run has clients of the typed C++ API (server/kv). Their checks assume that all clocks run at the same
-  // rate, so such a run has no clock drift.
-  bool has_typed_clients = false;
+  bool has_typed_clients = false;  // If true, the run has clients of the typed C++ API (server/kv).
   int64_t drift_ppm_max = 0;  // A process's monotonic clock runs at most this much faster or slower than true time.
   uint32_t old_release_version = 0;  // This is the highest cluster version that an old release supports.
   ServerSet zookeeper_servers = 0;   // These servers have a ZooKeeper port, unless they run an old release.
@@ -81,6 +79,7 @@ struct Context : StackContext {
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
   std::map<uint64_t, GroupChecks> checks;  // The key is the cluster id.
+  bool clients_raise_alarms = false;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
   // If this is set, it is called before the member on `server` applies some of `commands`.

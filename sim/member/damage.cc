@@ -16,6 +16,13 @@ std::string DrawPart(Context& context) {
   return kDataDirectory + context.Pick<std::string>({"/member.json", "/member", "/keys"});
 }
 
+// Returns any file or directory within the data directory.
+std::string DrawPath(Context& context, const MemoryDisk& disk) {
+  std::string path = context.Pick(FilesAt(disk, kDataDirectory));
+  while (path.find('/') != path.rfind('/') && context.world.choices.Below(3) == 2) path.erase(path.rfind('/'));
+  return path;
+}
+
 }  // namespace
 
 Damage::Damage(Fault fault, std::string path, const MemoryDisk& disk) : fault_(fault), path_(std::move(path)) {
@@ -23,9 +30,7 @@ Damage::Damage(Fault fault, std::string path, const MemoryDisk& disk) : fault_(f
 }
 
 std::optional<Damage> Damage::RemoveFile(Context& context, MemoryDisk& disk) {
-  const bool is_whole_part = context.world.choices.Below(4) == 3;
-  const std::string path = is_whole_part ? DrawPart(context) : context.Pick(FilesAt(disk, kDataDirectory));
-  if (FilesAt(disk, path).empty()) return std::nullopt;
+  const std::string path = DrawPath(context, disk);
   Damage damage(Fault::kLostFile, path, disk);
   Erase(disk, path);
   return damage;
@@ -45,9 +50,19 @@ std::optional<Damage> Damage::TruncateFile(Context& context, MemoryDisk& disk) {
 std::optional<Damage> Damage::MixIn(Context& context, MemoryDisk& disk, const MemoryDisk& foreign) {
   const std::string path = DrawPart(context);
   if (FilesAt(foreign, path).empty()) return std::nullopt;
+  Damage damage = Replace(path, disk, foreign);
+  damage.must_be_refused_ = true;
+  return damage;
+}
+
+Damage Damage::TakeFromPeer(Context& context, MemoryDisk& disk, const MemoryDisk& peer) {
+  return Replace(DrawPath(context, peer), disk, peer);
+}
+
+Damage Damage::Replace(const std::string& path, MemoryDisk& disk, const MemoryDisk& source) {
   Damage damage(Fault::kForeignCopy, path, disk);
   Erase(disk, path);
-  Copy(foreign, disk, path);
+  Copy(source, disk, path);
   return damage;
 }
 

@@ -19,17 +19,23 @@ class Damage {
   // Picks one of member.json, member/ and keys/ at random, and overwrites it on `disk` with the same path from
   // `foreign`, which is the disk of a member of another cluster.
   static std::optional<Damage> MixIn(Context& context, runtime::MemoryDisk& disk, const runtime::MemoryDisk& foreign);
+  // Copies any file or directory from `peer`, the disk of another member of the same cluster.
+  static Damage TakeFromPeer(Context& context, runtime::MemoryDisk& disk, const runtime::MemoryDisk& peer);
 
   // Puts the original files back.
   void Undo(runtime::MemoryDisk& disk) const;
 
   Fault fault() const { return fault_; }
+  // Returns false if a member may start despite the damage, provided that it then keeps every guarantee.
+  bool must_be_refused() const { return must_be_refused_; }
   std::string description() const { return std::string(ToString(fault_)) + " " + path_; }
 
  private:
   Damage(Fault fault, std::string path, const runtime::MemoryDisk& disk);
+  static Damage Replace(const std::string& path, runtime::MemoryDisk& disk, const runtime::MemoryDisk& source);
 
   Fault fault_;
+  bool must_be_refused_ = false;
   std::string path_;
   runtime::MemoryDisk original_;
 };

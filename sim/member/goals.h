@@ -72,6 +72,8 @@ enum class Goal : uint8_t {
   kLockRetried,
   kHolderReported,
   kServedUnderLoad,
+  kGeneratedRangeRepeated,
+  kGeneratedCallDenied,
   kStalledClientEvicted,
   kStalledClientPaused,
 };
@@ -137,6 +139,8 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "lock retried",
     "holder reported",
     "served under load",
+    "generated range repeated",
+    "generated call denied",
     "stalled client evicted",
     "stalled client paused",
 });

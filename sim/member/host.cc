@@ -170,7 +170,7 @@ void Host::OnStarted() {
   const runtime::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
   if (damage_.has_value()) {
-    if (damage_->fault() == Fault::kForeignCopy) return Fail("ForeignCopyRefused", "the member has started" + after);
+    if (damage_->must_be_refused()) return Fail("ForeignCopyRefused", "the member has started" + after);
     context_.Reach(Goal::kDamageTolerated);
     damage_.reset();
   }
@@ -229,7 +229,7 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
-  } else if (!process_->has_had_io_error()) {
+  } else if (!process_->IsInjectedIoError(why)) {
     Fail("UnexpectedExit", why.ToString());
   }
 }
@@ -254,7 +254,9 @@ void Host::Observe() {
     stable_revision_ = std::max(stable_revision_, keys.revision());
     if (keys.znodes() != nullptr) stable_zxid_ = std::max(stable_zxid_, keys.znodes()->zxid());
   }
-  if (keys.HasAlarm(etcdserverpb::CORRUPT)) Fail("StatesAgree", "the members have raised the alarm CORRUPT");
+  if (keys.HasAlarm(etcdserverpb::CORRUPT) && !context_.clients_raise_alarms) {
+    Fail("StatesAgree", "the members have raised the alarm CORRUPT");
+  }
 }
 
 // Checks that the cluster version is one that every member supports, including members that are not running.

@@ -88,8 +88,7 @@ class Host final : public Supervisor {
   // ---- Supervisor.
 
   bool can_be_stopped() const override { return process_ != nullptr && !damage_.has_value(); }
-  // A Guest's calls would miss their deadlines during a pause.
-  bool can_be_paused() const override { return is_listening() && !has_guest(); }
+  bool needs_steady_clock() const override { return has_guest(); }
   bool Leads() override { return state() != nullptr && state()->role == Role::kLeader; }
   void Shutdown() override;
   void RunNextTask() override;

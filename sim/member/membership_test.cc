@@ -1,5 +1,5 @@
-// These regression tests simulate whole servers during one membership change. They run one scheduler task at a
-// time, so that they can inject a fault at an exact point.
+// These regression tests simulate whole servers without clients. They run one scheduler task at a time,
+// so that they can inject a fault at an exact point.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -7,8 +7,13 @@
 #include <vector>
 
 #include "kvsm/api/cluster.pb.h"
+#include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/api/maintenance.pb.h"
 #include "kvsm/machine.h"
+#include "server/member/daemon.h"
 #include "server/member/member_file.h"
+#include "server/member/member_server.h"
 #include "sim/member/operator.h"
 #include "sim/member/process.h"
 #include "sim/swarm.h"
@@ -18,6 +23,7 @@ namespace {
 
 constexpr Method kAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
 constexpr Method kRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
+constexpr Method kAlarm{"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"};
 constexpr int64_t kWaitMicros = 30'000'000;
 
 Scenario WithFounders(uint32_t founders) {
@@ -34,7 +40,7 @@ class QuietCluster {
     EXPECT_TRUE(RunUntil([this] { return operator_.procedure().is_idle(); }));
   }
   ~QuietCluster() {
-    EXPECT_FALSE(world_.failed());
+    EXPECT_FALSE(world_.failed()) << world_.violation.value_or(Violation()).evidence;
     for (Host& each : fleet_.all()) each.Retire();
   }
 
@@ -51,6 +57,14 @@ class QuietCluster {
     etcdserverpb::MemberRemoveRequest remove;
     remove.set_id(number);
     operator_.procedure().Send<etcdserverpb::MemberRemoveResponse>(kRemove, remove, kvsm::Error::kMemberNotFound);
+  }
+  void AccuseOfCorruption(uint32_t number) {
+    context_.clients_raise_alarms = true;
+    etcdserverpb::AlarmRequest alarm;
+    alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+    alarm.set_memberid(number);
+    alarm.set_alarm(etcdserverpb::CORRUPT);
+    operator_.procedure().Send<etcdserverpb::AlarmResponse>(kAlarm, alarm, kvsm::Error::kNone);
   }
 
   // Evaluates `done` after every task. Returns false if it has not become true within kWaitMicros.
@@ -136,6 +150,43 @@ TEST(MembershipTest, AFailedSaveOfTheAddressesIsRepeated) {
   remaining.process()->FailSyncsUntil(repair);
   ASSERT_TRUE(cluster.RunUntil([&] { return !HasStoredAddress(remaining, 1); }));
   EXPECT_GE(cluster.now(), repair);
+}
+
+TEST(MemberStartTest, TheEmptyKeyThatAnEarlierReleaseAcceptedOpensOnBothEngines) {
+  QuietCluster cluster(1);
+  Host& host = cluster.host(1);
+  const auto apply = [&](kvsm::CommandKind kind, const google::protobuf::Message& request) {
+    bool is_done = false;
+    const runtime::SharedBytes command(kvsm::EncodeCommand(kind, 0, request.SerializeAsString()));
+    auto& group = const_cast<runtime::Group&>(host.server()->daemon()->group());
+    ASSERT_TRUE(group.Propose(command, [&is_done](const auto&) { is_done = true; }).ok());
+    ASSERT_TRUE(cluster.RunUntil([&is_done] { return is_done; }));
+  };
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(7);
+  grant.set_ttl(3600);
+  apply(kvsm::CommandKind::kLeaseGrant, grant);
+  etcdserverpb::PutRequest put;
+  put.set_lease(7);
+  apply(kvsm::CommandKind::kPut, put);
+  for (const bool on_disk : {true, true, false, true, true}) {
+    host.command_line().uses_disk_engine = on_disk;
+    host.Shutdown();
+    ASSERT_TRUE(cluster.RunUntil([&host] { return !host.is_ready(); }));
+    ASSERT_TRUE(cluster.RunUntil([&host] { return host.is_ready(); }));
+    EXPECT_TRUE(host.store()->leases().Find(7)->keys.contains(""));
+  }
+}
+
+TEST(MemberAlarmTest, ACorruptLeaderHandsOverToAnIntactVoter) {
+  QuietCluster cluster(3);
+  const uint32_t leader = cluster.host(1).state()->leader.number;
+  const uint32_t other = leader % 3 + 1, intact = other % 3 + 1;
+  const Term term = cluster.host(leader).state()->current_term;
+  cluster.AccuseOfCorruption(other);
+  cluster.AccuseOfCorruption(leader);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.host(intact).Leads(); }));
+  EXPECT_EQ(cluster.host(intact).state()->current_term, term + 1);
 }
 
 }  // namespace

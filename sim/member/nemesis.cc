@@ -81,6 +81,11 @@ void Nemesis::InjectDirectoryFaults() {
     damage(Fault::kForeignCopy,
            [this](runtime::MemoryDisk& disk) { return Damage::MixIn(context_, disk, *foreign_disk_); });
   }
+  damage(Fault::kForeignCopy, [this](runtime::MemoryDisk& disk) -> std::optional<Damage> {
+    const Host* const peer = fleet_.PickListeningMember();
+    if (peer == nullptr) return std::nullopt;
+    return Damage::TakeFromPeer(context_, disk, peer->disk());
+  });
   if (world_.Strikes(Fault::kOlderCopy)) operator_.CopyDirectory();
 }
 

@@ -68,6 +68,7 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
 
 void Process::DrawStartupFaults(bool rewrites_directory) {
   if (!meets_faults()) return;
+  rewrites_directory_ = rewrites_directory;
   Choices& choices = world_.choices;
   // An ordinary process start has only a few file operations. A start that switches the storage engine or restores a
   // backup has hundreds, so it is given a higher probability of crashing.

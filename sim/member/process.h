@@ -26,6 +26,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   // because a startup that rewrites the data directory is rare.
   void DrawStartupFaults(bool rewrites_directory);
   bool has_failed_stat() const { return has_failed_stat_; }
+  void SetInstallingSnapshot(bool is_installing) { is_installing_snapshot_ = is_installing; }
   // Declares that the directory lacks what the member has promised. No peer may then receive a Raft message from it.
   void MarkAsForgetful() { is_intact_ = false; }
   const bool& is_intact() const { return is_intact_; }
@@ -65,11 +66,16 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
                                                                   const runtime::NodeParts& parts) override;
 
  private:
+  bool IsInRareProcedure(const std::string& /*path*/) const override {
+    return is_installing_snapshot_ || (is_starting() && rewrites_directory_);
+  }
   absl::Status CreateDirectory(const std::string& path);
   const kvsm::DiskOptions& engine_options();
 
   Context& context_;
   bool is_intact_ = true;
+  bool rewrites_directory_ = false;
+  bool is_installing_snapshot_ = false;
   bool has_failed_stat_ = false;
   uint64_t replacements_until_death_ = 0;  // This countdown and the next are each disabled while they are 0.
   uint64_t stats_until_failure_ = 0;

@@ -49,7 +49,7 @@ RpcResponse DecodeGatewayResponse(const HttpResult& result, bool streams) {
   for (const absl::string_view line : absl::StrSplit(body, '\n', absl::SkipEmpty())) {
     const auto json = nlohmann::json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
     if (!json.is_object()) {
-      response.status = {result.status == 503 ? RpcCode::kUnavailable : RpcCode::kUnknown, body};
+      response.status = {result.status == 503 ? RpcCode::kUnavailable : RpcCode::kDataLoss, body};
       return response;
     }
     if (json.contains("error")) {

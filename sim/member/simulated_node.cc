@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "runtime/group/group.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/machine/forwarding_machine.h"
@@ -27,24 +26,31 @@ runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptio
 
 GroupChecks& ChecksOf(Context& context, uint64_t cluster) {
   GroupChecks& checks = context.checks[cluster];
-  checks.name = absl::StrCat("cluster ", absl::Hex(cluster));
+  if (checks.id == 0) checks.id = context.checks.size();
   return checks;
 }
 
 class MemberChecker final : public StepChecker {
  public:
-  MemberChecker(Context& context, const Process& process, const runtime::GroupOptions& options,
-                runtime::NodeObserver& next)
+  MemberChecker(Context& context, Process& process, const runtime::GroupOptions& options, runtime::NodeObserver& next)
       : StepChecker(context.world, process, ChecksOf(context, options.cluster), options.id, process.is_intact(), &next),
-        context_(context) {}
+        context_(context),
+        member_process_(process) {}
 
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
-    if (std::holds_alternative<input::SnapshotInstalled>(input.event)) context_.Reach(Goal::kSnapshotInstalled);
+    if (std::holds_alternative<input::SnapshotInstalled>(input.event)) {
+      context_.Reach(Goal::kSnapshotInstalled);
+      member_process_.SetInstallingSnapshot(false);
+    }
+    for (const Effect& effect : effects) {
+      if (std::holds_alternative<effect::InstallSnapshot>(effect)) member_process_.SetInstallingSnapshot(true);
+    }
     StepChecker::OnStep(input, state, effects);
   }
 
  private:
   Context& context_;
+  Process& member_process_;
 };
 
 // ApplyTap passes committed commands to Context::before_apply before the state machine applies them.

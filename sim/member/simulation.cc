@@ -11,6 +11,7 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
+#include "sim/member/careless_clients.h"
 #include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
 #include "sim/member/typed_clients.h"
@@ -43,6 +44,7 @@ class Simulation {
         auth_(context_, fleet_, api_),
         operator_(context_, fleet_, api_),
         visitors_(context_, fleet_, api_),
+        careless_(context_, fleet_, api_),
         locks_(context_, fleet_, api_),
         typed_(context_, fleet_, workload_),
         zookeeper_(context_, fleet_),
@@ -57,6 +59,7 @@ class Simulation {
     operator_.Found();
     workload_.Start();
     visitors_.Start();
+    careless_.Start();
     locks_.Start();
     typed_.Start();
     zookeeper_.Start();
@@ -70,6 +73,7 @@ class Simulation {
   void Recover() {
     nemesis_.Heal();
     visitors_.Stop();
+    careless_.Stop();
     locks_.Finish();
     typed_.Stop();
     zookeeper_.Stop();
@@ -92,6 +96,10 @@ class Simulation {
     operator_.TryOlderCopy();
     if (operators.is_idle()) operator_.EmptySoleFounder();
     if (!finish(operators)) return;
+    if (careless_.is_enabled()) {
+      recovery_.Do([this] { careless_.SendLastRequests(); });
+      recovery_.Await("the generated calls have ended", [this] { return careless_.is_idle(); });
+    }
     PlanComparison();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
   }
@@ -197,6 +205,7 @@ class Simulation {
   AuthClients auth_;
   Operator operator_;
   Visitors visitors_;
+  CarelessClients careless_;
   LockClients locks_;
   TypedClients typed_;
   ZooKeeperClients zookeeper_;

@@ -10,6 +10,7 @@
 #include "server/member/member_file.h"
 #include "sim/member/goals.h"
 #include "sim/member/process.h"
+#include "sim/rare_moments.h"
 #include "sim/swarm.h"
 #include "sim/zookeeper/goals.h"
 
@@ -32,6 +33,26 @@ TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
     const RunResult second = Simulate(scenario, recorded);
     EXPECT_EQ(second.digest, first.digest) << seed;
     EXPECT_EQ(second.draws, first.draws) << seed;
+  }
+}
+
+TEST(MemberSimulationTest, AForcedClusterSurvivesEachFaultWithinItsStart) {
+  const std::vector<Fault> faults = {Fault::kForceNewCluster};
+  std::vector<Scenario> repetitions;
+  for (uint64_t seed = 1; seed <= 100 && repetitions.empty(); ++seed) {
+    Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 1, .faults = faults});
+    scenario.safety_micros = 1'500'000;
+    Choices choices = Choices::Seeded(seed);
+    repetitions = RepetitionsOf(scenario, Simulate(scenario, choices));
+  }
+  ASSERT_GT(repetitions.size(), 30U);
+  constexpr Fault kInjected[] = {Fault::kCrashAtFile, Fault::kWriteFailure, Fault::kDiskFull};
+  for (size_t i = 0; i < repetitions.size(); i += 2 * kRareFaults + 1) {
+    const Scenario& scenario = repetitions[i];
+    Choices choices = Choices::Seeded(scenario.seed);
+    const RunResult result = Simulate(scenario, choices);
+    ASSERT_EQ(Text(result), "") << "operation " << scenario.rare_operation << ", fault " << scenario.rare_fault;
+    EXPECT_EQ(result.counters.faults[kInjected[scenario.rare_fault]], 1U);
   }
 }
 
@@ -119,7 +140,9 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
         Goal::kDifferentRestoreKeptOut, Goal::kZooKeeperImported}},
       {{Fault::kForceNewCluster}, {Goal::kForced, Goal::kOldClusterServed}},
       {{Fault::kVersionChange}, {Goal::kVersionRaised}},
-      {{Fault::kAuthChange, Fault::kCrash}, {Goal::kAuthenticatedWrite, Goal::kProbeDuringReplay}},
+      {{Fault::kAuthChange, Fault::kCrash},
+       {Goal::kAuthenticatedWrite, Goal::kProbeDuringReplay, Goal::kGeneratedRangeRepeated,
+        Goal::kGeneratedCallDenied}},
       {{Fault::kStalledClient}, {Goal::kStalledClientPaused, Goal::kUnreadResponsesHeld, Goal::kStalledClientEvicted}},
       {{Fault::kCrash, Fault::kPartition},
        {Goal::kTypedLocalCall, Goal::kTypedRemoteCall, Goal::kTypedWriteRefused, Goal::kTypedWriteUnknown,

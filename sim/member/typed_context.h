@@ -21,8 +21,8 @@ struct TypedLedger {
   std::set<uint64_t> refused_values;
   std::map<uint64_t, int64_t> revisions_of_values;
   int64_t last_token = 0;
-  // Points to the time until which the current holder may assume that it owns the lock. The pointer expires when the
-  // holder gives the lock up.
+  // Points to the true time until which the current holder may assume that it owns the lock. The pointer expires when
+  // the holder gives the lock up.
   std::weak_ptr<const int64_t> lock_expiry;
 };
 
@@ -47,8 +47,11 @@ struct TypedContext {
   template <typename T>
   kv::internal::Done<T> Track(const char* what, int64_t deadline, kv::internal::Done<T> done = nullptr) const {
     const auto has_ended = std::make_shared<bool>(false);
-    RunAfter(deadline + 1 - caller().now(),
-             [=, this] { Require(*has_ended, "DeadlineKept", std::string(what) + " has outlasted its deadline"); });
+    // The second timer lets the call end first if its deadline has passed while the process was paused.
+    RunAfter(deadline - caller().now(), [=, this] {
+      RunAfter(2,
+               [=, this] { Require(*has_ended, "DeadlineKept", std::string(what) + " has outlasted its deadline"); });
+    });
     return [=, this](kv::Result<T> result) {
       if (is_dead()) return;
       Require(!std::exchange(*has_ended, true), "DeadlineKept", std::string(what) + " has ended twice");

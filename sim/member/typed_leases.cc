@@ -12,10 +12,16 @@ using kv::Empty;
 using kv::Result;
 using kv::internal::Ownership;
 
-// Returns callbacks that keep `expiry` at the time until which the lease can be relied on.
-kv::internal::LeaseEvents TrackExpiry(const std::shared_ptr<int64_t>& expiry) {
-  return {.renewed = [expiry](int64_t micros) { *expiry = micros; },
-          .lost = [expiry](const absl::Status&) { *expiry = 0; }};
+constexpr int64_t kTtlSeconds = 1;
+
+// Returns callbacks that keep `expiry` at the true time until which the lease can be relied on. That is earlier than
+// the client believes by as much as its clock and the leader's can drift apart within a TTL.
+kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry) {
+  const auto renewed = [&client, expiry](int64_t micros) {
+    const int64_t drift_micros = 2 * client.context.tuning.drift_ppm_max * kTtlSeconds;
+    *expiry = client.context.world.now + micros - client.caller().now() - drift_micros;
+  };
+  return {.renewed = renewed, .lost = [expiry](const absl::Status&) { *expiry = 0; }};
 }
 
 void Unlock(const TypedContext& client, const Ownership& ownership) {
@@ -37,7 +43,7 @@ void Unlock(const TypedContext& client, const Ownership& ownership) {
 void OnLocked(const TypedContext& client, const Ownership& ownership, const std::shared_ptr<int64_t>& expiry) {
   TypedLedger& ledger = client.ledger;
   const std::shared_ptr<const int64_t> other = std::exchange(ledger.lock_expiry, expiry).lock();
-  client.Require(other == nullptr || *other <= client.caller().now(), "LockExclusive",
+  client.Require(other == nullptr || *other <= client.context.world.now, "LockExclusive",
                  absl::StrCat("the lock is acquired with token ", ownership.token, " while the holder of token ",
                               ledger.last_token, " relies on it"));
   client.Require(ownership.token > ledger.last_token, "LockExclusive",
@@ -53,7 +59,7 @@ void OnLocked(const TypedContext& client, const Ownership& ownership, const std:
 void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::shared_ptr<int64_t>& expiry,
                       const std::weak_ptr<kv::internal::Activity>& keeper) {
   const auto inspected = [&client, lease, expiry, keeper](const Result<kv::LeaseInfo>& info) {
-    const bool is_relied_on = client.caller().now() < *expiry;
+    const bool is_relied_on = client.context.world.now < *expiry;
     client.Require(!is_relied_on || !absl::IsNotFound(info.status()), "LeaseKept",
                    absl::StrCat("lease ", lease, " has expired while its keeper relies on it"));
     if (is_relied_on && info.ok()) client.context.Reach(Goal::kTypedLeaseKept);
@@ -71,9 +77,9 @@ void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::
 void UseLock(const TypedContext& client) {
   const auto expiry = std::make_shared<int64_t>(0);
   const int64_t deadline = client.DrawDeadline();
-  const kv::internal::LockRequest request{client.Key("lock"), "waiting", 1, client.choices().Below(4) != 3};
+  const kv::internal::LockRequest request{client.Key("lock"), "waiting", kTtlSeconds, client.choices().Below(4) != 3};
   client.caller().Spawn<kv::internal::Contender>(
-      request, TrackExpiry(expiry), deadline,
+      request, TrackExpiry(client, expiry), deadline,
       client.Track<Ownership>("a lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
         if (ownership.ok()) OnLocked(client, *ownership, expiry);
       }));
@@ -101,11 +107,12 @@ void UseLease(const TypedContext& client) {
                       [&client, id, expiry, weak = *keeper] { InspectAndRevoke(client, id, expiry, weak); });
     };
     const int64_t deadline = client.DrawDeadline();
-    kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(expiry), deadline,
+    kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(client, expiry), deadline,
                             client.Track<std::weak_ptr<kv::internal::Activity>>("a keep-alive", deadline, kept));
   };
   const int64_t deadline = client.DrawDeadline();
-  kv::internal::GrantLease(client.caller(), 1, deadline, client.Track<kv::LeaseInfo>("a grant", deadline, granted));
+  kv::internal::GrantLease(client.caller(), kTtlSeconds, deadline,
+                           client.Track<kv::LeaseInfo>("a grant", deadline, granted));
 }
 
 }  // namespace lockstep::sim::member

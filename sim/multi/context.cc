@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-
 namespace lockstep::sim::multi {
 
 Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices, run.scenario)) {
@@ -12,7 +10,7 @@ Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices,
 }
 
 void Context::Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence) {
-  world.Fail(std::move(property), node, absl::StrCat("group ", group.id, ": ", std::string(evidence)));
+  group.Fail(world, std::move(property), node, std::string(evidence));
 }
 
 std::vector<GroupRecord*> Context::OpenGroups() {

@@ -30,12 +30,13 @@ struct ReplicaRecord {
   bool is_lost = false;      // The replica's data is gone or unusable, and an operator must replace it.
   bool is_damaged = false;   // A bit has been flipped in one of the replica's files.
   bool has_thrown = false;   // The replica's state machine has thrown an injected exception.
+  // To install the snapshot at this index on a full disk, the replica may drop the chunks that this snapshot lacks.
+  Index makes_room_for = 0;
 };
 
 struct GroupRecord : GroupChecks {
   bool stores_objects() const { return kind == kObjectsKind; }
 
-  GroupId id = 0;
   std::string kind;
   bool is_idle = false;  // Clients write to an idle group once, and then leave it alone until the faults end.
   bool is_written = false;

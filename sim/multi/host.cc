@@ -40,7 +40,7 @@ struct Host::Program {
     std::unique_ptr<runtime::Files> files;
   };
 
-  Program(Context& context, Process& process, const bool& was_full) : checker(context, process, was_full) {}
+  Program(Context& context, Process& process) : checker(context, process) {}
 
   ProcessChecker checker;
   std::set<GroupId> removing;
@@ -132,7 +132,7 @@ void Host::Retire() {
 
 void Host::Start() {
   process_ = std::make_unique<Process>(context_, number_, disk_);
-  program_ = std::make_unique<Program>(context_, *process(), was_full_);
+  program_ = std::make_unique<Program>(context_, *process());
   process_->MaybeStartOnFullDisk();
   process_->tasks().RunAfter(0, [this] { Open(); });
 }
@@ -199,7 +199,7 @@ void Host::Open() {
     process_->ExitAtOnce();
     context_.Log(number_, "exits: " + status.ToString());
     const bool is_full = process.has_had_full_disk() && absl::IsResourceExhausted(status);
-    if (!is_full && !process.has_had_io_error()) world_.Fail("UnexpectedExit", id(), status.ToString());
+    if (!is_full && !process.IsInjectedIoError(status)) world_.Fail("UnexpectedExit", id(), status.ToString());
     return;
   }
   program_->placement =
@@ -235,7 +235,7 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
     return context_.Fail("FailureIsolated", group, replica, "stops for another machine: " + why.ToString());
   }
   if (has_thrown) program_->thrown.insert(group.id);
-  if (has_thrown || is_full || process_->has_had_io_error()) {
+  if (has_thrown || is_full || process_->IsInjectedIoError(why)) {
     if (!restart_timer_.is_set()) restart_timer_.Set(2 * context_.DrawDuration(), [this] { Shutdown(); });
   } else if (record.is_damaged && absl::IsDataLoss(why)) {
     record.is_lost = true;
@@ -245,7 +245,6 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
 }
 
 void Host::RunNextTask() {
-  was_full_ = was_full_ || process_->has_had_full_disk();
   const uint64_t given = placement() != nullptr ? placement()->stats().leaders_given : 0;
   process_->tasks().RunNext();
   if (process_->is_dead() || groups() == nullptr) return;

@@ -65,7 +65,6 @@ class Host final : public Supervisor {
   void OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting);
 
   Context& context_;
-  bool was_full_ = false;
   std::unique_ptr<Program> program_;
   runtime::Timer restart_timer_;  // After a replica has failed, this timer restarts the process, as an operator would.
 };

@@ -41,7 +41,6 @@ Procedure& Operator::AddGroup(const std::string& kind) {
   GroupRecord& group = context_.groups[id];
   group.id = id;
   group.kind = kind;
-  group.name = absl::StrCat("group ", group.id);
   return procedures_.try_emplace(id, context_, hosts_, group).first->second;
 }
 

@@ -57,6 +57,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
   runtime::DiskFaults& FaultsOfView(runtime::DiskRole disk, GroupId group);
   std::optional<Goal> FindCleanup(const std::string& path) const;
   std::optional<Fault> DrawDeath(const std::string& path, uint32_t weight) override;
+  bool IsInRareProcedure(const std::string& path) const override { return FindCleanup(path).has_value(); }
 
   Context& context_;
   Cleanups cleanups_;

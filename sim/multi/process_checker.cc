@@ -107,7 +107,7 @@ void ProcessChecker::ObserveTransport(runtime::GroupSet& groups) {
 
 void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
   bool collects = false;
-  for (const auto& [id, group] : context_.groups) {
+  for (auto& [id, group] : context_.groups) {
     const runtime::objects::ObjectReplica* const objects = group.stores_objects() ? FindObjects(groups, id) : nullptr;
     if (objects == nullptr || objects->packs() == nullptr) continue;
     collects = collects || objects->packs()->NeedsCollection();
@@ -119,6 +119,10 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
     if (now.fetched_chunks > before.fetched_chunks) {
       context_.Reach(state.incoming.has_value() ? Goal::kChunksFetched : Goal::kChunkRepaired);
     }
+    if (state.incoming.has_value() && process_.has_had_full_disk()) {
+      Index& snapshot = group.replicas[state.id].makes_room_for;
+      snapshot = std::max(snapshot, state.incoming->last_included.index);
+    }
     if (stepped_.contains(id)) CheckChunks(group, state, *objects);
   }
   process_.cleanups().collects_packs = collects;
@@ -128,7 +132,9 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
 // from a peer would mask a bug that loses chunks.
 void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
                                  const runtime::objects::ObjectReplica& objects) {
-  const bool may_lack = group.replicas.at(state.id).is_damaged || process_.has_had_io_error() || was_full_;
+  const ReplicaRecord& record = group.replicas.at(state.id);
+  const bool may_lack =
+      record.is_damaged || state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
   if (may_lack || state.halted) return;
   const runtime::PackStore& packs = *objects.packs();
   const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {

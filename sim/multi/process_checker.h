@@ -22,9 +22,8 @@ runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId 
 
 class ProcessChecker {
  public:
-  // The references outlive this object. `was_full` says whether the server's disk has ever been full.
-  ProcessChecker(Context& context, Process& process, const bool& was_full)
-      : context_(context), process_(process), was_full_(was_full) {}
+  // The references outlive this object.
+  ProcessChecker(Context& context, Process& process) : context_(context), process_(process) {}
 
   // Checks that a restarted process still has every replica that it ran before and that no operator has removed.
   void CheckStart(runtime::GroupSet& groups);
@@ -42,7 +41,6 @@ class ProcessChecker {
 
   Context& context_;
   Process& process_;
-  const bool& was_full_;
   // Holds the groups that have stored a snapshot chunk since this set was last cleared. When it holds more groups
   // than may receive snapshots at once, the time of this suspected violation is added to `round_ends_`, and the set
   // is cleared.

@@ -93,12 +93,11 @@ void ProcessNemesis::InjectClockFaults() {
     const int64_t least = stack_.has_fault(Fault::kSuspend) ? tasks.wall_offset_millis() : -kWallOffsetMillisMax;
     tasks.SetWallOffset(world_.choices.Between(least, kWallOffsetMillisMax));
   }
-  const auto runs = [](Supervisor& host) { return host.can_be_paused() && !host.process()->tasks().is_paused(); };
+  const auto runs = [](Supervisor& host) { return !host.process()->tasks().is_paused(); };
   if (const Supervisor* host = Victim(Fault::kPause, runs)) host->process()->tasks().PauseUntil(DrawEnd(2));
   if (const Supervisor* host = Victim(Fault::kSuspend, runs)) {
-    // Lease reads need a clock that keeps counting during a suspend.
     TaskList& tasks = host->process()->tasks();
-    world_.scenario.options.lease_micros != 0 ? tasks.PauseUntil(DrawEnd(2)) : tasks.SuspendUntil(DrawEnd(2));
+    host->needs_steady_clock() ? tasks.PauseUntil(DrawEnd(2)) : tasks.SuspendUntil(DrawEnd(2));
   }
 }
 

@@ -22,6 +22,7 @@ RunResult RunToResult(World& world, const std::function<HistoryVerdict()>& run) 
   result.events = world.events;
   result.simulated_micros = world.now;
   result.digest = world.digest.Finish();
+  result.rare_operations = world.rare_operations;
   result.draws = world.choices.draws();
   // This flag keeps the teardown from consuming the run's random choices and from adding to its trace.
   world.over = true;

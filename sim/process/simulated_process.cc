@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
+#include "sim/rare_moments.h"
+
 namespace lockstep::sim {
 
 SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk,
@@ -73,29 +76,59 @@ void SimulatedProcess::MaybeDie(const std::string& path, uint32_t weight) {
   Kill();
 }
 
-bool SimulatedProcess::DrawIoError(Fault fault) {
-  if (!can_fail() || !world_.Strikes(fault)) return false;
-  has_had_io_error_ = true;
-  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
-  return true;
+bool SimulatedProcess::MeetRareFault(const std::string& path) {
+  if (!can_fail() || !IsInRareProcedure(path)) return false;
+  const Scenario& scenario = world_.scenario;
+  if (world_.rare_operations[id_]++ != scenario.rare_operation || id_ != scenario.rare_process) return false;
+  stack_.Log(server_, "the repetition's fault strikes at an operation on " + path);
+  stack_.EndFaultPhaseSoon();
+  switch (static_cast<RareFault>(scenario.rare_fault)) {
+    case RareFault::kPowerLoss:
+      world_.Inject(Fault::kCrashAtFile, FaultPhase::kOnce, {server_, 0});
+      loses_power_ = true;
+      Kill();
+      break;
+    case RareFault::kIoError:
+      return true;
+    case RareFault::kFullDisk:
+      world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, {server_, 0});
+      FillDiskUntil(world_.now + stack_.DrawDuration());
+      full_bytes_ = disk_->used_bytes();
+      break;
+  }
+  return false;
+}
+
+absl::Status SimulatedProcess::FailWrite(const std::string& path) {
+  has_had_failed_write_ = true;
+  world_.Inject(Fault::kWriteFailure, FaultPhase::kOnce, {server_, 0});
+  return absl::DataLossError(path + ": cannot write: Input/output error");
+}
+
+bool SimulatedProcess::IsInjectedIoError(const absl::Status& status) const {
+  if (absl::StrContains(status.message(), "Input/output error")) return has_had_failed_write_;
+  return has_had_damaged_read_ && (absl::IsDataLoss(status) || absl::StrContains(status.message(), "Corruption"));
 }
 
 absl::Status SimulatedProcess::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {
   MaybeDie(path, 1);
-  if (!DrawIoError(Fault::kWriteFailure)) return absl::OkStatus();
-  return absl::DataLossError(path + ": cannot write: Input/output error");
+  const bool fails = MeetRareFault(path) || (can_fail() && world_.Strikes(Fault::kWriteFailure));
+  return fails ? FailWrite(path) : absl::OkStatus();
 }
 
 absl::Status SimulatedProcess::OnSync(const std::string& path) {
   MaybeDie(path, 4);
+  if (MeetRareFault(path)) return FailWrite(path);
   if (!can_fail() || world_.now >= syncs_fail_until_) return absl::OkStatus();
-  has_had_io_error_ = true;
+  has_had_failed_write_ = true;
   return absl::DataLossError(path + ": cannot sync: Input/output error");
 }
 
 // No read of a start is damaged, because recovery cannot tell a damaged read at the end of the log from a torn write.
 absl::Status SimulatedProcess::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
-  if (!is_starting_ && !bytes.empty() && DrawIoError(Fault::kDamagedRead)) {
+  if (!is_starting_ && !bytes.empty() && can_fail() && world_.Strikes(Fault::kDamagedRead)) {
+    has_had_damaged_read_ = true;
+    world_.Inject(Fault::kDamagedRead, FaultPhase::kOnce, {server_, 0});
     bytes[world_.choices.Below(bytes.size())] ^= 1;
   }
   return absl::OkStatus();
@@ -103,7 +136,7 @@ absl::Status SimulatedProcess::OnRead(const std::string& /*path*/, uint64_t /*of
 
 absl::Status SimulatedProcess::OnNames(const std::string& path) {
   MaybeDie(path, 8);
-  return absl::OkStatus();
+  return MeetRareFault(path) ? FailWrite(path) : absl::OkStatus();
 }
 
 int64_t SimulatedProcess::DelayMicros() {

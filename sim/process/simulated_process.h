@@ -56,7 +56,11 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   bool is_starting() const { return is_starting_; }
   bool is_dead() const { return is_dead_; }
   bool has_exited() const { return has_exited_; }
-  bool has_had_io_error() const { return has_had_io_error_; }
+  // Returns true if the process has died of a power loss, whatever the scenario's faults.
+  bool loses_power() const { return loses_power_; }
+  bool has_had_io_error() const { return has_had_failed_write_ || has_had_damaged_read_; }
+  // Returns true if `status` reports a kind of I/O error that this process has met.
+  bool IsInjectedIoError(const absl::Status& status) const;
   bool has_had_full_disk() const { return has_had_full_disk_; }
 
   // Call this before destroying what runs in the process.
@@ -79,6 +83,8 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   // Returns the fault of which the process dies just before an operation on `path`, if any. Rare kinds of operations
   // have a higher `weight`.
   virtual std::optional<Fault> DrawDeath(const std::string& path, uint32_t weight);
+  // Returns true if an operation on `path` is part of a rare procedure (sim/rare_moments.h).
+  virtual bool IsInRareProcedure(const std::string& path) const = 0;
 
   World& world_;
   const uint32_t server_;
@@ -90,7 +96,9 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
  private:
   bool can_fail() const { return !is_dead_ && world_.faults_on && meets_faults(); }
   void MaybeDie(const std::string& path, uint32_t weight);
-  bool DrawIoError(Fault fault);
+  // Counts an operation of a rare procedure, and injects a repetition's fault. Returns true if the operation fails.
+  bool MeetRareFault(const std::string& path);
+  absl::Status FailWrite(const std::string& path);
 
   StackContext& stack_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
@@ -100,7 +108,9 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   bool is_starting_ = true;
   bool is_dead_ = false;
   bool has_exited_ = false;
-  bool has_had_io_error_ = false;
+  bool loses_power_ = false;
+  bool has_had_failed_write_ = false;
+  bool has_had_damaged_read_ = false;
   bool has_had_full_disk_ = false;
   int64_t slow_until_ = 0;
   int64_t stalled_until_ = 0;

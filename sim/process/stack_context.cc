@@ -1,5 +1,7 @@
 #include "sim/process/stack_context.h"
 
+#include <algorithm>
+
 #include "sim/process/supervisor.h"
 
 namespace lockstep::sim {
@@ -31,9 +33,10 @@ void StackContext::RunNextTask() {
 }
 
 void StackContext::RunFaultPhase() {
-  const Scenario& scenario = world.scenario;
-  while (!world.failed() && world.now < scenario.safety_micros && world.step < scenario.steps_max) RunNextTask();
+  while (!world.failed() && world.now < fault_phase_end_ && world.step < world.scenario.steps_max) RunNextTask();
 }
+
+void StackContext::EndFaultPhaseSoon() { fault_phase_end_ = std::min(fault_phase_end_, world.now + election_micros()); }
 
 void StackContext::Log(uint32_t server, std::string_view text) const {
   if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);

@@ -16,12 +16,14 @@ class Supervisor;
 
 class StackContext {
  public:
-  explicit StackContext(World& run) : world(run), tasks(run.now), wires(run) {}
+  explicit StackContext(World& run) : world(run), tasks(run.now), wires(run) { wires.DrawCapacities(); }
 
   // Advances the time to the task that is due first, in any process or outside, and runs it.
   void RunNextTask();
   // Runs tasks until the run fails, or the scenario's time for faults is over.
   void RunFaultPhase();
+  // Lets the fault phase go on for at most one more election timeout.
+  void EndFaultPhaseSoon();
 
   // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
   void Log(uint32_t server, std::string_view text) const;
@@ -42,6 +44,7 @@ class StackContext {
   uint64_t processes_started = 0;
 
  private:
+  int64_t fault_phase_end_ = world.scenario.safety_micros;
   uint64_t tasks_at_this_time_ = 0;
 };
 

@@ -3,13 +3,18 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "core/fingerprint.h"
 
 namespace lockstep::sim {
 
 void GroupChecks::Report(World& world) const {
   const std::optional<spec::Violation>& violation = monitor.violation();
-  if (violation.has_value()) world.Fail(Name(violation->property), violation->node, name + ": " + violation->evidence);
+  if (violation.has_value()) Fail(world, Name(violation->property), violation->node, violation->evidence);
+}
+
+void GroupChecks::Fail(World& world, std::string property, NodeId node, const std::string& evidence) const {
+  world.Fail(std::move(property), node, absl::StrCat("group ", id, ": ", evidence));
 }
 
 StepChecker::StepChecker(World& world, const SimulatedProcess& process, GroupChecks& group, NodeId id,
@@ -19,7 +24,9 @@ StepChecker::StepChecker(World& world, const SimulatedProcess& process, GroupChe
 }
 
 StepChecker::~StepChecker() {
-  if (has_started_) checks_.monitor.Crashed(world_.step, id_);
+  if (!has_started_) return;
+  checks_.monitor.Crashed(world_.step, id_);
+  if (world_.observer != nullptr && !world_.over) world_.observer->OnCrash({world_.now, id_, checks_.id});
 }
 
 runtime::GroupHooks StepChecker::MakeHooks() {
@@ -34,13 +41,16 @@ runtime::GroupHooks StepChecker::MakeHooks() {
 void StepChecker::Report(const std::optional<spec::Mismatch>& mismatch) {
   checks_.Report(world_);
   if (mismatch.has_value() && world_.checks.refinement) {
-    world_.Fail("Refinement", id_, checks_.name + ": " + spec::ToString(*mismatch));
+    checks_.Fail(world_, "Refinement", id_, spec::ToString(*mismatch));
   }
 }
 
 void StepChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
   if (is_checking()) {
     has_started_ = true;
+    if (world_.observer != nullptr) {
+      world_.observer->OnStart({world_.now, id_, durable, state, effects, checks_.id, process_.server()});
+    }
     const spec::DiskView disk{durable.term, durable.voted_for, durable.snapshot, durable.log};
     checks_.monitor.Started(world_.step, disk, state, effects);
     Report(checks_.refinement.Started(state));
@@ -63,10 +73,17 @@ void StepChecker::OnStep(const Input& input, const State& state, const EffectSin
 void StepChecker::Check(const Input& input, const State& state, const EffectSink& effects) {
   if (const auto* receive = std::get_if<input::Receive>(&input.event)) {
     const Message& message = receive->message;
-    if (message.dest != id_ || !checks_.sent.contains(FingerprintOf(message).high)) {
-      return world_.Fail("GroupIsolation", id_,
-                         checks_.name + ": no intact member has sent it this message: " + ToString(message));
+    const auto sent = checks_.sent.find(FingerprintOf(message).high);
+    if (message.dest != id_ || sent == checks_.sent.end()) {
+      return checks_.Fail(world_, "GroupIsolation", id_,
+                          "no intact member has sent it this message: " + ToString(message));
     }
+    if (world_.observer != nullptr) {
+      world_.observer->OnMessage({world_.now, MessageFate::kDelivered, sent->second, message, checks_.id});
+    }
+  }
+  if (world_.observer != nullptr) {
+    world_.observer->OnStep({world_.step, world_.now, id_, input, effects, effects.size(), state, checks_.id});
   }
   // The monitor must not wait for a lease read to be served. The clients' history checks the results of reads instead.
   if (const auto* read = std::get_if<input::Read>(&input.event)) {
@@ -80,7 +97,10 @@ void StepChecker::Send(runtime::Envelope envelope) {
   if (is_checking()) {
     checks_.monitor.Sent(world_.step, envelope.message);
     checks_.Report(world_);
-    checks_.sent.insert(FingerprintOf(envelope.message).high);
+    checks_.sent[FingerprintOf(envelope.message).high] = ++checks_.messages;
+    if (world_.observer != nullptr) {
+      world_.observer->OnMessage({world_.now, MessageFate::kSent, checks_.messages, envelope.message, checks_.id});
+    }
   }
   sender_->Send(std::move(envelope));
 }

@@ -1,4 +1,5 @@
-// StepChecker checks every step and message of one node against the Raft properties and the specification.
+// StepChecker checks every step and message of one node against the Raft properties and the specification, and
+// shows them to the run's observer.
 #ifndef LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_
 #define LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_
 
@@ -6,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "runtime/group/forwarding_observer.h"
 #include "runtime/group/group.h"
 #include "runtime/message_sender.h"
@@ -19,11 +20,13 @@ namespace lockstep::sim {
 struct GroupChecks {
   // Fails the run with the monitor's violation, if it has found one.
   void Report(World& world) const;
+  void Fail(World& world, std::string property, NodeId node, const std::string& evidence) const;
 
-  std::string name;  // The evidence of a violation begins with this name.
+  uint64_t id = 0;  // Traces and violations name the group by this number.
   spec::Monitor monitor;
   spec::RefinementChecker refinement;
-  absl::flat_hash_set<uint64_t> sent;  // Holds the fingerprints of the messages that the nodes have sent.
+  uint64_t messages = 0;
+  absl::flat_hash_map<uint64_t, uint64_t> sent;  // Maps the fingerprint of each sent message to its number.
 };
 
 class StepChecker : public runtime::ForwardingObserver, private runtime::MessageSender {

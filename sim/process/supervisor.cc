@@ -36,8 +36,8 @@ void Supervisor::EndProcess() {
 }
 
 void Supervisor::MaybeLosePower() {
-  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
-  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
+  stack_.Log(number_, "the process has crashed");
+  if (!process_->loses_power() && !world_.Strikes(Fault::kLoseUnsynced)) return;
   world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
   // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
   const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;

@@ -31,7 +31,8 @@ class Supervisor {
   // ---- Faults. None may be injected from code that runs in a simulated process.
 
   virtual bool can_be_stopped() const { return process_ != nullptr; }
-  virtual bool can_be_paused() const { return true; }
+  // Returns true if the program relies on a clock that keeps counting during a suspend, as a lease's holder does.
+  virtual bool needs_steady_clock() const { return world_.scenario.options.lease_micros != 0; }
   // Returns true if the program believes that it leads some group.
   virtual bool Leads() = 0;
   // Crash and Shutdown require a process.

@@ -18,15 +18,16 @@ namespace proto = traces::proto;
 class Checker {
  public:
   void Take(const proto::Record& record) {
-    if (record.has_start()) before_.erase(traces::FromProto(record.start().node()));
+    if (record.has_start()) groups_[record.group()].before.erase(traces::FromProto(record.start().node()));
     if (record.has_operation()) TakeOperation(record.operation());
     if (!record.has_step()) return;
     ++result_.steps;
-    TakeState(traces::FromProto(record.step().node()), record.step().state());
+    TakeState(groups_[record.group()], traces::FromProto(record.step().node()), record.step().state());
   }
 
   RecordedCheck Finish() && {
-    if (has_registers_) {
+    // A recorded operation does not name its group.
+    if (has_registers_ && groups_.size() <= 1) {
       history_.Finish();
       result_.history_is_checked = history_.verdict() == History::Verdict::kLinearizable;
       if (history_.verdict() == History::Verdict::kNotLinearizable) Fail("Linearizability", history_.Evidence());
@@ -35,13 +36,21 @@ class Checker {
   }
 
  private:
+  struct Group {
+    std::map<NodeId, proto::NodeState> before;  // Holds each node's previous state. A restart resets it.
+    std::map<uint64_t, NodeId> leaders;
+    std::map<uint64_t, uint64_t> committed_terms;  // This maps each committed index to its term.
+    // Maps each term to the highest commit index of any node in that term.
+    std::map<uint64_t, uint64_t> committed_by_term;
+  };
+
   void Fail(const char* property, std::string evidence) {
     if (!result_.violation) result_.violation = {property, result_.steps, std::move(evidence)};
   }
 
-  void TakeState(NodeId node, const proto::NodeState& state) {
+  void TakeState(Group& group, NodeId node, const proto::NodeState& state) {
     const std::string who = "node " + ToString(node);
-    const auto [known, is_first] = before_.try_emplace(node, state);
+    const auto [known, is_first] = group.before.try_emplace(node, state);
     const proto::NodeState before = std::exchange(known->second, state);
     if (state.term() < before.term() || state.commit_index() < before.commit_index()) {
       Fail("Monotonicity", who + " lowered its term or its commit index");
@@ -53,16 +62,16 @@ class Checker {
     if (state.commit_index() > state.last_log().index()) Fail("CommitWithinLog", who + " committed beyond its log");
     for (const proto::LogPosition* position : {&state.base(), &state.snapshot(), &state.last_log()}) {
       if (position->index() <= state.commit_index() &&
-          committed_terms_.try_emplace(position->index(), position->term()).first->second != position->term()) {
+          group.committed_terms.try_emplace(position->index(), position->term()).first->second != position->term()) {
         Fail("StateMachineSafety", absl::StrCat("entries of two terms are committed at index ", position->index()));
       }
     }
-    uint64_t& committed = committed_by_term_[state.term()];
+    uint64_t& committed = group.committed_by_term[state.term()];
     committed = std::max(committed, state.commit_index());
     if (state.role() != proto::ROLE_LEADER) return;
-    const auto [leader, is_new] = leaders_.try_emplace(state.term(), node);
+    const auto [leader, is_new] = group.leaders.try_emplace(state.term(), node);
     if (leader->second != node) Fail("ElectionSafety", absl::StrCat("term ", state.term(), " has two leaders"));
-    for (auto earlier = committed_by_term_.begin(); is_new && earlier->first < state.term(); ++earlier) {
+    for (auto earlier = group.committed_by_term.begin(); is_new && earlier->first < state.term(); ++earlier) {
       if (earlier->second <= state.last_log().index()) continue;
       Fail("LeaderCompleteness", absl::StrCat(who, " leads without the committed entry ", earlier->second));
     }
@@ -83,11 +92,7 @@ class Checker {
     }
   }
 
-  std::map<NodeId, proto::NodeState> before_;  // Holds each node's previous state. A restart resets it.
-  std::map<uint64_t, NodeId> leaders_;
-  std::map<uint64_t, uint64_t> committed_terms_;  // This maps each committed index to its term.
-  // Maps each term to the highest commit index of any node in that term.
-  std::map<uint64_t, uint64_t> committed_by_term_;
+  std::map<uint64_t, Group> groups_;
   History history_{0};
   std::set<uint32_t> open_;  // These clients are waiting for a response.
   bool has_registers_ = true;

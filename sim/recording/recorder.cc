@@ -77,9 +77,11 @@ void Recorder::End(const RunResult& result) {
 }
 
 void Recorder::OnStart(const StartEvent& event) {
+  record_.set_group(event.group);
   proto::Start* start = record_.mutable_start();
   start->set_time_micros(event.time_micros);
   PutNode(event.node, start);
+  start->set_server(event.server);
   start->set_durable_term(event.durable.term);
   ToProto(event.durable.voted_for, start->mutable_durable_vote());
   ToProto(LogPosition{event.durable.log.last_index(), event.durable.log.last_term()}, start->mutable_durable_log());
@@ -89,6 +91,7 @@ void Recorder::OnStart(const StartEvent& event) {
 }
 
 void Recorder::OnCrash(const CrashEvent& event) {
+  record_.set_group(event.group);
   proto::Crash* crash = record_.mutable_crash();
   crash->set_time_micros(event.time_micros);
   PutNode(event.node, crash);
@@ -97,6 +100,7 @@ void Recorder::OnCrash(const CrashEvent& event) {
 
 void Recorder::OnStep(const StepEvent& event) {
   EmitChoices(traces::kChoicesPerRecord);
+  record_.set_group(event.group);
   proto::Step* step = record_.mutable_step();
   step->set_time_micros(event.time_micros);
   PutNode(event.node, step);
@@ -116,6 +120,7 @@ void Recorder::OnMessage(const MessageEvent& event) {
     arriving_message_id_ = event.id;
     return;
   }
+  record_.set_group(event.group);
   proto::Network* network = record_.mutable_network();
   network->set_time_micros(event.time_micros);
   network->set_fate(static_cast<proto::Fate>(static_cast<int>(event.fate)));

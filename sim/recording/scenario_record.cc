@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "sim/rare_moments.h"
 
 namespace lockstep::sim {
 namespace {
@@ -28,7 +29,8 @@ bool Fits(int64_t value) {
 bool IsYounger(std::string_view name) {
   return name == "member_stack" || name == "by_client" || name == "disk_engine" || name == "durable_every" ||
          name == "calm_timeouts" || name == "by_members" || name == "clients_per_caller" || name == "caller_window" ||
-         name == "suspends_lease_holders" || name == "options.stalled_checks_max" || name == "multi_stack";
+         name == "suspends_lease_holders" || name == "options.stalled_checks_max" || name == "multi_stack" ||
+         name.starts_with("rare_");
 }
 
 struct Range {
@@ -49,6 +51,7 @@ absl::Status CheckRanges(const Scenario& s) {
       {"founding_learners", s.founding_learners, 0, int64_t{s.founders} - 1},
       {"safety_micros", s.safety_micros, 0, kHourMicros},
       {"liveness_bound_micros", s.liveness_bound_micros, 0, kHourMicros},
+      {"rare_fault", s.rare_fault, 0, kRareFaults - 1},
       {"calm_timeouts", s.calm_timeouts, 0, 1000},
       {"steps_max", static_cast<int64_t>(s.steps_max), 0, kMany},
       {"election_timeout_micros", s.election_timeout_micros, 1, kHourMicros},
@@ -83,6 +86,8 @@ absl::Status CheckRanges(const Scenario& s) {
 void ToProto(const Scenario& from, traces::proto::Scenario* to) {
   to->clear_fields();
   VisitFields(from, [to](const char* name, const auto& value) {
+    // An earlier release refuses a field that it does not know, so only a repetition has these.
+    if (value == 0 && std::string_view(name).starts_with("rare_")) return;
     traces::proto::ScenarioField* field = to->add_fields();
     field->set_name(name);
     field->set_value(static_cast<int64_t>(value));

@@ -363,11 +363,11 @@ lockstep_library(lockstep.server.zookeeper.files.files
 lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
   SOURCES auth_token.cc auto_compaction.cc backup_file.cc bootstrap_monitor.cc certificate_monitor.cc
-    client_servers.cc daemon.cc etcd_advice.cc etcd_replay.cc former_sessions.cc full_disk_batch.cc health_pages.cc
-    introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc member_monitor.cc
-    member_server.cc members_page.cc metrics_page.cc networks.cc node_monitor.cc pages.cc publication.cc refusals.cc
-    restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc survivor.cc ties.cc
-    zookeeper_import.cc zookeeper_port.cc
+    client_servers.cc corrupt_leader.cc daemon.cc etcd_advice.cc etcd_replay.cc former_sessions.cc full_disk_batch.cc
+    health_pages.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc
+    member_monitor.cc member_server.cc members_page.cc metrics_page.cc networks.cc node_monitor.cc pages.cc
+    publication.cc refusals.cc restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc
+    survivor.cc ties.cc zookeeper_import.cc zookeeper_port.cc
   PARTS 4
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -463,7 +463,7 @@ lockstep_library(lockstep.spec.refinement.refinement
 lockstep_library(lockstep.sim.sim
   DIRECTORY sim
   SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc membership.cc
-    nemesis.cc operators.cc registers.cc run_names.cc simulation.cc swarm.cc world.cc
+    nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc swarm.cc world.cc
   PARTS 2
   LINKS absl::status lockstep.core.core lockstep.runtime.machine.machine lockstep.spec.linearizability.linearizability
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
@@ -753,8 +753,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/auto_compaction.cc server/member/auto_compaction.h server/member/backup_file.cc
     server/member/backup_file.h server/member/bootstrap_monitor.cc server/member/bootstrap_monitor.h
     server/member/certificate_monitor.cc server/member/certificate_monitor.h server/member/client_servers.cc
-    server/member/client_servers.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
-    server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
+    server/member/client_servers.h server/member/corrupt_leader.cc server/member/corrupt_leader.h
+    server/member/daemon.cc server/member/daemon.h server/member/environment.h server/member/etcd_advice.cc
+    server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
     server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
     server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
     server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
@@ -799,33 +800,35 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/event_queue.cc
     sim/event_queue.h sim/faults.cc sim/faults.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h
     sim/links.h sim/liveness.cc sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/observer.h
-    sim/operators.cc sim/pool.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h
-    sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h sim/swarm.cc sim/swarm.h
-    sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc
-    sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc
-    sim/core/node_requests.cc sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc
-    sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc
-    sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
-    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
-    sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
-    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
-    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
-    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
-    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
-    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
-    sim/full/removal_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
-    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
-    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
-    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
-    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
-    sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
-    sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/command_line.cc sim/member/command_line.h
-    sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h sim/member/etcd_wal.cc
-    sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
-    sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h
-    sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h
-    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
+    sim/operators.cc sim/pool.h sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc
+    sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc
+    sim/simulation.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc
+    sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc
+    sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc sim/core/store.cc sim/core/store.h
+    sim/full/application.h sim/full/atlas.cc sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h
+    sim/full/convergence.cc sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h
+    sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
+    sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/goals.cc
+    sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc
+    sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc
+    sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc
+    sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc
+    sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h
+    sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h
+    sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h
+    sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h
+    sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h
+    sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc
+    sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc sim/member/administrator.h
+    sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h sim/member/bad_requests.cc
+    sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h sim/member/command_line.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h
+    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
+    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
+    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
+    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
+    sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
+    sim/member/request_generator.cc sim/member/request_generator.h sim/member/restore_command.cc
     sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
     sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
     sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
@@ -952,7 +955,7 @@ lockstep_library(lockstep.sim.shrink.shrink
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
 lockstep_library(lockstep.traces.readers
   DIRECTORY traces
-  SOURCES diff.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
+  SOURCES diff.cc groups.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
     lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
@@ -1158,22 +1161,23 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.sim)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc command_line.cc context.cc damage.cc etcd_wal.cc
-    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc operator.cc
-    procedure.cc process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc simulation.cc
-    stalled_client.cc typed_clients.cc typed_errands.cc typed_leases.cc typed_registers.cc visitors.cc watcher.cc
-    workload.cc zookeeper_clients.cc zookeeper_import.cc
+  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc command_line.cc context.cc
+    damage.cc etcd_wal.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc
+    nemesis.cc operator.cc procedure.cc process.cc request_generator.cc restore_command.cc rpc_response.cc run.cc
+    simulated_node.cc simulation.cc stalled_client.cc typed_clients.cc typed_errands.cc typed_leases.cc
+    typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
     lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
     lockstep.runtime.memory.memory lockstep.runtime.recording.recording lockstep.runtime.runtime
-    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.service.service lockstep.server.http.http
-    lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
-    lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
-    lockstep.sim.full.wires lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
-    lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.gateway.json_gateway
+    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.kv.kv
+    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.settings
+    lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner lockstep.sim.full.wires
+    lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.sim
+    lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc

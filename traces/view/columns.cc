@@ -63,15 +63,16 @@ void Columns::Take(const proto::Record& record) {
   switch (record.content_case()) {
     case proto::Record::kStart: {
       const proto::Start& start = record.start();
-      const int event = AddEvent(record, EventKind::kStart, start.node().number());
-      TakeState(event, start.node().number(), start.state());
-      TakeWrites(event, start.node().number(), start.effects(), start.effects_size());
+      const uint32_t node = start.server() != 0 ? start.server() : start.node().number();
+      const int event = AddEvent(record, EventKind::kStart, node);
+      TakeState(event, node, start.state());
+      TakeWrites(event, node, start.effects(), start.effects_size());
       return;
     }
     case proto::Record::kStep:
       return TakeStep(record);
     case proto::Record::kCrash: {
-      const uint32_t node = record.crash().node().number();
+      const uint32_t node = narrator_.ServerOf(record.group(), record.crash().node());
       const int event = AddEvent(record, EventKind::kCrash, node);
       StateColumns& s = states[node];
       s.event.push_back(event);
@@ -118,7 +119,7 @@ int Columns::AddEvent(const proto::Record& record, EventKind kind, uint32_t node
 void Columns::TakeStep(const proto::Record& record) {
   const proto::Step& step = record.step();
   steps = step.step();
-  const uint32_t node = step.node().number();
+  const uint32_t node = narrator_.ServerOf(record.group(), step.node());
   const auto kind = static_cast<EventKind>(std::max(0, step.input().event_case() - 3));
   const int event = AddEvent(record, kind, node);
   SetConcern(step.state().term(), 1, 0);
@@ -203,9 +204,11 @@ void Columns::TakeNetwork(const proto::Record& record) {
   const EventKind kind = lost                                       ? EventKind::kLost
                          : network.fate() == proto::FATE_DUPLICATED ? EventKind::kDuplicated
                                                                     : EventKind::kSend;
-  const int event = AddEvent(record, kind, message.source().number());
+  const uint32_t source = narrator_.ServerOf(record.group(), message.source());
+  const uint32_t dest = narrator_.ServerOf(record.group(), message.dest());
+  const int event = AddEvent(record, kind, source);
   Concern(message);
-  nodes.insert(message.dest().number());
+  nodes.insert(dest);
   if (lost) {
     if (const int open = FindOpen(network.id()); open >= 0) {
       messages.end[static_cast<size_t>(open)] = event;
@@ -217,8 +220,8 @@ void Columns::TakeNetwork(const proto::Record& record) {
   open_messages_[network.id()].push_back(static_cast<int>(messages.from.size()));
   messages.begin.push_back(event);
   messages.end.push_back(-1);
-  messages.from.push_back(message.source().number());
-  messages.to.push_back(message.dest().number());
+  messages.from.push_back(source);
+  messages.to.push_back(dest);
   messages.kind.push_back(KindOf(message));
   messages.fate.push_back(0);
 }

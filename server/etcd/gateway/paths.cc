@@ -84,4 +84,9 @@ std::string_view MethodAt(std::string_view path_without_version) {
   return found == std::end(kPaths) ? "" : found->method;
 }
 
+std::string_view GatewayPathOf(std::string_view method) {
+  const auto* const found = std::ranges::find(kPaths, method, &Path::method);
+  return found == std::end(kPaths) ? "" : found->path;
+}
+
 }  // namespace lockstep::runtime

@@ -13,6 +13,9 @@ std::optional<std::string_view> WithoutVersion(std::string_view path);
 // The full name of the method ("etcdserverpb.KV.Range"), or empty.
 std::string_view MethodAt(std::string_view path_without_version);
 
+// Returns the first path of the method with this full name, without the version, or an empty string.
+std::string_view GatewayPathOf(std::string_view method);
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_SERVER_ETCD_GATEWAY_PATHS_H_

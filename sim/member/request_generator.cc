@@ -1,0 +1,129 @@
+#include "sim/member/request_generator.h"
+
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "core/check.h"
+#include "kvsm/api/auth.pb.h"
+#include "kvsm/api/cluster.pb.h"
+#include "kvsm/api/election.pb.h"
+#include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/api/lock.pb.h"
+#include "kvsm/api/maintenance.pb.h"
+#include "kvsm/api/watch.pb.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+
+class FieldDrawer {
+ public:
+  FieldDrawer(Choices& choices, int64_t revision) : choices_(choices), revision_(revision) {}
+
+  void Fill(google::protobuf::Message& message, int depth) {
+    const google::protobuf::Descriptor& type = *message.GetDescriptor();
+    // A message with many options is seldom valid, so most have few.
+    const uint64_t odds = OneOf({8, 3, 2});
+    for (int i = 0; i < type.field_count(); ++i) {
+      const FieldDescriptor& field = *type.field(i);
+      if (field.message_type() != nullptr && depth == kDepthMax) continue;
+      if (const auto* const choice = field.containing_oneof()) {
+        if (field.index_in_oneof() == 0 && !OneIn(16))
+          Set(message, *choice->field(Below(choice->field_count())), depth);
+      } else if (field.is_repeated()) {
+        for (int count = Below(3); count > 0; --count) Set(message, field, depth);
+      } else if (IsEssential(field) ? !OneIn(16) : OneIn(odds)) {
+        Set(message, field, depth);
+      }
+    }
+  }
+
+ private:
+  static constexpr int kDepthMax = 4;
+
+  static bool IsEssential(const FieldDescriptor& field) {
+    return field.index() == 0 || field.name() == "key" || field.name() == "value" || field.name() == "ID";
+  }
+
+  int Below(int bound) { return static_cast<int>(choices_.Below(bound)); }
+  bool OneIn(uint64_t odds) { return choices_.Below(odds) == odds - 1; }
+  template <typename T>
+  T OneOf(std::initializer_list<T> values) {
+    return values.begin()[choices_.Below(values.size())];
+  }
+
+  // The keys sort after those of all other clients, so a range without an end covers none of theirs.
+  std::string DrawText(const FieldDescriptor& field) {
+    if (field.type() == FieldDescriptor::TYPE_STRING) return OneOf({"visitor", "2", "a \"b\"\n\u00e9"});
+    if (field.name() == "range_end") return OneOf<std::string>({std::string(1, '\0'), "~b", "~c", "~a"});
+    if (field.name() == "value") return std::string(OneOf<size_t>({1, 2, 300}), OneOf({'v', '\0', '\xff'}));
+    return OneOf<std::string>({"~a", "~b", "~a/7001", std::string("~b\0\xff", 4)});
+  }
+
+  int64_t DrawNumber(const FieldDescriptor& field) {
+    if (OneIn(12)) return OneOf<int64_t>({-1, INT64_MAX, INT64_MIN});
+    if (absl::StrContains(field.name(), "rev")) return revision_ + choices_.Between(-6, 1);
+    if (field.name() == "lease" || absl::EndsWith(field.name(), "ID")) return OneOf({0x7001, 0x7002});
+    return choices_.Between(1, 3);
+  }
+
+  void Set(google::protobuf::Message& message, const FieldDescriptor& field, int depth) {
+    const google::protobuf::Reflection& access = *message.GetReflection();
+    const bool adds = field.is_repeated();
+    switch (field.cpp_type()) {
+      case FieldDescriptor::CPPTYPE_MESSAGE:
+        return Fill(adds ? *access.AddMessage(&message, &field) : *access.MutableMessage(&message, &field), depth + 1);
+      case FieldDescriptor::CPPTYPE_STRING:
+        return adds ? access.AddString(&message, &field, DrawText(field))
+                    : access.SetString(&message, &field, DrawText(field));
+      case FieldDescriptor::CPPTYPE_ENUM: {
+        const int known = field.enum_type()->value_count();
+        const int value = OneIn(16) ? known : Below(known);
+        return adds ? access.AddEnumValue(&message, &field, value) : access.SetEnumValue(&message, &field, value);
+      }
+      case FieldDescriptor::CPPTYPE_BOOL:
+        return access.SetBool(&message, &field, true);
+      case FieldDescriptor::CPPTYPE_UINT64:
+        return access.SetUInt64(&message, &field, DrawNumber(field));
+      default:
+        LOCKSTEP_CHECK(field.cpp_type() == FieldDescriptor::CPPTYPE_INT64);
+        return access.SetInt64(&message, &field, DrawNumber(field));
+    }
+  }
+
+  Choices& choices_;
+  const int64_t revision_;
+};
+
+}  // namespace
+
+const google::protobuf::MethodDescriptor& DrawMethod(Choices& choices) {
+  // Each type stands for the service in its file. The KV service, which has the most options, is drawn most often.
+  static const std::vector<const google::protobuf::Descriptor*> kTypes = {
+      etcdserverpb::RangeRequest::descriptor(),      etcdserverpb::PutRequest::descriptor(),
+      etcdserverpb::TxnRequest::descriptor(),        etcdserverpb::DeleteRangeRequest::descriptor(),
+      etcdserverpb::LeaseGrantRequest::descriptor(), etcdserverpb::WatchRequest::descriptor(),
+      etcdserverpb::AuthEnableRequest::descriptor(), etcdserverpb::MemberAddRequest::descriptor(),
+      etcdserverpb::AlarmRequest::descriptor(),      v3lockpb::LockRequest::descriptor(),
+      v3electionpb::CampaignRequest::descriptor()};
+  const google::protobuf::ServiceDescriptor& service = *kTypes[choices.Below(kTypes.size())]->file()->service(0);
+  return *service.method(static_cast<int>(choices.Below(service.method_count())));
+}
+
+std::unique_ptr<google::protobuf::Message> NewMessage(const google::protobuf::Descriptor& type) {
+  return std::unique_ptr<google::protobuf::Message>(
+      google::protobuf::MessageFactory::generated_factory()->GetPrototype(&type)->New());
+}
+
+std::unique_ptr<google::protobuf::Message> DrawMessage(Choices& choices, const google::protobuf::Descriptor& type,
+                                                       int64_t revision) {
+  std::unique_ptr<google::protobuf::Message> message = NewMessage(type);
+  FieldDrawer(choices, revision).Fill(*message, 0);
+  return message;
+}
+
+}  // namespace lockstep::sim::member
