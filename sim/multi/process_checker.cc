@@ -144,7 +144,10 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
   // Skip this check while a snapshot is being installed, because ListMissing then also returns the chunks of object
   // data that the replica has yet to fetch for that snapshot.
   if (!state.incoming.has_value()) {
-    for (const runtime::DataReference& entry : packs.ListMissing(1)) fail(entry, "the log or a snapshot");
+    for (const runtime::DataReference& entry : packs.ListMissing(SIZE_MAX)) {
+      // The replaced state's pins are released in the background, so the chunks that made room may still be listed.
+      if (entry.position.index > record.makes_room_for) fail(entry, "the log or a snapshot");
+    }
   }
   for (uint32_t key = 0; key < context_.world.scenario.keys; ++key) {
     for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
