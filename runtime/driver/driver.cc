@@ -18,6 +18,7 @@ namespace {
 
 // The log rests when no commit has ended for so long.
 constexpr int64_t kRestMicros = 10'000;
+constexpr int64_t kElectionTimeoutsPerSnapshotRetry = 10;
 
 std::unique_ptr<DataLog> MakeDataLog(const Host& host, const StoredLog& stored) {
   if (host.machine.data() == nullptr) return nullptr;
@@ -329,6 +330,19 @@ void Driver::TakeInput(Queued&& queued) {
     }
     // Only leaders send any. They say which with each heartbeat.
     if (state_.role != Role::kLeader) snapshotter_.Retain({});
+  }
+  // An idle node writes no log, so only a snapshot that succeeds can end the error of one that has failed.
+  const auto* const taken = std::get_if<input::SnapshotTaken>(&input_.event);
+  if (taken != nullptr && !storage_.ok() && !state_.storage.failing && !applier_.is_full() && !snapshotter_.restoring()) {
+    if (taken->ok) {
+      OnStorage(absl::OkStatus());
+    } else {
+      // All retries of one period are due at its end, so they lead to one attempt.
+      const int64_t period = kElectionTimeoutsPerSnapshotRetry * options_.election_timeout_micros;
+      host_.scheduler.RunAfter(period - input_.now.micros % period, lifetime_.Guard([this] {
+        if (!storage_.ok() && !state_.storage.failing) TakeSnapshot();
+      }));
+    }
   }
   input_payloads_.clear();
   if (std::holds_alternative<input::QuorumCheckTimeout>(input_.event)) HandOverIfUnfit();

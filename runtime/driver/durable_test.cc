@@ -226,6 +226,19 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
   }
 }
 
+TEST_F(DurableTest, AnIdleNodeIsHealthyAgainOnceItCanWriteItsSnapshot) {
+  Make(1, /*in_memory=*/{1});
+  Put(3);
+  cluster->disk(1).sync_fails = true;
+  cluster->disk(1).sync_fails_in = "snapshots";
+  cluster->driver(1).TakeSnapshot();
+  cluster->clock().Advance(30'000'000);
+  EXPECT_FALSE(cluster->driver(1).storage().ok());
+  cluster->disk(1).sync_fails = false;
+  cluster->clock().Advance(30'000'000);
+  EXPECT_EQ(cluster->driver(1).storage(), absl::OkStatus());
+}
+
 TEST_F(DurableTest, ALeaderThatCannotWriteAFollowersSnapshotHandsOver) {
   Make(3, /*in_memory=*/{3});
   cluster->Stop(3);
