@@ -265,6 +265,7 @@ TEST_F(CheckpointTest, ACrashLeavesAllOrNothing) {
     MemoryEntropy entropy(draw);
     receiver.disk.Crash([&entropy] { return entropy.Draw() % 2 == 0; });
     receiver.Open();
+    receiver.store->DropBefore(receiver.store->current()->last_included.index);
     RunAll();
     const bool is_new = receiver.store->current()->last_included.index == 7;
     EXPECT_EQ(receiver.Files(), is_new ? texts : std::vector<std::string>());
@@ -561,6 +562,8 @@ RC_GTEST_PROP(SnapshotStorePropertyTest, ACrashLeavesTheOldOneOrTheNewOne, ()) {
   const auto content = node.Content();
   RC_ASSERT(content.ok());
   RC_ASSERT(*content == new_text || (!told && *content == old_text));
+  node.store->DropBefore(node.store->current()->last_included.index);
+  clock.Advance(1'000'000);
   RC_ASSERT(node.files->List("snapshots")->size() == 1u);
 }
 
