@@ -60,7 +60,10 @@ class FieldDrawer {
   std::string DrawText(const FieldDescriptor& field) {
     if (field.type() == FieldDescriptor::TYPE_STRING) return OneOf({"visitor", "2", "a \"b\"\n\u00e9"});
     if (field.name() == "range_end") return OneOf<std::string>({std::string(1, '\0'), "~b", "~c", "~a"});
-    if (field.name() == "value") return std::string(OneOf<size_t>({1, 2, 300}), OneOf({'v', '\0', '\xff'}));
+    if (field.name() == "value") {
+      const char byte = OneOf({'v', '\0', '\xff'});
+      return std::string(OneOf<size_t>({1, 2, 300}), byte);
+    }
     return OneOf<std::string>({"~a", "~b", "~a/7001", std::string("~b\0\xff", 4)});
   }
 
