@@ -384,7 +384,8 @@ TEST(RealFiles, AFailedReadIsNeitherDamageNorTheEndOfAFile) {
 
 TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
   std::map<std::string, int> warnings;
-  for (uint64_t seed = 0; seed < 300; ++seed) {
+  // With the seeds 838 and 1081, the digest stops matching at the start of an epoch only because a snapshot is fuzzy.
+  for (uint64_t seed = 800; seed < 1100; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937_64 random(seed);
     const Ensemble ensemble = DrawEnsemble(3, [&random](uint64_t bound) { return random() % bound; });

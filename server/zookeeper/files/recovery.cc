@@ -256,29 +256,30 @@ class Recovery {
     result_.last_zxid = last_of_epoch_[EpochOf(zxid)] = zxid;
     ++result_.replayed_transactions;
     if (zxid - 1 != previous && EpochOf(zxid) != EpochOf(previous)) epoch_start_ = zxid;
-    return CheckDigest(transaction);
+    CheckDigest(transaction, path);
+    return absl::OkStatus();
   }
 
-  // Compares the transaction's digest with the tree's. A digest that stops matching at the start of an epoch is an
-  // error: the end of the previous epoch is missing, which the zxids alone cannot show. Other mismatches are not
-  // errors. They are normal during the replay over a fuzzy snapshot, and even after that ZooKeeper only logs them.
-  absl::Status CheckDigest(const Transaction& transaction) {
+  // Compares the transaction's digest with the tree's. A digest that stops matching at the start of an epoch suggests a
+  // gap: the end of the previous epoch is missing, which the zxids alone cannot show. A later match refutes that,
+  // because mismatches are normal during the replay over a fuzzy snapshot. ZooKeeper only logs any other mismatch.
+  void CheckDigest(const Transaction& transaction, const std::string& path) {
     if (!transaction.digest.has_value()) {
       if (!transaction.changes.empty() || transaction.closes_session) matches_digest_ = false;
-      return absl::OkStatus();
+      return;
     }
     const std::optional<Zxid> epoch_start = std::exchange(epoch_start_, std::nullopt);
     const bool matched = std::exchange(matches_digest_, *transaction.digest == result_.tree.digest());
     if (matches_digest_) {
       mismatch_since_.reset();
       unexplained_gap_.reset();
-    } else if (matched && epoch_start.has_value() && !options_.skip_digest_check) {
-      return absl::DataLossError(absl::StrCat("ZooKeeper's digest shows that transactions before zxid ",
-                                              Hex(*epoch_start), " are missing", kSkipAdvice));
-    } else if (!mismatch_since_.has_value()) {
-      mismatch_since_ = transaction.zxid;
+      return;
     }
-    return absl::OkStatus();
+    if (!mismatch_since_.has_value()) mismatch_since_ = transaction.zxid;
+    if (matched && epoch_start.has_value() && !unexplained_gap_.has_value()) {
+      unexplained_gap_ = absl::StrCat(path, ": ZooKeeper's digest shows that transactions before zxid ",
+                                      Hex(*epoch_start), " are missing");
+    }
   }
 
   const FileSystem& file_system_;
