@@ -106,7 +106,7 @@ check_no_dpkg() {
 # of the OCI image, and the simulator must give the same results as the default build.
 check_static() {
   local packages="$root/.build/packages"
-  install_debian dnsmasq-base strace
+  install_debian dnsmasq-base etcd-client iproute2 openssl strace
   "$root/run" package
   mkdir oci
   tar -xf "$packages"/*.oci.tar -C oci
