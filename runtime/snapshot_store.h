@@ -76,6 +76,11 @@ class SnapshotStore {
   // Whoever is being sent it is sent all of it.
   virtual void DropBefore(Index /*index*/) {}
 
+  // Ties the store to one group among all that have the same ids. `origin` returns that group's random identity, or 0
+  // while it is unknown, and is called here and by Take. Errors: FailedPrecondition if another group has taken the
+  // current snapshot.
+  virtual absl::Status Bind(const std::function<uint64_t()>& /*origin*/) { return absl::OkStatus(); }
+
   // ---- Checkpoints. By default the store takes none.
 
   virtual bool takes_checkpoints() const { return false; }

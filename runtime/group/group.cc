@@ -257,6 +257,12 @@ absl::Status Group::StartDriver() {
   rollback_detector_ = std::make_unique<RollbackDetector>(
       detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
                                             .news = [this](const absl::Status& news) { relay_->OnFounding(news); }});
+  const absl::Status bound =
+      snapshots_->Bind([this] { return rollback_detector_->Origin(options_.id, founder_->record()); });
+  if (!bound.ok()) {
+    rollback_detector_.reset();
+    return NamingDirectory(options_, bound);
+  }
   MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*rollback_detector_) : *rollback_detector_;
   auto driver = Driver::Start({host_.clock, host_.scheduler, host_.entropy, host_.files, *log_, snapshots,
                                parts_->machine, sender, parts_->machine_files, host_.shared},

@@ -99,6 +99,33 @@ TEST_F(IdentityTest, ASoleFounderThatLostItsDiskStopsWhenTheOthersReachIt) {
   EXPECT_TRUE(absl::IsDataLoss(TryStart(4)));
 }
 
+TEST_F(IdentityTest, AFounderAndAJoinerRefuseTheSnapshotsOfAClusterWithTheSameIds) {
+  const auto run_cluster = [this] {
+    StartSoleFounder();
+    clock_.Advance(3 * kSecond);
+    Join(4, 5);
+    EXPECT_EQ(Put(4), absl::OkStatus());
+    clock_.Advance(kSecond);
+    for (const uint32_t number : {4, 5}) At(number).TakeSnapshot();
+    clock_.Advance(2 * kSecond);
+    processes_.clear();
+  };
+  run_cluster();
+  DiskFaults no_faults;
+  const auto twins = std::exchange(disks_, {});
+  run_cluster();
+  for (const uint32_t number : {4, 5}) {
+    const std::string path = "snapshots/" + MemoryFiles(disks_[number], clock_, no_faults).List("snapshots")->back();
+    const std::string own = disks_[number].Content(path);
+    disks_[number].SetContent(path, twins.at(number).Content(path));
+    EXPECT_THAT(std::string(TryStart(number).message()), testing::HasSubstr("another cluster or group with the same"));
+    disks_[number].SetContent(path, own);
+    Start(number);
+  }
+  clock_.Advance(5 * kSecond);
+  EXPECT_EQ(Read(5, "k").reply, "v");
+}
+
 TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);

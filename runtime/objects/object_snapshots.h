@@ -40,6 +40,8 @@ class ObjectSnapshots final : public SnapshotStore {
   void Install(const Snapshot& snapshot, Completion done) override;
   void ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) override;
   void Retain(const std::vector<LogPosition>& in_use) override { store_.Retain(in_use); }
+  absl::Status Bind(const std::function<uint64_t()>& origin) override { return store_.Bind(origin); }
+  void DropBefore(Index index) override { store_.DropBefore(index); }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenCurrent() override { return store_.OpenCurrent(); }
 
   // Keeps the chunks of the snapshot at `index` pinned for a few fetch timeouts, because a peer is receiving it.

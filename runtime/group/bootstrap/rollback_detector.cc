@@ -65,13 +65,23 @@ void RollbackDetector::Load() {
                                                  stored.status().message(), "); it learns that from them again"));
 }
 
+// An earlier release may have left the roster of a former cluster in this directory.
+bool RollbackDetector::IsOfFormerCluster(NodeId self, const FoundingRecord& founding) const {
+  const DiskId own = roster_.Find(self).identity.value;
+  return founding.disk != 0 && own != 0 && own != founding.disk;
+}
+
+uint64_t RollbackDetector::Origin(NodeId self, const FoundingRecord& founding) const {
+  if (roster_.group == 0 || IsOfFormerCluster(self, founding)) return roster::GroupIdentityOf(founding.disks);
+  return (roster_.group & roster::kChosenByLeader) != 0 || roster_.replaces ? 0 : roster_.group;
+}
+
 void RollbackDetector::Guard(const Guarded& guarded) {
   const State& state = host_.state();
   const FoundingRecord& founding = guarded.founding;
   roster::Identity own = roster_.Find(state.id).identity;
   if (founding.disk != 0) {
-    // An earlier release may have left the roster of a former cluster in this directory.
-    if (own.value != 0 && own.value != founding.disk) roster_ = {};
+    if (IsOfFormerCluster(state.id, founding)) roster_ = {};
     own = {founding.disk, false};
   } else if (own.value == 0) {
     own = {std::max<DiskId>(1, guarded.entropy.Draw()), true};
@@ -186,7 +196,7 @@ void RollbackDetector::LearnAsLeader() {
     replicas[member] = roster_.Find(member).identity.value;
     if (replicas[member] == 0) return;
   }
-  roster_.group = roster::GroupIdentityOf(replicas);
+  roster_.group = roster::GroupIdentityOf(replicas) | roster::kChosenByLeader;
   unsaved_ = true;
 }
 

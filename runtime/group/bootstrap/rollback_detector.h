@@ -62,6 +62,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   RollbackDetector(const RollbackDetector&) = delete;
   RollbackDetector& operator=(const RollbackDetector&) = delete;
 
+  // Returns the identity that the founders gave the group, or 0 if `self` does not know it. It works before Guard too.
+  uint64_t Origin(NodeId self, const FoundingRecord& founding) const;
   // Gives this node its identity, and passes the admitted peers' messages to the driver from now on. Call it in the
   // task that has constructed this object and started the driver. Without it, only positions are compared.
   void Guard(const Guarded& guarded);
@@ -93,6 +95,7 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   void LoseContact(NodeId peer) override;
   bool Admits(NodeId peer);
   bool Passes(NodeId peer, const Message& message);
+  bool IsOfFormerCluster(NodeId self, const FoundingRecord& founding) const;
   void Load();
   void Poll();
   void LearnAsLeader();

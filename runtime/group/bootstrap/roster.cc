@@ -94,7 +94,7 @@ uint64_t GroupIdentityOf(const std::map<NodeId, DiskId>& replicas) {
   if (replicas.empty()) return 0;
   uint64_t hash = 0;
   for (const auto& [node, identity] : replicas) hash = (hash ^ (hash >> 32) ^ identity) * 0x9e3779b97f4a7c15;
-  return std::max<uint64_t>(hash, 1);
+  return std::max<uint64_t>(hash & ~kChosenByLeader, 1);
 }
 
 AcknowledgedPosition PositionOf(const State& state) {
@@ -161,8 +161,10 @@ bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs) {
   if (sender.seen == AcknowledgedPosition()) return false;
   bool changed = Record(mine, source, sender.identity, sender.seen);
   changed = RecordSighting(mine.members[source].sighting, sender.sighting) || changed;
-  // Members that know each other have different group identities only if two leaders have migrated their group.
-  if (theirs.group != 0 && (mine.group == 0 || theirs.group < mine.group)) {
+  // Members that know each other have different group identities only if a leader has chosen one, or if a sole
+  // founder has replaced its disk.
+  const bool yields = mine.replaces || ((mine.group & kChosenByLeader) != 0 && theirs.group < mine.group);
+  if (theirs.group != 0 && theirs.group != mine.group && (mine.group == 0 || (yields && !theirs.replaces))) {
     mine.group = theirs.group;
     changed = true;
   }

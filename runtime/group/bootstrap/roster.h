@@ -77,6 +77,9 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
+// This bit marks a group identity that a leader has chosen. Unlike the founders' identity, it may be chosen again.
+inline constexpr uint64_t kChosenByLeader = uint64_t{1} << 63;
+
 struct Roster {
   uint64_t group = 0;     // Holds the group's random identity, or 0 while it is unknown.
   bool replaces = false;  // The operator lets the owner take the place of a lost disk (`unsafe_may_vote_twice`).

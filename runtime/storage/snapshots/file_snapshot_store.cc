@@ -153,6 +153,7 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
       found->image_bytes = checkpoint_->bytes();
       parts = found->checkpoint->prefix();
     }
+    found_origin_ = header.origin;
     current_ = Snapshot{*newest, header.configuration, found->image_bytes};
     // Its name may not be on the disk yet: the process that gave it may have ended before. Nothing may be built on it,
     // and no older one be removed, until it is.
@@ -170,6 +171,18 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     if (absl::Status status = files_.Remove(path); !status.ok()) return status;
     removed_.push_back(name);
   }
+  return absl::OkStatus();
+}
+
+absl::Status FileSnapshotStore::Bind(const std::function<uint64_t()>& origin) {
+  const uint64_t own = origin();
+  if (current_.has_value() && own != 0 && found_origin_ != 0 && found_origin_ != own) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        PathOf(current_->last_included),
+        " was taken in another cluster or group with the same ids. Move it away, and put this member's own snapshot "
+        "back if it is missing. To use the other cluster's data, restore a backup of it"));
+  }
+  origin_ = origin;
   return absl::OkStatus();
 }
 
@@ -195,7 +208,8 @@ void FileSnapshotStore::Take(LogPosition last_included, const ConfigurationEntry
 }
 
 void FileSnapshotStore::OpenWriter() {
-  const ImageHeader header = HeaderOf(taking_->snapshot);
+  ImageHeader header = HeaderOf(taking_->snapshot);
+  header.origin = origin_();
   auto made = std::make_shared<std::shared_ptr<ImageWriter>>();
   files_.RunInBackground(
       [&files = files_, path = PartPath("taking"), header, made] {

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_FILE_SNAPSHOT_STORE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_FILE_SNAPSHOT_STORE_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -45,6 +46,7 @@ class FileSnapshotStore final : public SnapshotStore {
   }
   void Retain(const std::vector<LogPosition>& in_use) override;
   void DropBefore(Index index) override;
+  absl::Status Bind(const std::function<uint64_t()>& origin) override;
   bool takes_checkpoints() const override { return true; }
   Snapshot Offer(LogPosition last_included, const ConfigurationEntry& configuration,
                  std::shared_ptr<const Checkpoint> checkpoint) override;
@@ -100,6 +102,8 @@ class FileSnapshotStore final : public SnapshotStore {
   Files& files_;
   const SnapshotStoreOptions options_;
   Lifetime lifetime_;
+  std::function<uint64_t()> origin_ = [] { return uint64_t{0}; };
+  uint64_t found_origin_ = 0;  // Holds the origin of the snapshot that Open has found.
   std::optional<Snapshot> current_;
   std::shared_ptr<const CheckpointImage> checkpoint_;  // The current one, if it is none that lies in one file.
   std::map<Position, Kept> open_;                      // Opened when first read.

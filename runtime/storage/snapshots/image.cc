@@ -14,6 +14,8 @@ namespace {
 constexpr std::string_view kMagic = "LKSTPSNP";
 constexpr uint32_t kConfigurationBytesMax = 1 << 20;
 constexpr size_t kWriteBytes = 1 << 20;
+// The origin precedes the configuration as the protobuf field 15 of type fixed64, which earlier releases skip.
+constexpr char kOriginTag = 15 << 3 | 1;
 
 absl::Status DamagedAt(const std::string& path, uint64_t offset, std::string_view what) {
   return absl::DataLossError(absl::StrCat(path, ", offset ", offset, ": ", std::string(what)));
@@ -27,7 +29,9 @@ uint32_t BlockCrc(uint64_t content_before, std::string_view block) {
 }  // namespace
 
 void AppendImageHeader(std::string& image, uint32_t version, const ImageHeader& header) {
-  const std::string configuration = EncodeConfiguration(header.configuration);
+  std::string configuration;
+  if (header.origin != 0) AppendLittle(configuration += kOriginTag, header.origin);
+  configuration += EncodeConfiguration(header.configuration);
   const size_t begin = image.size();
   image += kMagic;
   AppendLittle(image, version);
@@ -67,6 +71,9 @@ absl::StatusOr<ImageHeader> DecodeImageHeader(std::string_view bytes, const std:
   header.group = LoadLittle<uint64_t>(&bytes[24]);
   header.last_included = {LoadLittle<uint64_t>(&bytes[32]), LoadLittle<uint64_t>(&bytes[40])};
   header.configuration = *std::move(configuration);
+  if (summed.substr(kImageFixedHeaderBytes).starts_with(kOriginTag)) {
+    header.origin = LoadLittle<uint64_t>(&bytes[kImageFixedHeaderBytes + 1]);
+  }
   return header;
 }
 

@@ -27,8 +27,13 @@ struct ImageHeader {
   uint64_t group = 0;
   LogPosition last_included;
   ConfigurationEntry configuration;
+  uint64_t origin = 0;  // Holds the group's random identity, or 0 if the writer did not know it.
 
-  friend bool operator==(const ImageHeader&, const ImageHeader&) = default;
+  // Returns true if both headers name the same snapshot. Its receiver cannot tell whether the writer knew the origin.
+  friend bool operator==(const ImageHeader& a, const ImageHeader& b) {
+    return a.cluster == b.cluster && a.group == b.group && a.last_included == b.last_included &&
+           a.configuration == b.configuration;
+  }
 };
 
 void AppendImageHeader(std::string& image, uint32_t version, const ImageHeader& header);
