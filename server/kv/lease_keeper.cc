@@ -8,6 +8,8 @@ namespace lockstep::kv::internal {
 namespace {
 
 constexpr int64_t kRenewalRetryMicros = 100'000;
+// The client relies on only this much of a TTL, because its clock may run slower than the leader's.
+constexpr int64_t kReliedPercent = 90;
 
 }  // namespace
 
@@ -22,7 +24,7 @@ LeaseKeeper::LeaseKeeper(Caller& caller, const LeaseInfo& lease, int64_t request
 
 void LeaseKeeper::Extend(int64_t requested_micros) {
   const int64_t now = caller_.now();
-  expiry_micros_ = requested_micros + ttl_micros_;
+  expiry_micros_ = requested_micros + ttl_micros_ / 100 * kReliedPercent;
   expiry_timer_.Set(expiry_micros_ - now,
                     [this] { Abort(absl::DeadlineExceededError("the lease could not be renewed in time")); });
   renewal_timer_.Set(requested_micros + ttl_micros_ / 3 - now, [this] { Renew(); });
