@@ -26,6 +26,7 @@
 #include "cli/campaign_report.h"
 #include "cli/campaign_shard.h"
 #include "cli/campaign_summary.h"
+#include "cli/hang_guard.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
 #include "cli/progress.h"
@@ -189,7 +190,11 @@ int Fuzz(const Program& program, const Arguments& arguments, const std::vector<s
                        .progress = [&line](const Progress& progress) { line.Show(progress); }};
   // If a checkpoint fails, the campaign goes on, because a later one may succeed.
   if (is_resumable) options.checkpoint = [&arguments](const ShardResult& so_far) { Save(arguments, so_far); };
-  const ShardResult result = RunShard(program, *start, options, Interrupted());
+  // A user's program has its own watchdog (cli/isolation).
+  constexpr int kHangCpuMillis = 30'000;
+  Program guarded = program;
+  if (!program.is_own) guarded.recorder.run = GuardAgainstHangs(program.recorder.run, kHangCpuMillis);
+  const ShardResult result = RunShard(guarded, *start, options, Interrupted());
   line.Clear();
   const bool is_saved = Save(arguments, result);
   if (is_resumable && is_saved) std::fprintf(stderr, "Result: %s\n", arguments.result.c_str());

@@ -5,27 +5,24 @@
 namespace lockstep::sim {
 namespace {
 
-// sim/process and its network inject these faults, so both the member and the multi stack have them.
+// Both the member and the multi stack have these faults.
 constexpr std::array kOfProcesses = {
     Fault::kLoss,         Fault::kDelay,       Fault::kHalfOpen,      Fault::kSplitRead,      Fault::kPartition,
     Fault::kOneWay,       Fault::kPartial,     Fault::kIsolateLeader, Fault::kCrash,          Fault::kCrashLeader,
     Fault::kCrashAll,     Fault::kCrashAtFile, Fault::kShutdown,      Fault::kCrashAtStartup, Fault::kLoseUnsynced,
     Fault::kTornWrite,    Fault::kSlowDisk,    Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
     Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
-    Fault::kClockJump};
+    Fault::kClockJump, Fault::kWipe, Fault::kMembership, Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy, Fault::kClientRestart};
 
-// The nemeses of those two stacks also inject these faults of other stacks.
-constexpr std::array kSharedWithMembers = {Fault::kWipe, Fault::kMembership, Fault::kLostFile};
-constexpr std::array kSharedWithGroups = {
-    Fault::kWipe,      Fault::kMembership, Fault::kTransfer,         Fault::kSnapshot, Fault::kDamagedBlock,
-    Fault::kOlderCopy, Fault::kApplyStall, Fault::kMachineException, Fault::kBackup,   Fault::kClientRestart};
+// The multi stack also has these faults of other stacks.
+constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fault::kDamagedBlock, Fault::kApplyStall, Fault::kMachineException, Fault::kBackup};
 
 }  // namespace
 
 bool FaultRow::known(Stack stack) const {
   const auto is_in = [this](const auto& faults) { return std::ranges::find(faults, fault) != faults.end(); };
   if (stack == Stack::kMulti) return servers == Servers::kGroups || is_in(kOfProcesses) || is_in(kSharedWithGroups);
-  if (stack == Stack::kMember) return servers == Servers::kMembers || is_in(kOfProcesses) || is_in(kSharedWithMembers);
+  if (stack == Stack::kMember) return servers == Servers::kMembers || is_in(kOfProcesses);
   if (servers == Servers::kGroups || servers == Servers::kMembers) return false;
   if (servers == Servers::kEmbedders) return stack == Stack::kFull;
   return servers == Servers::kAll || (servers == Servers::kBareCores) == (stack == Stack::kCore);

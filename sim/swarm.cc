@@ -293,6 +293,8 @@ void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenari
   scenario.options.pre_vote = scenario.options.check_quorum = true;
   MaybeAdd(choices, options, {Fault::kCrashAtCleanup, Fault::kLoseUnsynced, Fault::kTornWrite}, scenario);
   MaybeAdd(choices, options, {Fault::kMembership, Fault::kGroupChange, Fault::kReusedId}, scenario);
+  static constexpr Fault kFileMistakes[] = {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy};
+  MaybeAdd(choices, options, {OneOf(choices, kFileMistakes)}, scenario);
   for (const FaultRow& row : FaultTable()) {
     if (!row.known(Stack::kMulti)) scenario.fault_ppm[row.fault] = 0;
   }

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/machine.h"
 #include "server/etcd/gateway/paths.h"
-#include "sim/member/request_generator.h"
 #include "sim/member/workload.h"
+#include "sim/service/request_generator.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -79,7 +79,7 @@ void CarelessClients::Send(const Host& host) {
   call->lacks_permissions = call->user != kRoot && host.is_ready() && host.store()->auth().enabled();
   Api::Requests requests;
   for (int64_t count = choices.Between(1, drawn.client_streaming() ? 4 : 1); count > 0; --count) {
-    call->requests.push_back(DrawMessage(choices, *drawn.input_type(), cluster.newest_revision));
+    call->requests.push_back(DrawMessage(choices, *drawn.input_type(), {.revision = cluster.newest_revision}));
     requests.push_back(call->requests.back().get());
   }
 

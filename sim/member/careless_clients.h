@@ -1,5 +1,5 @@
-// CarelessClients sends generated requests (request_generator.h) to any member, as any user or none, several at a time,
-// and cancels some of them. Its checks are those that hold for any request.
+// CarelessClients sends generated requests (sim/service/request_generator.h) to any member, as any user or none,
+// several at a time, and cancels some of them. Its checks are those that hold for any request.
 #ifndef LOCKSTEP_SIM_MEMBER_CARELESS_CLIENTS_H_
 #define LOCKSTEP_SIM_MEMBER_CARELESS_CLIENTS_H_
 

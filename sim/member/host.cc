@@ -9,6 +9,7 @@
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/process.h"
+#include "sim/process/directories.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
@@ -101,6 +102,9 @@ void Host::Shutdown() {
   if (state() == nullptr) return Crash();
   if (std::exchange(is_stopping_, true)) return;
   if (context_.before_shutdown != nullptr) context_.before_shutdown();
+  if (world_.faults_on && !process_->tasks().is_paused() && world_.choices.Below(2) != 0) {
+    process_->tasks().StarveUntil(world_.now + context_.election_micros() / 2, world_.NetworkDelay());
+  }
   process_->tasks().RunAfter(0, [this] {
     program_->server->Shutdown([this] {
       is_exiting_ = true;
@@ -170,7 +174,7 @@ void Host::OnStarted() {
   const runtime::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
   if (damage_.has_value()) {
-    if (damage_->must_be_refused()) return Fail("ForeignCopyRefused", "the member has started" + after);
+    if (must_refuse_damage_) return Fail("ForeignCopyRefused", "the member has started" + after);
     context_.Reach(Goal::kDamageTolerated);
     damage_.reset();
   }
@@ -248,6 +252,9 @@ void Host::RunNextTask() {
 void Host::Observe() {
   if (expectation_ == Expectation::kRefusal) return;
   const State& now = *state();
+  if (now.incoming.has_value() && receiving_callback_ != nullptr) {
+    context_.tasks.RunAfter(0, std::exchange(receiving_callback_, nullptr));
+  }
   const kvsm::Machine& keys = *program_->server->daemon()->machine().state();
   stable_index_ = std::max(stable_index_, std::min(now.commit_index, now.storage.durable_index));
   if (now.commit_index <= stable_index_) {
@@ -288,6 +295,7 @@ bool Host::OnEnded(bool has_crashed) {
   if (damage_.has_value() && failed_starts_ == kStartsWithDamage) {
     context_.Log(number_, "the original files are put back");
     context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
+    if (damage_->fault() != Fault::kLostFile) Erase(*disk_, damage_->path());
     damage_->Undo(*disk_);
     damage_.reset();
   }

@@ -17,8 +17,8 @@
 #include "runtime/memory/memory_files.h"
 #include "sim/member/command_line.h"
 #include "sim/member/context.h"
-#include "sim/member/damage.h"
 #include "sim/member/restore_command.h"
+#include "sim/process/damage.h"
 #include "sim/process/supervisor.h"
 
 namespace lockstep::kvsm {
@@ -66,8 +66,12 @@ class Host final : public Supervisor {
   void ForceNewCluster(ClusterRecord& cluster);
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
-  // Damages the data directory before the next start. After two failed starts the damage is undone.
-  void DamageNextStart(DamageMaker make) { next_damage_ = std::move(make); }
+  // Damages the data directory before the next start. After two failed starts the damage is undone. Unless it
+  // `must_be_refused`, the member may start, provided that it then keeps every guarantee.
+  void DamageNextStart(DamageMaker make, bool must_be_refused) {
+    next_damage_ = std::move(make);
+    must_refuse_damage_ = must_be_refused;
+  }
   // Sets whether the member is expected to exit, and why. The supervisor does not restart it after an expected exit.
   void Expect(Expectation expectation) { expectation_ = expectation; }
   // Changes to the command line apply from the next start on.
@@ -75,6 +79,8 @@ class Host final : public Supervisor {
   const CommandLine& command_line() const { return line_; }
   // Calls `started` in a separate scheduler task whenever a process on this host begins to listen.
   void OnStart(std::function<void()> started) { started_callback_ = std::move(started); }
+  // Calls `receiving` once, in a separate scheduler task, when the member next receives a part of a snapshot.
+  void OnSnapshotArriving(std::function<void()> receiving) { receiving_callback_ = std::move(receiving); }
 
   // ---- Access for application code that embeds the member as a library.
 
@@ -134,6 +140,7 @@ class Host final : public Supervisor {
 
   Context& context_;
   std::function<void()> started_callback_;
+  std::function<void()> receiving_callback_;
   uint64_t generation_ = 0;
 
   // These fields describe the member that Install has set up on this host, whether or not it is running.
@@ -142,6 +149,7 @@ class Host final : public Supervisor {
   RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
+  bool must_refuse_damage_ = false;
   int failed_starts_ = 0;  // Counts the starts that have failed since `damage_` was applied.
   Expectation expectation_ = Expectation::kNone;
   bool has_exited_as_expected_ = false;

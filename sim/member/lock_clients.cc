@@ -41,7 +41,7 @@ void LockClients::Act(Client& client) {
     case Stage::kAcquiring:
       return Acquire(client, *host);
     case Stage::kHolding:
-      return Observe(client, *host);
+      return context_.world.choices.Below(3) == 2 ? Acquire(client, *host) : Observe(client, *host);
     case Stage::kReleasing:
       return Release(client, *host);
   }
@@ -83,7 +83,7 @@ void LockClients::Acquire(Client& client, const Host& host) {
 void LockClients::OnAcquired(Client& client) {
   context_.Log(0, absl::StrCat("lease ", client.lease, " holds ", LockNameOf(*client.cluster)));
   for (const Client& other : clients_) {
-    if (other.cluster != client.cluster || other.stage != Stage::kHolding) continue;
+    if (&other == &client || other.cluster != client.cluster || other.stage != Stage::kHolding) continue;
     context_.world.Fail("LockExclusive", kNoNode,
                         absl::StrCat("the leases ", other.lease, " and ", client.lease, " both hold the lock"));
   }

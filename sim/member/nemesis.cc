@@ -2,11 +2,24 @@
 
 #include <utility>
 
+#include "runtime/storage/wal/record.h"
+#include "runtime/storage/wal/replay.h"
 #include "sim/member/bad_requests.h"
 #include "sim/member/process.h"
 #include "sim/member/stalled_client.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::member {
+namespace {
+
+// An unused segment names no owner. In the place of a used one, it makes the log an older copy of itself.
+bool IsUnusedSegment(const runtime::MemoryDisk& disk, const std::string& path) {
+  if (path.find("/log/log-") == std::string::npos) return false;
+  const auto header = runtime::DecodeSegmentHeader(disk.Content(path).substr(0, runtime::kSegmentHeaderBytes));
+  return !header.ok() || !path.ends_with(runtime::SegmentName(header->segment));
+}
+
+}  // namespace
 
 Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth,
                  ZooKeeperClients& zookeeper)
@@ -31,17 +44,15 @@ void Nemesis::InjectOwnFaults() {
   StallClient();
 }
 
-void Nemesis::Restart(Host& host) { world_.choices.Below(2) == 0 ? host.Crash() : host.Shutdown(); }
-
 void Nemesis::ChangeCommandLines() {
   if (auto* host = static_cast<Host*>(Victim(Fault::kEngineSwitch))) {
     host->command_line().uses_disk_engine = !host->command_line().uses_disk_engine;
-    Restart(*host);
+    host->Stop();
   }
   const auto is_old = [this](const Supervisor& any) { return fleet_[any.number()].command_line().is_old_release; };
   if (auto* host = static_cast<Host*>(Victim(Fault::kVersionChange, is_old))) {
     host->command_line().is_old_release = false;
-    Restart(*host);
+    host->Stop();
   }
 }
 
@@ -68,25 +79,37 @@ void Nemesis::CopyStrangersDirectory() {
 }
 
 void Nemesis::InjectDirectoryFaults() {
-  const auto damage = [this](Fault fault, Host::DamageMaker make) {
+  using runtime::MemoryDisk;
+  const auto damage = [this](Fault fault, Host::DamageMaker make, bool must_be_refused = false) {
     if (!world_.Strikes(fault)) return;
     Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
     if (host == nullptr) return;
-    host->DamageNextStart(std::move(make));
-    Restart(*host);
+    host->DamageNextStart(std::move(make), must_be_refused);
+    host->Stop();
   };
-  damage(Fault::kLostFile, [this](runtime::MemoryDisk& disk) { return Damage::RemoveFile(context_, disk); });
-  damage(Fault::kTruncatedFile, [this](runtime::MemoryDisk& disk) { return Damage::TruncateFile(context_, disk); });
+  const auto draw_path = [this](const MemoryDisk& disk) {
+    return DrawPath(context_, FilesAt(disk, kDataDirectory), 1);
+  };
+  damage(Fault::kLostFile, [=](MemoryDisk& disk) { return Damage(Fault::kLostFile, draw_path(disk), disk, {}); });
+  damage(Fault::kTruncatedFile, [this](MemoryDisk& disk) {
+    return Damage::Truncate(context_, context_.Pick(FilesAt(disk, kDataDirectory)), disk);
+  });
   if (foreign_disk_.has_value()) {
-    damage(Fault::kForeignCopy,
-           [this](runtime::MemoryDisk& disk) { return Damage::MixIn(context_, disk, *foreign_disk_); });
+    const auto mix_in = [this](MemoryDisk& disk) {
+      const std::string part = kDataDirectory + context_.Pick<std::string>({"/member.json", "/member", "/keys"});
+      return Damage(Fault::kForeignCopy, part, disk, *foreign_disk_);
+    };
+    damage(Fault::kForeignCopy, mix_in, /*must_be_refused=*/true);
   }
-  damage(Fault::kForeignCopy, [this](runtime::MemoryDisk& disk) -> std::optional<Damage> {
+  damage(Fault::kForeignCopy, [=, this](MemoryDisk& disk) -> std::optional<Damage> {
     const Host* const peer = fleet_.PickListeningMember();
     if (peer == nullptr) return std::nullopt;
-    return Damage::TakeFromPeer(context_, disk, peer->disk());
+    const std::string path = draw_path(peer->disk());
+    if (IsUnusedSegment(peer->disk(), path)) return std::nullopt;
+    return Damage(Fault::kForeignCopy, path, disk, peer->disk());
   });
   if (world_.Strikes(Fault::kOlderCopy)) operator_.CopyDirectory();
+  if (world_.Strikes(Fault::kOlderCopy)) operator_.RollBackPart();
 }
 
 void Nemesis::StartProcedures() {

@@ -27,8 +27,6 @@ class Nemesis final : public ProcessNemesis {
   void InjectDirectoryFaults();
   void StartProcedures();
   void CopyStrangersDirectory();
-  // Stops a member by a crash or by a clean shutdown. The supervisor starts it again.
-  void Restart(Host& host);
 
   Context& context_;
   Fleet& fleet_;

@@ -13,6 +13,7 @@
 #include "sim/member/etcd_wal.h"
 #include "sim/member/workload.h"
 #include "sim/member/zookeeper_import.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -332,6 +333,20 @@ void Operator::CopyDirectory() {
   context_.Log(host->number(), "the directory is copied");
 }
 
+void Operator::RollBackPart() {
+  Host* const host = copy_.host;
+  if (host == nullptr || host->generation() != copy_.generation || !fleet_.IsMember(*host) || !host->is_ready()) return;
+  const std::string path = DrawPath(context_, FilesAt(*copy_.disk, kDataDirectory), 1);
+  for (const char* promises : {"/member/log", "/member/testimonies"}) {
+    if (Overlap(path, absl::StrCat(kDataDirectory, promises))) return;
+  }
+  const auto roll_back = [path, older = copy_.disk](runtime::MemoryDisk& disk) {
+    return Damage(Fault::kOlderCopy, path, disk, *older);
+  };
+  host->DamageNextStart(roll_back, /*must_be_refused=*/false);
+  host->Stop();
+}
+
 bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
   if (copy.host == nullptr || copy.host->generation() != copy.generation || !fleet_.IsMember(*copy.host)) return false;
   const auto knows_more = [&copy](const Host* leader) {
@@ -354,7 +369,17 @@ void Operator::TryOlderCopy() {
     Host& host = *copy_.host;
     if (!LeaderKnowsNewerState(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
     world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
+    // Any one member that has seen the newer state must be enough.
+    const Host* const witness = fleet_.Pick([&](const Host& any) { return fleet_.IsMember(any) && &any != &host; });
+    for (Host* other : fleet_.Members()) {
+      if (other == &host || other == witness || world_.choices.Below(2) == 0) continue;
+      other->SetHeldDown(true);
+      other->Stop();
+    }
     ExpectRefusal(host, copy_.disk, Goal::kOlderCopyRefused);
+    procedure_.Do([this] {
+      for (Host& other : fleet_.all()) other.SetHeldDown(false);
+    });
   });
 }
 

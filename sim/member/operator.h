@@ -33,6 +33,8 @@ class Operator {
 
   // Saves a copy of a member's data directory, on which TryOlderCopy later restarts that member.
   void CopyDirectory();
+  // Restarts that member with any one file or directory from the copy, other than those that hold its promises.
+  void RollBackPart();
   // Appends steps that restart a member on the copy made by CopyDirectory, and check that the member refuses to run.
   // That is guaranteed only if a member that has seen the newer state is reachable, so call this after the faults have
   // ended. Requires: procedure().is_idle().

@@ -14,6 +14,7 @@
 #include "sim/member/careless_clients.h"
 #include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
+#include "sim/member/outages.h"
 #include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
 #include "sim/member/workload.h"
@@ -87,6 +88,11 @@ class Simulation {
       return !world_.failed() && procedure.is_idle();
     };
     if (!finish(operators)) return;
+    if (world_.choices.Below(3) == 2) {
+      PlanOutages(context_, fleet_, recovery_, [this](const Host& host) { PlanCall(host, OperationKind::kWrite, 0); });
+      if (!finish(recovery_)) return;
+      nemesis_.ExtendUnrest();
+    }
     PlanUpgrade();
     PlanService();
     zookeeper_.PlanRecovery(recovery_);

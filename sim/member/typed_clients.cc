@@ -27,9 +27,11 @@ class TypedClients::Client final : public Host::Guest {
   void Shutdown() {
     if (std::exchange(is_closing_, true)) return;
     const absl::Status why = absl::CancelledError("the client has been destroyed");
-    client_.caller().Shutdown(why, [this, why] {
-      client_.core->Close(why);
-      is_closed_ = true;
+    client_.RunAfter(0, [this, why] {
+      client_.caller().Shutdown(why, [this, why] {
+        client_.core->Close(why);
+        is_closed_ = true;
+      });
     });
   }
 
@@ -66,11 +68,7 @@ class TypedClients::Client final : public Host::Guest {
 };
 
 TypedClients::TypedClients(Context& context, Fleet& fleet, Workload& workload)
-    : context_(context),
-      fleet_(fleet),
-      workload_(workload),
-      network_(context.wires.network(), context.tasks, StackWires::kClientHost),
-      timer_(context.tasks) {}
+    : context_(context), fleet_(fleet), workload_(workload), timer_(context.tasks) {}
 
 TypedClients::~TypedClients() = default;
 
@@ -88,6 +86,9 @@ void TypedClients::ManageClients() {
   timer_.Set(choices.Between(50'000, 400'000), [this] { ManageClients(); });
   if (remote_ == nullptr || remote_->is_closed()) {
     ConnectRemote();
+  } else if (context_.world.Strikes(Fault::kClientRestart)) {
+    context_.world.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);
+    ConnectRemote();
   } else if (&remote_->cluster() != &context_.clusters.back() || choices.Below(32) == 31) {
     remote_->Shutdown();
   }
@@ -99,17 +100,18 @@ void TypedClients::ManageClients() {
 
 void TypedClients::ConnectRemote() {
   remote_.reset();
+  TaskList& tasks = computer_.emplace(context_, context_.tuning.drift_ppm_max).tasks();
   ClusterRecord& cluster = context_.clusters.back();
   std::vector<std::unique_ptr<runtime::Http2Client>> channels;
   for (const Host* host : fleet_.Members()) {
-    channels.push_back(std::make_unique<runtime::Http2Client>(context_.tasks, context_.tasks, network_,
+    channels.push_back(std::make_unique<runtime::Http2Client>(tasks, tasks, computer_->network(),
                                                               ClientAddress(host->number(), cluster)));
   }
   if (channels.empty()) return;
-  auto endpoints = std::make_unique<kv::internal::Endpoints>(context_.tasks, std::move(channels));
-  remote_ = std::make_unique<Client>(*this, cluster, nullptr,
-                                     std::make_unique<kv::internal::ClientCore>(
-                                         context_.tasks, context_.tasks, std::move(endpoints), DrawCredentials()));
+  auto endpoints = std::make_unique<kv::internal::Endpoints>(tasks, std::move(channels));
+  remote_ = std::make_unique<Client>(
+      *this, cluster, nullptr,
+      std::make_unique<kv::internal::ClientCore>(tasks, tasks, std::move(endpoints), DrawCredentials()));
 }
 
 // Returns the credentials of root or of kWriter. Once authentication is enabled, kWriter may access only the keys

@@ -7,11 +7,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 
-#include "runtime/memory/memory_network.h"
 #include "sim/member/fleet.h"
 #include "sim/member/typed_context.h"
 #include "sim/member/workload.h"
+#include "sim/process/client_computer.h"
 
 namespace lockstep::sim::member {
 
@@ -35,8 +36,8 @@ class TypedClients {
   Context& context_;
   Fleet& fleet_;
   Workload& workload_;
-  runtime::MemoryHost network_;
   std::map<uint32_t, TypedLedger> ledgers_;  // The key is the cluster's number.
+  std::optional<ClientComputer> computer_;
   std::unique_ptr<Client> remote_;
   bool is_stopped_ = false;
   runtime::Timer timer_;

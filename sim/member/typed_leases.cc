@@ -14,12 +14,10 @@ using kv::internal::Ownership;
 
 constexpr int64_t kTtlSeconds = 1;
 
-// Returns callbacks that keep `expiry` at the true time until which the lease can be relied on. That is earlier than
-// the client believes by as much as its clock and the leader's can drift apart within a TTL.
+// Returns callbacks that keep `expiry` at the true time until which the client relies on the lease.
 kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry) {
   const auto renewed = [&client, expiry](int64_t micros) {
-    const int64_t drift_micros = 2 * client.context.tuning.drift_ppm_max * kTtlSeconds;
-    *expiry = client.context.world.now + micros - client.caller().now() - drift_micros;
+    *expiry = dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
   };
   return {.renewed = renewed, .lost = [expiry](const absl::Status&) { *expiry = 0; }};
 }

@@ -66,6 +66,7 @@ class ZooKeeperClients::Parts {
   std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
   void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
   void Visit();
+  void ResumeInherited();
   void CheckCutOffMembers();
 
   Context& context_;
@@ -77,9 +78,11 @@ class ZooKeeperClients::Parts {
   zk::RequestGenerator generator_;
   std::deque<zk::RandomClient> clients_;
   std::deque<zk::LockClient> lock_clients_;
+  std::deque<zk::Session> survivors_;  // These sessions go on after the faults, while all others must expire.
   zk::Visitors visitors_;
   runtime::Timer visit_timer_;
   runtime::Timer check_timer_;
+  runtime::Timer resume_timer_{context_.tasks};
 };
 
 void ZooKeeperClients::Parts::Start() {
@@ -91,6 +94,7 @@ void ZooKeeperClients::Parts::Start() {
     clients_.emplace_back(zk_, ++number, generator_);
   for (int count = zk_.Pick({0, 2, 3}); count > 0; --count) lock_clients_.emplace_back(zk_, ++number, lock_clients_);
   Visit();
+  ResumeInherited();
   CheckCutOffMembers();
 }
 
@@ -184,6 +188,13 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
   }
 }
 
+void ZooKeeperClients::Parts::ResumeInherited() {
+  resume_timer_.Set(context_.election_micros(), [this] { ResumeInherited(); });
+  const ClusterRecord& cluster = context_.clusters.back();
+  if (cluster.parent == nullptr || cluster.imported_znodes != nullptr) return;
+  if (const auto target = PickTarget(&LedgerOf(cluster))) visitors_.ResumeInherited(*target, LedgerOf(*cluster.parent));
+}
+
 void ZooKeeperClients::Parts::StartStalledClient(const Host& host) {
   Process& process = *host.process();
   process.network().Inject(TargetOf(host).address, zk::StartStalledClient(zk_, host.number(), process.tasks()));
@@ -193,6 +204,10 @@ void ZooKeeperClients::Parts::Stop() {
   visit_timer_.Stop();
   for (zk::RandomClient& client : clients_) client.Stop();
   for (zk::LockClient& client : lock_clients_) client.Stop();
+  constexpr uint32_t kFirstSurvivor = 200;
+  for (uint32_t count = zk_.Pick({0, 4}); count > 0; --count) {
+    survivors_.emplace_back(zk_, kFirstSurvivor + count, /*follows_clusters=*/true, zk::Session::Callbacks());
+  }
 }
 
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
@@ -202,6 +217,16 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
                    [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), std::move(done)); });
   }
   const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
+  const auto silent = std::make_shared<std::set<znodes::SessionId>>();
+  recovery.Do([&ledger, silent] { *silent = ledger.tree().sessions(); });
+  recovery.Await("the silent ZooKeeper sessions expire beside live ones", [this, &ledger, silent] {
+    for (const zk::Session& survivor : survivors_) silent->erase(survivor.id());
+    return std::ranges::none_of(*silent,
+                                [&ledger](znodes::SessionId id) { return ledger.tree().sessions().contains(id); });
+  });
+  recovery.Do([this] {
+    for (zk::Session& survivor : survivors_) survivor.Stop();
+  });
   recovery.Await("all ZooKeeper sessions have expired", [&ledger] { return ledger.tree().sessions().empty(); });
   recovery.Await("all emptied containers and TTL nodes are gone", [&ledger] { return !ledger.HasRemovableNode(); });
 }

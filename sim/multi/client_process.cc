@@ -39,13 +39,13 @@ void Operation::End(Answer answer, uint64_t result, const absl::Status& status) 
   context_.tasks.RunAfter(0, [done = std::exchange(done_, nullptr), answer] { done(answer == Answer::kOk); });
 }
 
-ClientProcess::ClientProcess(Context& context)
+ClientProcess::ClientProcess(Context& context, const client::MultiCallerOptions& options)
     : random_(Choices::Seeded(context.world.choices.Bits() + ++context.processes_started)),
-      network_(context.wires.network(), context.tasks, StackWires::kClientHost) {
+      computer_(context, /*drift_ppm_max=*/50'000) {
   std::vector<std::string> addresses;
   for (const NodeId process : context.processes) addresses.push_back(StackWires::ClientAddress(process.number));
-  caller_.emplace(client::MultiCaller::Host{context.tasks, context.tasks, *this, network_}, addresses,
-                  context.tuning.caller);
+  caller_.emplace(client::MultiCaller::Host{computer_.tasks(), computer_.tasks(), *this, computer_.network()},
+                  addresses, options);
   objects_.emplace(*caller_, context.tuning.object_client);
 }
 

@@ -11,9 +11,9 @@
 #include "client/multi_caller.h"
 #include "client/objects/object_caller.h"
 #include "runtime/entropy.h"
-#include "runtime/memory/memory_network.h"
 #include "sim/command.h"
 #include "sim/multi/context.h"
+#include "sim/process/client_computer.h"
 
 namespace lockstep::sim::multi {
 
@@ -44,7 +44,7 @@ class Operation {
 class ClientProcess final : private runtime::Entropy {
  public:
   // `context` outlives this object.
-  explicit ClientProcess(Context& context);
+  ClientProcess(Context& context, const client::MultiCallerOptions& options);
   // Ends the simulated client process without closing its sessions. The outcome of its pending operations is unknown.
   ~ClientProcess() override;
 
@@ -58,7 +58,7 @@ class ClientProcess final : private runtime::Entropy {
 
   Choices random_;
   std::map<uint32_t, std::shared_ptr<Operation>> operations_;  // Maps each client to its latest operation.
-  runtime::MemoryHost network_;
+  ClientComputer computer_;
   std::optional<client::MultiCaller> caller_;
   std::optional<client::ObjectCaller> objects_;
 };

@@ -4,13 +4,19 @@
 
 namespace lockstep::sim::multi {
 
-Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices, run.scenario)) {
+Context::Context(World& run, Tuning given) : StackContext(run), tuning(std::move(given)) {
   world.counters.service.resize(kGoalNames.size());
   for (uint32_t server = 1; server <= world.scenario.servers; ++server) processes.push_back({server, 0});
 }
 
 void Context::Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence) {
   group.Fail(world, std::move(property), node, std::string(evidence));
+}
+
+GroupRecord* Context::FindRecord(GroupId group, uint32_t server) {
+  if (const auto stranger = strangers.find({group, server}); stranger != strangers.end()) return stranger->second;
+  const auto found = groups.find(group);
+  return found == groups.end() ? nullptr : &found->second;
 }
 
 std::vector<GroupRecord*> Context::OpenGroups() {

@@ -3,9 +3,11 @@
 #define LOCKSTEP_SIM_MULTI_CONTEXT_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sim/multi/goals.h"
@@ -16,16 +18,24 @@
 namespace lockstep::sim::multi {
 
 struct Context : StackContext {
-  explicit Context(World& run);
+  Context(World& run, Tuning given);
 
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
   // Reports a violation in `group`. `node` may be kNoNode.
   void Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence);
   // Returns the groups that clients may use and that no operator is destroying.
   std::vector<GroupRecord*> OpenGroups();
+  // Returns the record of the replica that `server` has under the id `group`, or null if no such group was created.
+  GroupRecord* FindRecord(GroupId group, uint32_t server);
 
   const Tuning tuning;
   std::map<GroupId, GroupRecord> groups;
+  // A stranger is a replica that has a group's id by mistake, but another kind or other founders. It has a record of
+  // its own, so any Raft message between it and that group violates GroupIsolation.
+  std::deque<GroupRecord> stranger_records;
+  std::map<std::pair<GroupId, uint32_t>, GroupRecord*> strangers;  // The key is the group's id and the server.
+  ServerSet damaged = 0;  // These servers run on files that an operator has mishandled, and will put back.
+  ServerSet once_damaged = 0;
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
   // If false, replicas' steps are no longer checked. It becomes false once a process has been restarted on an outdated
   // copy of its disk, because that breaks the assumptions of Raft.

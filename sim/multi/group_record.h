@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "core/configuration.h"
@@ -40,7 +41,10 @@ struct GroupRecord : GroupChecks {
   std::string kind;
   bool is_idle = false;  // Clients write to an idle group once, and then leave it alone until the faults end.
   bool is_written = false;
-  bool is_restored = false;
+  const GroupRecord* origin = nullptr;  // The group was restored from a backup of this one.
+  // The group's first replica has started with a snapshot up to `first_snapshot_index`, and a log up to the other.
+  Index first_snapshot_index = 0;
+  std::optional<Index> first_last_index;
   bool is_open = false;       // Clients may use the group.
   bool is_destroyed = false;  // An operator has begun to destroy the group.
   Configuration founders;

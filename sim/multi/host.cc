@@ -10,6 +10,7 @@
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/replica_checker.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
 namespace {
@@ -121,6 +122,67 @@ void Host::Shutdown() {
 void Host::ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk) {
   if (process_ != nullptr) Crash();
   disk_ = std::move(disk);
+  EndDamage();
+}
+
+void Host::Mishandle(std::function<std::optional<Damage>()> make) {
+  next_damage_ = std::move(make);
+  Stop();
+}
+
+void Host::ChangeFiles() {
+  if (next_damage_ != nullptr) {
+    damage_ = std::exchange(next_damage_, nullptr)();
+    if (!damage_.has_value()) return;
+    context_.Log(number_, damage_->description());
+    ExcuseSnapshots();
+    context_.damaged |= Only(number_);
+    context_.once_damaged |= Only(number_);
+    has_opened_damaged_ = false;
+    undo_timer_.Set(context_.DrawDuration(), [this] { Stop(); });
+  } else if (damage_.has_value() && !undo_timer_.is_set()) {
+    context_.Reach(has_opened_damaged_ ? Goal::kDamageTolerated : Goal::kDamageRefused);
+    CheckForeignPacksKept();
+    if (!has_opened_damaged_) Erase(*disk_, damage_->path());
+    // Putting back a part of a log that has been written since would be a rollback.
+    if (!has_opened_damaged_ || !Overlap(damage_->path(), kSharedLogPath)) {
+      context_.Log(number_, "the original files are put back");
+      damage_->Undo(*disk_);
+      ExcuseSnapshots();
+    }
+    EndDamage();
+  }
+}
+
+// Another store's directory of packs may hold the only copy of its objects. Only the removal of a replica, which an
+// operator has asked for, deletes that replica's directory whatever it holds.
+void Host::CheckForeignPacksKept() {
+  if (damage_->fault() != Fault::kForeignCopy) return;
+  for (const std::string& file : damage_->misplaced()) {
+    if (!file.ends_with(".pack") || file == damage_->path() || disk_->Exists(file)) continue;
+    if (has_removed_ && damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/")))
+      continue;
+    world_.Fail("NothingDestroyed", id(),
+                absl::StrCat("after ", damage_->description(), ", the process has deleted ", file));
+  }
+}
+
+// A replica may start without a snapshot that its log replaces, and later with that snapshot again.
+void Host::ExcuseSnapshots() {
+  for (auto& [id, group] : context_.groups) {
+    for (const auto& [replica, record] : group.replicas) {
+      const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, id, replica);
+      if (replica.number == number_ && Overlap(damage_->path(), directory))
+        group.monitor.DiskLost(world_.step, replica);
+    }
+  }
+}
+
+void Host::EndDamage() {
+  next_damage_ = nullptr;
+  damage_.reset();
+  undo_timer_.Stop();
+  context_.damaged &= ~Only(number_);
 }
 
 void Host::Retire() {
@@ -131,6 +193,7 @@ void Host::Retire() {
 // ---- Starting and ending processes.
 
 void Host::Start() {
+  ChangeFiles();
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, *process());
   process_->MaybeStartOnFullDisk();
@@ -153,10 +216,12 @@ runtime::GroupSetHooks Host::MakeHooks() {
   Program& program = *program_;
   runtime::GroupSetHooks hooks;
   hooks.make_observer = [this, &program](GroupId id, const runtime::GroupOptions& options) {
-    GroupRecord& group = context_.groups.at(id);
+    GroupRecord& group = *context_.FindRecord(id, number_);
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
     events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
+      if (damage_.has_value())
+        damage_->Adopt(DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group.id, replica));
       program.checker.OnStep(group, replica, input, effects);
       const bool serves_beside_failure = !program.thrown.empty() && !program.thrown.contains(group.id) &&
                                          std::holds_alternative<input::WriteDone>(input.event);
@@ -169,13 +234,13 @@ runtime::GroupSetHooks Host::MakeHooks() {
   };
   hooks.make_group_hooks = [&program](GroupId, NodeId) { return program.newest_checker->MakeHooks(); };
   hooks.replica_failed = [this](GroupId id, NodeId replica, const absl::Status& why) {
-    if (!process_->is_dead()) OnReplicaStopped(context_.groups.at(id), replica, why, true);
+    if (!process_->is_dead()) OnReplicaStopped(*context_.FindRecord(id, number_), replica, why, true);
   };
   hooks.replica_removing = [this](GroupId id, NodeId replica) {
-    if (!process_->is_dead()) OnRemoving(context_.groups.at(id), replica);
+    if (!process_->is_dead()) OnRemoving(*context_.FindRecord(id, number_), replica);
   };
   hooks.replica_removed = [this](GroupId id, NodeId replica) {
-    if (!process_->is_dead()) OnRemoved(context_.groups.at(id), replica);
+    if (!process_->is_dead()) OnRemoved(*context_.FindRecord(id, number_), replica);
   };
   return hooks;
 }
@@ -191,6 +256,7 @@ void Host::Open() {
                                         MakeOptions());
   absl::Status status = opened.status();
   if (opened.ok()) {
+    has_opened_damaged_ = true;
     program_->groups = *std::move(opened);
     status = program_->groups->ServeClients(process.sockets(), StackWires::ClientAddress(number_));
   }
@@ -198,6 +264,7 @@ void Host::Open() {
   if (!status.ok()) {
     process_->ExitAtOnce();
     context_.Log(number_, "exits: " + status.ToString());
+    if (damage_.has_value()) return;
     const bool is_full = process.has_had_full_disk() && absl::IsResourceExhausted(status);
     if (!is_full && !process.IsInjectedIoError(status)) world_.Fail("UnexpectedExit", id(), status.ToString());
     return;
@@ -211,6 +278,7 @@ void Host::Open() {
 void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": removes ", ToString(replica)));
   program_->removing.insert(group.id);
+  has_removed_ = true;
   process()->cleanups().removes_replica = true;
   if (group.is_destroyed || group.replicas[replica].may_go || !context_.checks_steps) return;
   context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
@@ -225,10 +293,10 @@ void Host::OnRemoved(GroupRecord& group, NodeId replica) {
 
 void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
-  if (!context_.checks_steps) return;
+  if (!context_.checks_steps || damage_.has_value()) return;
   ReplicaRecord& record = group.replicas[replica];
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
-  if (group.is_restored && !record.has_started && absl::IsFailedPrecondition(why)) return;
+  if (group.origin != nullptr && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
   const bool is_full = is_starting && process_->has_had_full_disk() && absl::IsResourceExhausted(why);
   if (has_thrown && !record.has_thrown) {
@@ -258,6 +326,7 @@ void Host::StopProgram() {
 }
 
 bool Host::OnEnded(bool /*has_crashed*/) {
+  has_had_io_error_ = has_had_io_error_ || process_->has_had_io_error();
   program_.reset();
   restart_timer_.Stop();
   return true;

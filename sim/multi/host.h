@@ -6,12 +6,14 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "runtime/memory/memory_files.h"
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/placement/placement.h"
 #include "sim/multi/context.h"
 #include "sim/multi/process.h"
+#include "sim/process/damage.h"
 #include "sim/process/supervisor.h"
 
 namespace lockstep::sim::multi {
@@ -42,6 +44,12 @@ class Host final : public Supervisor {
   runtime::Files& Mount(std::shared_ptr<runtime::MemoryDisk> disk);
   // Ends the process, and starts the next one on `disk`.
   void ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk);
+  // Stops the process, and lets `make` damage its disk. After a while, stops the process again and undoes the damage.
+  // Requires: !is_damaged().
+  void Mishandle(std::function<std::optional<Damage>()> make);
+  bool is_damaged() const { return next_damage_ != nullptr || damage_.has_value(); }
+  // Returns true if an earlier process on this host has met an I/O error.
+  bool has_had_io_error() const { return has_had_io_error_; }
   // Ends the process, and never starts another.
   void Retire();
 
@@ -57,6 +65,10 @@ class Host final : public Supervisor {
   void Start() override;
   void StopProgram() override;
   bool OnEnded(bool has_crashed) override;
+  void ChangeFiles();
+  void ExcuseSnapshots();
+  void CheckForeignPacksKept();
+  void EndDamage();
   void Open();
   runtime::GroupSetOptions MakeOptions() const;
   runtime::GroupSetHooks MakeHooks();
@@ -66,6 +78,12 @@ class Host final : public Supervisor {
 
   Context& context_;
   std::unique_ptr<Program> program_;
+  std::function<std::optional<Damage>()> next_damage_;
+  std::optional<Damage> damage_;
+  bool has_had_io_error_ = false;
+  bool has_removed_ = false;  // A process on this host has begun to remove a replica.
+  bool has_opened_damaged_ = false;
+  runtime::Timer undo_timer_{context_.tasks};
   runtime::Timer restart_timer_;  // After a replica has failed, this timer restarts the process, as an operator would.
 };
 

@@ -31,7 +31,9 @@ class Registers final : public runtime::StateMachine {
     if (process_.is_dead()) return;
     for (const runtime::Command& command : commands) {
       const std::string& text = group_.executed[command.index] = command.bytes;
-      if (absl::StrContains(text.substr(text.rfind('=') + 1), GroupTag(group_.id))) continue;
+      const bool is_inherited = group_.origin != nullptr && command.index <= group_.first_last_index;
+      if (absl::StrContains(text.substr(text.rfind('=') + 1), GroupTag(is_inherited ? group_.origin->id : group_.id)))
+        continue;
       context_.Fail("GroupIsolation", group_, id_,
                     absl::StrCat("entry ", command.index, " was not proposed to this group: ", text.substr(0, 60)));
     }
@@ -73,6 +75,7 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
   runtime::SnapshotStore& WrapSnapshots(runtime::SnapshotStore& store) override {
     return replica_->WrapSnapshots(store);
   }
+  absl::Status RecognizeBulkData() override { return replica_->RecognizeBulkData(); }
   void OnStarted(runtime::Group& group) override { replica_->OnStarted(group); }
   void OnStopping() override {
     is_stopping_ = true;
@@ -125,13 +128,13 @@ std::optional<uint64_t> DecodeRegisterValue(std::string_view text) {
 
 absl::StatusOr<std::unique_ptr<CheckedMachine>> MakeCheckedMachine(Context& context, const Process& process,
                                                                    const runtime::ReplicaContext& replica) {
-  const auto at = context.groups.find(replica.group);
-  if (at == context.groups.end() || at->second.kind != replica.kind) {
+  GroupRecord* const record = context.FindRecord(replica.group, process.server());
+  if (record == nullptr || record->kind != replica.kind) {
     const std::string why = absl::StrCat("nobody has created a group ", replica.group, " of kind '", replica.kind, "'");
     context.world.Fail("GroupIsolation", replica.id, why);
     return absl::InvalidArgumentError(why);
   }
-  GroupRecord& group = at->second;
+  GroupRecord& group = *record;
   std::unique_ptr<runtime::ReplicaMachine> inner;
   runtime::objects::ObjectReplica* objects = nullptr;
   if (group.stores_objects()) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "sim/multi/file_mistakes.h"
 #include "sim/multi/procedure.h"
 #include "sim/process/directories.h"
 
@@ -33,10 +34,28 @@ void Nemesis::InjectFileFaults() {
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }
-  if (Host* host = older_copy_.has_value() ? nullptr : Victim(Fault::kOlderCopy)) {
+  const auto is_intact = [this](const Supervisor& any) {
+    Host& host = hosts_[any.number() - 1];
+    return host.groups() != nullptr && !host.is_damaged();
+  };
+  for (const Fault fault : {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy}) {
+    if (auto* host = static_cast<Host*>(ProcessNemesis::Victim(fault, is_intact))) {
+      host->Mishandle([=, this] { return DrawDamage(context_, fault, *host, DrawSource(fault, *host)); });
+    }
+  }
+  if (Host* host = older_copy_.has_value() || !context_.strangers.empty() || context_.damaged != 0
+                       ? nullptr
+                       : Victim(Fault::kOlderCopy)) {
     older_copy_ = {host->id(), std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
     SyncAll(*older_copy_->disk);
   }
+}
+
+const runtime::MemoryDisk* Nemesis::DrawSource(Fault fault, const Host& host) {
+  if (fault == Fault::kOlderCopy && older_copy_.has_value()) return older_copy_->disk.get();
+  if (fault != Fault::kForeignCopy) return nullptr;
+  const Host& other = hosts_[world_.choices.Below(hosts_.size())];
+  return &other == &host ? &twins_[host.number() - 1] : &other.disk();
 }
 
 // Flips a bit in a snapshot or in a pack file (which holds the data chunks of objects). Does nothing unless the

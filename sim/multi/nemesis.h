@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "runtime/memory/memory_files.h"
 #include "sim/multi/context.h"
@@ -27,6 +29,8 @@ class Nemesis final : public ProcessNemesis {
   // The arguments outlive this object.
   Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& workload);
 
+  // Sets the disks of another store with the same ids, by server. The fault foreign-copy needs them.
+  void SetTwins(std::vector<runtime::MemoryDisk> disks) { twins_ = std::move(disks); }
   const std::optional<OlderCopy>& older_copy() const { return older_copy_; }
 
  private:
@@ -36,6 +40,8 @@ class Nemesis final : public ProcessNemesis {
   GroupRecord* PickGroup();
   void InjectFileFaults();
   void DamageFile();
+  // Returns the disk from which `fault` takes files, or null.
+  const runtime::MemoryDisk* DrawSource(Fault fault, const Host& host);
   void InjectReplicaFaults();
   void StartProcedures();
 
@@ -44,6 +50,7 @@ class Nemesis final : public ProcessNemesis {
   Operator& operator_;
   Workload& workload_;
   std::optional<OlderCopy> older_copy_;
+  std::vector<runtime::MemoryDisk> twins_;
 };
 
 }  // namespace lockstep::sim::multi

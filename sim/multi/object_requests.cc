@@ -88,7 +88,7 @@ void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& re
 const ObjectRequests::Content* ObjectRequests::EndRead(Operation& operation, const absl::StatusOr<ObjectInfo>& info) {
   if (world_.over) return nullptr;
   const bool may_be_damaged = context_.has_fault(Fault::kDamagedRead) || context_.has_fault(Fault::kDamagedBlock);
-  if (absl::IsDataLoss(info.status()) && !may_be_damaged) {
+  if (absl::IsDataLoss(info.status()) && !may_be_damaged && context_.once_damaged == 0) {
     context_.Fail("ObjectIntact", operation.group(), kNoNode, info.status().ToString());
   }
   const Content* const content = info.ok() ? Identify(operation.group(), *info) : nullptr;
@@ -102,12 +102,19 @@ void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation
   const auto received = std::make_shared<std::string>();
   const auto sink = [this, operation, received](std::string_view bytes, std::function<void(absl::Status)> consumed) {
     received->append(bytes);
+    if (world_.faults_on && world_.choices.Below(32) == 31)
+      return consumed(absl::CancelledError("the sink has failed"));
     if (world_.over || world_.choices.Below(4) != 3) return consumed(absl::OkStatus());
     operation->timer().Set(world_.NetworkDelay(), [consumed = std::move(consumed)] { consumed(absl::OkStatus()); });
   };
   const auto done = [this, operation, received, range](const absl::StatusOr<ObjectInfo>& info) {
     const Content* const content = EndRead(*operation, info);
     if (content == nullptr) return;
+    versions_[{operation->group().id, info->key}] = info->version;
+    if (range.version != 0 && info->version != range.version) {
+      context_.Fail("ObjectIntact", operation->group(), kNoNode,
+                    "a get has returned another version than it asked for");
+    }
     if (range.offset > 0) context_.Reach(Goal::kRangeRead);
     if (range.offset <= content->bytes.size() && *received == content->bytes.substr(range.offset, range.length)) return;
     context_.Fail("ObjectIntact", operation->group(), kNoNode,
@@ -117,22 +124,44 @@ void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation
   process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink, nullptr, done);
 }
 
+// Lists any page that begins at or before the operation's key. If the page reaches that key, it counts as a read.
+void ObjectRequests::List(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
+  const uint32_t number = operation->command().key;
+  const std::string key = KeyName(number);
+  const std::string prefix = key.substr(0, world_.choices.Below(key.size() + 1));
+  const std::string other = KeyName(static_cast<uint32_t>(world_.choices.Below(number + 1)));
+  const std::string after = other < key ? other : "";
+  const size_t limit = 1 + world_.choices.Below(3);
+  process.objects().List(
+      operation->group().id, prefix, after, limit, [=, this](const absl::StatusOr<ObjectPage>& page) {
+        if (!page.ok()) return operation->End(Answer::kFailed, 0, page.status());
+        bool is_right = page->has_more ? page->objects.size() == limit : page->objects.size() <= limit;
+        std::string last = after;
+        absl::StatusOr<ObjectInfo> found = absl::NotFoundError(key);
+        for (const ObjectInfo& info : page->objects) {
+          is_right = is_right && info.key > last && info.key.starts_with(prefix);
+          last = info.key;
+          if (info.key == key) found = info;
+        }
+        if (!is_right)
+          context_.Fail("ObjectIntact", operation->group(), kNoNode,
+                        "a listing ignores its prefix, its start or its limit");
+        EndRead(*operation,
+                page->has_more && last < key ? absl::OutOfRangeError("the page ends before the key") : found);
+      });
+}
+
 void ObjectRequests::Read(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
   const GroupId group = operation->group().id;
   const std::string key = KeyName(operation->command().key);
   const uint64_t way = world_.faults_on ? world_.choices.Below(8) : 0;
   if (way == 7) return process.objects().Stat(group, key, [=, this](const auto& info) { EndRead(*operation, info); });
-  if (way == 6) {
-    return process.objects().List(group, key, "", 1, [=, this](const absl::StatusOr<ObjectPage>& page) {
-      if (!page.ok()) return operation->End(Answer::kFailed, 0, page.status());
-      const bool exists = !page->objects.empty() && page->objects.front().key == key;
-      EndRead(*operation, exists ? absl::StatusOr<ObjectInfo>(page->objects.front()) : absl::NotFoundError(key));
-    });
-  }
+  if (way == 6) return List(process, operation);
   ObjectRange range;
   if (way >= 4) {
     range.offset = world_.choices.Below(kObjectBytesMax / 3);
     range.length = world_.choices.Below(kObjectBytesMax);
+    if (way == 5) range.version = versions_[{group, key}];
   }
   Get(process, operation, range);
 }

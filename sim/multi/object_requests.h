@@ -42,12 +42,15 @@ class ObjectRequests {
   const Content& MakeContent(const Operation& operation);
   client::ObjectCaller::Source MakeSource(const std::shared_ptr<Operation>& operation, const std::string& bytes);
   void OnWritten(Operation& operation, const ObjectWriteResult& result);
+  void List(ClientProcess& process, const std::shared_ptr<Operation>& operation);
   void Get(ClientProcess& process, const std::shared_ptr<Operation>& operation, const ObjectRange& range);
   // Completes a read operation, and returns the content of the object that it has found, or null.
   const Content* EndRead(Operation& operation, const absl::StatusOr<ObjectInfo>& info);
 
   Context& context_;
   World& world_;
+  std::map<std::pair<GroupId, std::string>, uint64_t>
+      versions_;                                               // Holds the version that each key's last get returned.
   std::map<std::pair<uint64_t, uint32_t>, Content> contents_;  // The key is the length and the checksum.
 };
 

@@ -13,6 +13,8 @@ namespace {
 
 constexpr size_t kOpenGroupsMax = 6;
 constexpr size_t kGroupsMax = 12;
+// Traces and reports show a stranger under an id of its own, which is above this.
+constexpr GroupId kFirstStrangerId = 1000;
 
 bool IsServing(const GroupRecord& group) { return group.is_open && !group.is_destroyed; }
 
@@ -200,12 +202,16 @@ bool Operator::WipeServer() {
 // ---- Backups.
 
 // Begins the linearizability history of the group `restored` with one write per key. Each write has the value that
-// the key had in `origin` at log index `index`, which is the value that the backup must hold.
-void Operator::SeedRestoredHistory(const GroupRecord& origin, Index index, GroupRecord& restored) {
+// follows from the origin's commands up to the backup's snapshot, and from the commands in the backup's log.
+void Operator::SeedRestoredHistory(GroupRecord& restored) {
+  const auto& inherited = restored.origin->executed;
+  std::map<Index, std::string> commands(inherited.begin(), inherited.upper_bound(restored.first_snapshot_index));
+  commands.insert(restored.executed.begin(), restored.executed.end());
+  if (!restored.executed.empty()) context_.Reach(Goal::kLogRestored);
   runtime::MapMachine model;
   std::vector<std::string> replies;
-  for (auto at = origin.executed.begin(); at != origin.executed.upper_bound(index); ++at) {
-    const runtime::Command command{at->first, 0, at->second};
+  for (const auto& [index, text] : commands) {
+    const runtime::Command command{index, 0, text};
     model.Apply({&command, 1}, replies);
   }
   for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
@@ -218,33 +224,38 @@ void Operator::SeedRestoredHistory(const GroupRecord& origin, Index index, Group
 // Groups that store objects refuse backups, because their snapshots do not contain the objects' data.
 bool Operator::BackUpAndRestore() {
   Procedure* const source =
-      PickIdle([](const GroupRecord& any) { return IsServing(any) && !any.stores_objects() && !any.is_restored; });
+      PickIdle([](const GroupRecord& any) { return IsServing(any) && !any.stores_objects() && any.origin == nullptr; });
   if (source == nullptr || context_.groups.size() >= kGroupsMax) return false;
   GroupRecord& origin = source->group();
   struct Backup {
     std::shared_ptr<runtime::MemoryDisk> disk;
     Index needed = 0;
-    std::optional<Index> index;
   };
   const auto backup = std::make_shared<Backup>();
-  source->RetryOnLeader("take a backup", [&origin, backup](Host& host, const runtime::Completion& done) {
-    *backup = {std::make_shared<runtime::MemoryDisk>(), origin.monitor.committed_index(), std::nullopt};
-    host.FindWorking(origin.id)->Backup(host.Mount(backup->disk), ReadLevel::kLinearizable,
-                                        [backup, done](const runtime::Answer& answer) {
-                                          backup->index = answer.index;
-                                          done(answer.status);
-                                        });
-  });
+  const ReadLevel level = context_.Pick<ReadLevel>({ReadLevel::kLinearizable, ReadLevel::kStale});
+  const auto take = [&origin, backup, level](Host& host, const runtime::Completion& done) {
+    runtime::Group* const replica = host.FindWorking(origin.id);
+    if (replica == nullptr) return done(absl::UnavailableError("the replica does not work"));
+    const State& state = replica->state();
+    const Index stored = state.storage.durable_index;
+    const bool is_stale = level == ReadLevel::kStale;
+    *backup = {std::make_shared<runtime::MemoryDisk>(),
+               is_stale ? state.applied_index : origin.monitor.committed_index()};
+    // A stale backup has all that the replica has stored. Only the entries of an earlier term can be replaced
+    // meanwhile.
+    const Term term = is_stale && state.log.Matches({stored, state.current_term}) ? state.current_term : 0;
+    replica->Backup(host.Mount(backup->disk), level, [=, &state](const runtime::Answer& answer) {
+      if (answer.status.ok() && state.current_term == term) backup->needed = stored;
+      done(answer.status);
+    });
+  };
+  level == ReadLevel::kStale ? source->RetryOnVoter("take a stale backup", take)
+                             : source->RetryOnLeader("take a backup", take);
   source->Do([this, &origin, backup] {
-    if (*backup->index < backup->needed) {
-      context_.Fail("BackupComplete", origin, kNoNode,
-                    absl::StrCat("the backup ends at ", *backup->index, ", but ", backup->needed, " was committed"));
-    }
     backup->disk->Crash([] { return false; });
     Procedure& procedure = AddGroup(origin.kind);
     GroupRecord& group = procedure.group();
-    group.is_restored = true;
-    SeedRestoredHistory(origin, *backup->index, group);
+    group.origin = &origin;
     const NodeId first = runtime::ReplicaId(context_.Pick(context_.processes), 0);
     group.voters.insert(first);
     procedure.RetryOn(first.number, "restore a backup", [&group, backup](Host& host, runtime::Completion done) {
@@ -252,7 +263,16 @@ bool Operator::BackUpAndRestore() {
       if (host.FindWorking(group.id) != nullptr) return done(absl::OkStatus());
       host.groups()->RestoreGroup(group.id, group.kind, host.Mount(backup->disk), StatusOfReplica(std::move(done)));
     });
-    procedure.Do([this, &group] {
+    procedure.Await("the restored log is applied", [&host = hosts_[first.number - 1], &group] {
+      const runtime::Group* const replica = host.FindWorking(group.id);
+      return replica != nullptr && replica->state().applied_index >= group.first_last_index;
+    });
+    procedure.Do([this, &group, needed = backup->needed] {
+      if (group.first_last_index < needed) {
+        context_.Fail("BackupComplete", group, kNoNode,
+                      absl::StrCat("the backup ends at ", group.first_last_index.value_or(0), ", before ", needed));
+      }
+      SeedRestoredHistory(group);
       group.is_open = true;
       context_.Reach(Goal::kGroupRestored);
     });
@@ -265,7 +285,53 @@ bool Operator::BackUpAndRestore() {
 
 // ---- Operator mistakes.
 
+bool Operator::AddStranger(bool founds) {
+  Procedure* const procedure =
+      PickIdle([this](const GroupRecord& any) { return IsServing(any) && !FindFreeServers(any).empty(); });
+  if (procedure == nullptr) return false;
+  const GroupRecord& group = procedure->group();
+  const uint32_t server = context_.Pick(FindFreeServers(group));
+  GroupRecord& stranger = context_.stranger_records.emplace_back();
+  stranger.id = kFirstStrangerId + context_.stranger_records.size();
+  stranger.kind = founds ? group.kind : group.stores_objects() ? kRegistersKind : kObjectsKind;
+  stranger.is_destroyed = true;
+  context_.strangers[{group.id, server}] = &stranger;
+  const auto id = std::make_shared<NodeId>();
+  const auto create = [&group, &stranger, founds, id](Host& host, const runtime::Completion& done) {
+    const auto created = [id, done](const absl::StatusOr<NodeId>& replica) {
+      *id = replica.value_or(kNoNode);
+      done(replica.status());
+    };
+    if (!founds) return host.groups()->AddReplica(group.id, stranger.kind, created);
+    host.groups()->CreateGroup(group.id, stranger.kind, runtime::FoundersOn({host.id()}), created);
+  };
+  procedure->TryOn(server, "create a stranger", create, [](const absl::Status&) {});
+  procedure->Sleep(context_.DrawDuration());
+  const NodeId voter = context_.Pick(VotersOf(group));
+  const bool moves = world_.choices.Below(2) != 0;
+  procedure->RetryOnLeader("try to join the stranger", [=, this, &group](Host& host, const runtime::Completion& done) {
+    if (*id == kNoNode) return done(absl::OkStatus());
+    const auto [from, to] = host.number() == server ? std::pair(*id, voter) : std::pair(voter, *id);
+    const auto check = [this, &group, id, done](const runtime::Answer& answer) {
+      if (answer.status.ok()) context_.Fail("GroupIsolation", group, *id, "a stranger and the group have been joined");
+      if (!world_.over) context_.Reach(Goal::kStrangerRefused);
+      done(absl::OkStatus());
+    };
+    const std::string address = StackWires::Address(to.number);
+    if (moves) return host.placement()->MoveReplica({group.id, from, to, address}, check);
+    host.FindWorking(group.id)->AddMember(to, address, check);
+  });
+  procedure->RetryOn(server, "delete the stranger", [&group](Host& host, const runtime::Completion& done) {
+    host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, [done](const absl::Status& status) {
+      done(absl::IsNotFound(status) ? absl::OkStatus() : status);
+    });
+  });
+  procedure->Do([this, &group, server] { context_.strangers.erase({group.id, server}); });
+  return true;
+}
+
 bool Operator::MakeMistake() {
+  if (world_.choices.Below(4) == 3) return AddStranger(/*founds=*/false);
   Procedure* const procedure = PickIdle([](const GroupRecord&) { return true; });
   if (procedure == nullptr) return false;
   const GroupRecord& group = procedure->group();
@@ -277,7 +343,7 @@ bool Operator::MakeMistake() {
   } else if (removed != group.founders.voters.end()) {
     ReuseRemovedId(*procedure, *removed);
   } else {
-    RemoveVoter(*procedure);
+    procedure->TryToDeleteVoter(context_.Pick(VotersOf(group)));
   }
   return true;
 }
@@ -306,21 +372,6 @@ void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
   procedure.TryOn(founder.number, "create the founder again", reuse, [=, this, &group](const absl::Status& status) {
     if (absl::IsFailedPrecondition(status)) context_.Reach(Goal::kRemovedIdRefused);
     if (status.ok()) context_.Fail("RemovedStaysRemoved", group, founder, "the removed founder has been created again");
-  });
-}
-
-// Tries to delete a voter without force. The process must refuse, or Host reports a violation. The attempt is
-// skipped if the replica lags and does not know yet that it is a voter.
-void Operator::RemoveVoter(Procedure& procedure) {
-  const GroupRecord& group = procedure.group();
-  const NodeId voter = context_.Pick(VotersOf(group));
-  const auto remove = [&group, voter](Host& host, runtime::Completion done) {
-    const runtime::Group* const replica = host.FindWorking(group.id);
-    if (replica == nullptr || !replica->state().configuration().IsVoter(voter)) return done(absl::CancelledError(""));
-    host.groups()->RemoveReplica(group.id, runtime::Removal::kIfNotVoter, std::move(done));
-  };
-  procedure.TryOn(voter.number, "delete a voter", remove, [this](const absl::Status& status) {
-    if (absl::IsFailedPrecondition(status)) context_.Reach(Goal::kVoterRemovalRefused);
   });
 }
 

@@ -29,6 +29,9 @@ class Operator {
   bool MoveReplica();
   bool BackUpAndRestore();
   bool MakeMistake();
+  // Creates a stranger (Context::strangers), tries to join it and its namesake in any way, and deletes it. Clients
+  // cannot tell two groups with one id apart, so they must be idle if the stranger `founds` a group.
+  bool AddStranger(bool founds);
   // Replaces a random server's disk with an empty one. The server's process restarts with the next incarnation number.
   bool WipeServer();
   // Begins to replace the lost replicas of the groups that have no procedure in progress.
@@ -47,10 +50,9 @@ class Operator {
   // Returns the servers without a voter of `group`.
   std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;
   void Replace(Procedure& procedure, NodeId replica, uint32_t server);
-  void SeedRestoredHistory(const GroupRecord& origin, Index index, GroupRecord& restored);
+  void SeedRestoredHistory(GroupRecord& restored);
   void ReuseDestroyedId(Procedure& procedure);
   void ReuseRemovedId(Procedure& procedure, NodeId founder);
-  void RemoveVoter(Procedure& procedure);
 
   Context& context_;
   World& world_;

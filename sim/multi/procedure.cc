@@ -55,6 +55,13 @@ void Procedure::RetryOnLeader(const std::string& what, Action action) {
   });
 }
 
+void Procedure::RetryOnVoter(const std::string& what, const Action& action) {
+  Retry(what, [this, action](Done done) {
+    const NodeId voter = context_.Pick(std::vector(group_.voters.begin(), group_.voters.end()));
+    AttemptOn(hosts_[voter.number - 1], action, std::move(done));
+  });
+}
+
 void Procedure::TryOn(uint32_t server, const std::string& what, Action action, runtime::Completion check) {
   Involve(server);
   Retry(absl::StrCat("try to ", what, " on server ", server), [&host = hosts_[server - 1], action, check](Done done) {
@@ -118,17 +125,44 @@ void Procedure::Join(const FutureId& replica) {
       [replica](runtime::Group& leader, runtime::AnswerDone done) { leader.Promote(*replica, std::move(done)); });
 }
 
-void Procedure::Leave(NodeId replica) {
+void Procedure::TryToDeleteVoter(NodeId voter) {
+  Host& host = hosts_[voter.number - 1];
+  const auto remove = [this, &host, voter](runtime::Completion done) {
+    const runtime::Group* const replica = host.FindWorking(group_.id);
+    if (replica == nullptr || replica->state().id != voter || !replica->status().removed.ok()) return;
+    const State& state = replica->state();
+    if (state.configuration().IsVoter(voter) ||
+        state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(voter)) {
+      host.groups()->RemoveReplica(group_.id, runtime::Removal::kIfNotVoter, std::move(done));
+    }
+  };
+  host.Call(remove, [this, voter](const absl::Status& status) {
+    if (absl::IsFailedPrecondition(status)) context_.Reach(Goal::kVoterRemovalRefused);
+    if (status.ok()) context_.Fail("MembersKept", group_, voter, "a voter has been deleted without force");
+  });
+}
+
+// The operator does not wait for the group to let the replica go.
+void Procedure::BeginToRemove(NodeId replica) {
   Involve(replica.number);
-  Do([this, replica] { group_.replicas[replica].may_go = true; });
+  Do([this, replica] {
+    group_.replicas[replica].may_go = true;
+    for (int64_t delay = context_.world.NetworkDelay(); delay < 2 * context_.election_micros();
+         delay += delay / 2 + 1) {
+      context_.tasks.RunAfter(delay, [this, replica] { TryToDeleteVoter(replica); });
+    }
+  });
+}
+
+void Procedure::Leave(NodeId replica) {
+  BeginToRemove(replica);
   Reconfigure(
       "remove the member " + ToString(replica), [replica](const Configuration& now) { return !now.IsMember(replica); },
       [replica](runtime::Group& leader, runtime::AnswerDone done) { leader.Remove(replica, std::move(done)); });
 }
 
 void Procedure::Move(NodeId from, const FutureId& to) {
-  Involve(from.number);
-  Do([this, from] { group_.replicas[from].may_go = true; });
+  BeginToRemove(from);
   RetryOnLeader("move the replica " + ToString(from), [this, from, to](Host& host, runtime::Completion done) {
     if (host.FindWorking(group_.id)->state().id == from) context_.Reach(Goal::kLeaderMoved);
     host.placement()->MoveReplica({group_.id, from, *to, StackWires::Address(to->number)},

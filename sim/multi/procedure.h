@@ -39,6 +39,8 @@ class Procedure : public StepQueue {
   void RetryOn(uint32_t server, const std::string& what, Action action);
   // Repeats `action` on a process that believes that it leads the group, until it succeeds.
   void RetryOnLeader(const std::string& what, Action action);
+  // Repeats `action` on the process of any voter, until it succeeds.
+  void RetryOnVoter(const std::string& what, const Action& action);
   // Runs `action` on `server` once, and passes its result to `check`.
   void TryOn(uint32_t server, const std::string& what, Action action, runtime::Completion check);
 
@@ -53,9 +55,14 @@ class Procedure : public StepQueue {
   // Deletes a replica from its process, unless that process's disk has been lost.
   void Delete(NodeId replica, runtime::Removal removal);
 
+  // Asks the process of `voter` at once, beside the queued steps, to delete it without force. The process must refuse
+  // as long as the replica knows itself as a voter of the committed or the latest configuration.
+  void TryToDeleteVoter(NodeId voter);
+
  private:
   using Condition = std::function<bool(const Configuration&)>;
 
+  void BeginToRemove(NodeId replica);
   void Involve(uint32_t server);
   void AttemptOn(Host& host, const Action& action, Done done);
   // Repeats `request` until the group has committed a configuration for which `condition` holds.

@@ -20,8 +20,6 @@ GroupId GroupOfDirectory(const std::string& directory) {
   return absl::SimpleAtoi(directory.substr(begin, directory.find('-') - begin), &group) ? group : 0;
 }
 
-bool IsOfSharedLog(const std::string& path) { return absl::StrContains(path, "/shared-log"); }
-
 // With leader leases, the drift must stay within the bound that the scenario gives for them.
 int64_t DriftPpmMax(const Scenario& scenario) {
   return scenario.options.lease_micros != 0 ? scenario.clock_drift_ppm_max : 50'000;
@@ -89,7 +87,7 @@ void Process::FillDiskUntil(int64_t micros) {
 
 std::optional<Goal> Process::FindCleanup(const std::string& path) const {
   if (cleanups_.removes_replica) return Goal::kCrashWhileRemoving;
-  if (cleanups_.rewrites_log && IsOfSharedLog(path)) return Goal::kCrashWhileRewriting;
+  if (cleanups_.rewrites_log && path.starts_with(kSharedLogPath)) return Goal::kCrashWhileRewriting;
   if (cleanups_.collects_packs && absl::StrContains(path, "/packs")) return Goal::kCrashWhileCollecting;
   return std::nullopt;
 }

@@ -16,6 +16,8 @@
 
 namespace lockstep::sim::multi {
 
+inline constexpr char kSharedLogPath[] = "main/shared-log";
+
 // Returns the path of `directory` on the simulated disk `disk`. All disks of a server are stored in one MemoryDisk.
 // `directory` may be empty.
 std::string PathOn(const Tuning& tuning, runtime::DiskRole disk, const std::string& directory);

@@ -135,7 +135,7 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
   const ReplicaRecord& record = group.replicas.at(state.id);
   const bool may_lack =
       record.is_damaged || state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
-  if (may_lack || state.halted) return;
+  if (may_lack || state.halted || Has(context_.damaged, process_.server())) return;
   const runtime::PackStore& packs = *objects.packs();
   const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {
     context_.Fail("ChunksHeld", group, state.id,

@@ -15,6 +15,9 @@
 namespace lockstep::sim::multi {
 namespace {
 
+// A group shows progress by committing more entries than a new leader and the writes in flight account for.
+constexpr Index kEntriesOfProgress = 8;
+constexpr int64_t kLoadTimeouts = 5;
 // While one group is stalled, the other groups must serve requests within this many election timeouts.
 constexpr int64_t kStallTimeouts = 60;
 // The replicas report their log positions to each other once per election timeout. This many cover a report.
@@ -42,8 +45,11 @@ Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& w
              [&context](const std::string& line) { context.Log(0, line); }) {}
 
 void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
+  if (world_.choices.Below(3) == 2 && !ServeWithoutServer()) return;
   workload_.Stop();
-  if (!Settle() || !Serve() || !RepairRottenPacks() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
+  if (!Settle() || !RefuseNamesake() || !Serve()) return;
+  if (world_.choices.Below(4) == 3 && !ServeUnderLoad()) return;
+  if (!RepairRottenPacks() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
   const bool has_copy = older_copy.has_value() && hosts_[older_copy->process.number - 1].id() == older_copy->process;
   if (has_copy ? RefuseOlderCopy(*older_copy) : ServeBesideStalledGroup()) context_.Reach(Goal::kRecovered);
 }
@@ -90,6 +96,7 @@ void Recovery::PlanWriteAndRead(GroupRecord& group) {
 
 std::string Recovery::FindUnsettled() {
   if (!workload_.is_quiet()) return "an operation of a client has not ended";
+  if (std::ranges::any_of(hosts_, &Host::is_damaged)) return "mishandled files have not been put back";
   return operator_.DescribePending().value_or(FindLaggard());
 }
 
@@ -126,6 +133,46 @@ std::string Recovery::FindImbalance() {
     }
   }
   return "";
+}
+
+// Keeps a server down while the clients go on. Every group that has an intact majority without it must commit.
+bool Recovery::ServeWithoutServer() {
+  Host& host = hosts_[world_.choices.Below(hosts_.size())];
+  context_.Log(host.number(), "stays down");
+  host.SetHeldDown(true);
+  host.Stop();
+  for (GroupRecord* group : context_.OpenGroups()) {
+    const auto voter = std::ranges::find(group->voters, host.number(), &NodeId::number);
+    if (voter == group->voters.end() || !operator_.CanLose(*group, *voter)) continue;
+    steps_.Await(absl::StrCat("group ", group->id, " commits without server ", host.number()),
+                 [group, index = group->monitor.committed_index()] {
+                   group->is_written = false;
+                   return group->monitor.committed_index() > index + kEntriesOfProgress;
+                 });
+    steps_.Do([this] { context_.Reach(Goal::kMajorityServed); });
+  }
+  steps_.Do([&host] { host.SetHeldDown(false); });
+  return Finish("Liveness");
+}
+
+bool Recovery::ServeUnderLoad() {
+  const uint64_t unknown = world_.counters.operations_unknown;
+  workload_.StartPatiently();
+  steps_.Sleep(kLoadTimeouts * context_.election_micros());
+  steps_.Do([this] { workload_.Stop(); });
+  Await("all replicas catch up with the load", [this] { return FindUnsettled(); });
+  if (!Finish("Liveness")) return false;
+  if (world_.counters.operations_unknown != unknown && world_.checks.liveness) {
+    world_.Fail("OutcomeKnown", kNoNode, "without faults, the outcome of a write is unknown");
+  }
+  context_.Reach(Goal::kServedUnderLoad);
+  return !world_.failed();
+}
+
+bool Recovery::RefuseNamesake() {
+  if (!context_.has_fault(Fault::kReusedId) || !operator_.AddStranger(/*founds=*/true)) return true;
+  Await("the second group with the same id is deleted", [this] { return FindUnsettled(); });
+  return Finish("Liveness");
 }
 
 bool Recovery::Settle() {
@@ -289,7 +336,22 @@ bool Recovery::ServeBesideStalledGroup() {
 
 // ---- Rolling a disk back to an older copy.
 
-// Rolls a server's disk back to `copy`, and checks that its outdated replicas stop.
+// Repeats the calls that once gave the server its replicas, and waits for their results.
+void Recovery::RecreateReplicas(Host& host) {
+  const auto pending = std::make_shared<size_t>(0);
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    const bool creates = world_.choices.Below(2) != 0;
+    ++*pending;
+    const auto create = [&host, group, creates](runtime::Completion done) {
+      if (!creates) return host.groups()->AddReplica(group->id, group->kind, StatusOfReplica(std::move(done)));
+      host.groups()->CreateGroup(group->id, group->kind, group->founders, StatusOfReplica(std::move(done)));
+    };
+    host.Call(create, [pending](const absl::Status&) { --*pending; });
+  }
+  while (!world_.failed() && *pending != 0) context_.RunNextTask();
+}
+
+// Rolls a server's disk back to `copy` or empties it, and checks that its outdated replicas stop.
 bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   Host& host = hosts_[copy.process.number - 1];
   Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
@@ -301,11 +363,13 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
     if (replica == nullptr || group->voters.size() < 2) continue;
     acknowledged[group->id] = {replica->state().id, replica->state().applied_index};
   }
-  context_.Log(host.number(), "gets an older copy of its disk");
+  const bool is_emptied = world_.choices.Below(3) == 2;
+  context_.Log(host.number(), is_emptied ? "gets an empty disk, and keeps its id" : "gets an older copy of its disk");
   context_.checks_steps = false;
-  host.ReplaceDisk(copy.disk);
+  host.ReplaceDisk(is_emptied ? std::make_shared<runtime::MemoryDisk>() : copy.disk);
   while (!world_.failed() && host.groups() == nullptr) context_.RunNextTask();
   if (world_.failed()) return false;
+  if (is_emptied) RecreateReplicas(host);
   // A group with fewer than three voters has no majority without the rolled-back replica. A replica that is the only
   // voter of its old configuration must stop too, but may answer clients until a peer reaches it.
   std::vector<GroupRecord*> unaffected = context_.OpenGroups();

@@ -39,6 +39,9 @@ class Recovery {
   runtime::Completion Conclude(StepQueue::Done done);
   void PlanWriteAndRead(GroupRecord& group);
 
+  bool ServeWithoutServer();
+  bool ServeUnderLoad();
+  bool RefuseNamesake();
   bool Settle();
   bool Serve();
   bool RepairRottenPacks();
@@ -46,6 +49,7 @@ class Recovery {
   bool ReturnSpace();
   bool ServeBesideStalledGroup();
   bool RefuseOlderCopy(const OlderCopy& copy);
+  void RecreateReplicas(Host& host);
 
   std::string FindUnsettled();
   std::string FindLaggard();

@@ -25,6 +25,10 @@ void ReplicaChecker::Log(const std::string& text) const {
 void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
   Log(absl::StrCat("starts in term ", state.current_term, " with entries ", state.log.first_index(), "..",
                    state.log.last_index(), " and a snapshot up to ", state.snapshot.last_included.index));
+  if (is_checking() && !group_.first_last_index.has_value()) {
+    group_.first_snapshot_index = state.snapshot.last_included.index;
+    group_.first_last_index = state.log.last_index();
+  }
   StepChecker::OnStarted(durable, state, effects);
 }
 

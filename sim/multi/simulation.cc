@@ -1,6 +1,7 @@
 #include "sim/multi/simulation.h"
 
 #include <cstdint>
+#include <vector>
 
 #include "sim/multi/nemesis.h"
 #include "sim/multi/recovery.h"
@@ -9,11 +10,13 @@
 namespace lockstep::sim::multi {
 namespace {
 
+constexpr int64_t kTwinTimeouts = 8;
+
 class Simulation {
  public:
-  explicit Simulation(World& world)
+  Simulation(World& world, const Tuning& tuning)
       : world_(world),
-        context_(world),
+        context_(world, tuning),
         operator_(context_, hosts_),
         workload_(context_),
         nemesis_(context_, hosts_, operator_, workload_),
@@ -26,6 +29,7 @@ class Simulation {
   }
 
   HistoryVerdict Run() {
+    if (context_.has_fault(Fault::kForeignCopy)) nemesis_.SetTwins(RunTwin());
     for (uint32_t group = 0; group < context_.tuning.first_groups; ++group) operator_.CreateGroup();
     workload_.Start();
     nemesis_.Start();
@@ -38,6 +42,25 @@ class Simulation {
   }
 
  private:
+  // Runs another store with the same ids and options for a short time without faults, and returns its disks.
+  std::vector<runtime::MemoryDisk> RunTwin() {
+    Scenario scenario = world_.scenario;
+    scenario.fault_ppm = {};
+    scenario.rare_process = 0;
+    scenario.safety_micros = kTwinTimeouts * scenario.election_timeout_micros;
+    Choices choices = Choices::Seeded(~world_.choices.Bits());
+    Checks checks = world_.checks;
+    checks.heals = false;
+    World world(scenario, choices, nullptr, checks);
+    Simulation twin(world, context_.tuning);
+    const RunResult result = RunToResult(world, [&twin] { return twin.Run(); });
+    if (result.violation.has_value())
+      world_.Fail(result.violation->property, kNoNode, "in the twin: " + result.violation->evidence);
+    std::vector<runtime::MemoryDisk> disks;
+    for (const Host& host : twin.hosts_) disks.push_back(host.disk().Clone());
+    return disks;
+  }
+
   World& world_;
   Context context_;
   Hosts hosts_;
@@ -51,7 +74,7 @@ class Simulation {
 
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
   World world(scenario, choices, observer, checks);
-  Simulation simulation(world);
+  Simulation simulation(world, DrawTuning(choices, scenario));
   return RunToResult(world, [&simulation] { return simulation.Run(); });
 }
 

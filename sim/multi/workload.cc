@@ -9,6 +9,7 @@ namespace lockstep::sim::multi {
 namespace {
 
 constexpr uint32_t kClientsPerProcess = 4;
+constexpr int64_t kPatientTimeouts = 100;
 // Values are this many times larger than in the other simulations, so that log writes span disk sectors and the log
 // fills many segments.
 constexpr uint32_t kPaddingFactor = 3;
@@ -17,21 +18,29 @@ constexpr uint32_t kPaddingFactor = 3;
 
 // The scenario's number of clients is meant for one group, so this workload adds two more clients.
 Workload::Workload(Context& context)
-    : context_(context), world_(context.world), objects_(context), next_client_(world_.scenario.clients + 2) {
-  for (uint32_t client = 0; client < next_client_; client += kClientsPerProcess) {
-    processes_.push_back(std::make_unique<ClientProcess>(context));
+    : context_(context), world_(context.world), objects_(context), clients_(world_.scenario.clients + 2) {
+  for (uint32_t client = 0; client < clients_; client += kClientsPerProcess) {
+    processes_.push_back(std::make_unique<ClientProcess>(context, context.tuning.caller));
   }
 }
 
 void Workload::Start() {
-  busy_clients_ = next_client_;
+  is_stopped_ = false;
+  busy_clients_ = clients_;
   for (uint32_t client = 0; client < busy_clients_; ++client) Think(client);
+}
+
+void Workload::StartPatiently() {
+  client::MultiCallerOptions options = context_.tuning.caller;
+  options.caller.default_timeout_micros = kPatientTimeouts * context_.election_micros();
+  for (auto& process : processes_) process = std::make_unique<ClientProcess>(context_, options);
+  Start();
 }
 
 void Workload::RestartProcess() {
   std::unique_ptr<ClientProcess>& process = processes_[world_.choices.Below(processes_.size())];
   process.reset();
-  process = std::make_unique<ClientProcess>(context_);
+  process = std::make_unique<ClientProcess>(context_, context_.tuning.caller);
 }
 
 void Workload::Think(uint32_t client) {
@@ -46,9 +55,9 @@ void Workload::Think(uint32_t client) {
   });
 }
 
-// Returns a random group that clients may use, or null. In one call out of 16, destroyed groups are included too.
+// Returns a random group that clients may use, or null. During the faults, sometimes destroyed groups are included too.
 GroupRecord* Workload::DrawGroup() {
-  const bool includes_destroyed = world_.choices.Below(16) == 15;
+  const bool includes_destroyed = world_.faults_on && world_.choices.Below(16) == 15;
   std::vector<GroupRecord*> groups;
   for (auto& [id, group] : context_.groups) {
     const bool rests = group.is_idle && group.is_written;

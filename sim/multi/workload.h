@@ -26,6 +26,8 @@ class Workload {
   // Lets each client finish its current operation, and prevents it from beginning another.
   void Stop() { is_stopped_ = true; }
   bool is_quiet() const { return busy_clients_ == 0; }
+  // Starts the clients again in new programs, whose timeouts no backlog can reach. Requires: is_quiet().
+  void StartPatiently();
   // Kills a client's program, and starts it again.
   void RestartProcess();
 
@@ -53,7 +55,9 @@ class Workload {
   std::map<uint64_t, std::string> register_values_;
   // Maps each register to the value that was last read from it.
   std::map<std::pair<GroupId, uint32_t>, uint64_t> seen_;
-  uint32_t next_client_;  // Each call of Read, Write or DeleteObject takes a new client number from this counter.
+  const uint32_t clients_;
+  uint32_t next_client_ =
+      clients_;  // Each call of Read, Write or DeleteObject takes a new client number from this counter.
   uint32_t busy_clients_ = 0;
   bool is_stopped_ = false;
   std::vector<std::unique_ptr<ClientProcess>> processes_;

@@ -28,7 +28,7 @@ void ProcessNemesis::Tick() {
 
 void ProcessNemesis::Heal() {
   world_.faults_on = false;
-  calm_micros_ = std::max(calm_micros_, world_.now);
+  ExtendUnrest();
   stack_.wires.Cut({}, 0, 0);
   for (const Supervisor* host : stack_.supervisors) {
     if (host->process() == nullptr) continue;
@@ -53,6 +53,11 @@ int64_t ProcessNemesis::DrawEnd(int64_t durations) {
   const int64_t end = world_.now + durations * stack_.DrawDuration();
   calm_micros_ = std::max(calm_micros_, end);
   return end;
+}
+
+void ProcessNemesis::Pause(TaskList& tasks) {
+  const int64_t end = DrawEnd(2);
+  world_.choices.Below(2) == 0 ? tasks.PauseUntil(end) : tasks.StarveUntil(end, world_.NetworkDelay());
 }
 
 void ProcessNemesis::Cut(LinkSet links) {
@@ -94,7 +99,11 @@ void ProcessNemesis::InjectClockFaults() {
     tasks.SetWallOffset(world_.choices.Between(least, kWallOffsetMillisMax));
   }
   const auto runs = [](Supervisor& host) { return !host.process()->tasks().is_paused(); };
-  if (const Supervisor* host = Victim(Fault::kPause, runs)) host->process()->tasks().PauseUntil(DrawEnd(2));
+  if (const Supervisor* host = Victim(Fault::kPause, runs)) Pause(host->process()->tasks());
+  if (!stack_.client_tasks.empty() && world_.Strikes(Fault::kPause)) {
+    world_.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
+    Pause(*stack_.Pick(stack_.client_tasks));
+  }
   if (const Supervisor* host = Victim(Fault::kSuspend, runs)) {
     TaskList& tasks = host->process()->tasks();
     host->needs_steady_clock() ? tasks.PauseUntil(DrawEnd(2)) : tasks.SuspendUntil(DrawEnd(2));

@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_
 #define LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 
@@ -23,6 +24,8 @@ class ProcessNemesis {
   void Start();
   // Injects no further fault, and repairs the network and the disks.
   void Heal();
+  // Declares that an operator has disturbed the processes until now.
+  void ExtendUnrest() { calm_micros_ = std::max(calm_micros_, world_.now); }
   // Returns the time at which the last pause or stall ends. Those may outlast Heal.
   int64_t calm_micros() const { return calm_micros_; }
 
@@ -39,6 +42,7 @@ class ProcessNemesis {
  private:
   void Tick();
   int64_t DrawEnd(int64_t durations);
+  void Pause(TaskList& tasks);
   void Cut(LinkSet links);
   void InjectNetworkFaults();
   void InjectDiskFaults();

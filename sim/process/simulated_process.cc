@@ -18,11 +18,7 @@ SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::
       stack_(context),
       random_(Choices::Seeded(world_.choices.Bits() + id_)),
       network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
-  if (drift_ppm_max == 0 || !can_fail() || !world_.Strikes(Fault::kClockDrift)) return;
-  const int64_t drift =
-      context.Pick<int64_t>({drift_ppm_max, -drift_ppm_max, world_.choices.Between(-drift_ppm_max, drift_ppm_max)});
-  world_.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server_, 0}, kNoNode, drift);
-  tasks_.SetDrift(drift);
+  if (can_fail()) context.MaybeDrift(tasks_, server, drift_ppm_max);
 }
 
 void SimulatedProcess::MaybeStartOnFullDisk() {
@@ -107,7 +103,8 @@ absl::Status SimulatedProcess::FailWrite(const std::string& path) {
 
 bool SimulatedProcess::IsInjectedIoError(const absl::Status& status) const {
   if (absl::StrContains(status.message(), "Input/output error")) return has_had_failed_write_;
-  return has_had_damaged_read_ && (absl::IsDataLoss(status) || absl::StrContains(status.message(), "Corruption"));
+  return has_had_damaged_read_ && (absl::IsDataLoss(status) || absl::StrContains(status.message(), "Corruption") ||
+                                   absl::StrContains(status.message(), "wrong checksum"));
 }
 
 absl::Status SimulatedProcess::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {

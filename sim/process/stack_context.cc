@@ -15,6 +15,13 @@ constexpr uint64_t kTasksAtOneTimeMax = 200'000;
 void StackContext::RunNextTask() {
   Supervisor* next = nullptr;
   int64_t due = tasks.next_due().value_or(INT64_MAX);
+  TaskList* outside = &tasks;
+  for (TaskList* client : client_tasks) {
+    const int64_t its_due = client->next_due().value_or(INT64_MAX);
+    if (its_due >= due) continue;
+    due = its_due;
+    outside = client;
+  }
   for (Supervisor* supervisor : supervisors) {
     const int64_t its_due = supervisor->next_due();
     if (its_due >= due) continue;
@@ -28,7 +35,7 @@ void StackContext::RunNextTask() {
   }
   world.now = due;
   ++world.events;
-  next == nullptr ? tasks.RunNext() : next->RunNextTask();
+  next == nullptr ? outside->RunNext() : next->RunNextTask();
   for (Supervisor* supervisor : supervisors) supervisor->Reap();
 }
 
@@ -37,6 +44,13 @@ void StackContext::RunFaultPhase() {
 }
 
 void StackContext::EndFaultPhaseSoon() { fault_phase_end_ = std::min(fault_phase_end_, world.now + election_micros()); }
+
+void StackContext::MaybeDrift(TaskList& clocked, uint32_t server, int64_t ppm_max) {
+  if (ppm_max == 0 || !world.Strikes(Fault::kClockDrift)) return;
+  const int64_t drift = Pick<int64_t>({ppm_max, -ppm_max, world.choices.Between(-ppm_max, ppm_max)});
+  world.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server, 0}, kNoNode, drift);
+  clocked.SetDrift(drift);
+}
 
 void StackContext::Log(uint32_t server, std::string_view text) const {
   if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);

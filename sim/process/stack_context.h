@@ -25,6 +25,9 @@ class StackContext {
   // Lets the fault phase go on for at most one more election timeout.
   void EndFaultPhaseSoon();
 
+  // Decides at random whether the clock of `clocked` drifts, by up to `ppm_max`. `server` is 0 for a client.
+  void MaybeDrift(TaskList& clocked, uint32_t server, int64_t ppm_max);
+
   // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
   void Log(uint32_t server, std::string_view text) const;
   // Returns a random duration in microseconds, for a fault or for a delay of the operator.
@@ -41,6 +44,7 @@ class StackContext {
   TaskList tasks;  // Schedules the tasks of the clients, the operator and the fault injection.
   StackWires wires;
   std::vector<Supervisor*> supervisors;  // Each supervisor adds itself.
+  std::vector<TaskList*> client_tasks;   // Each ClientComputer adds its own.
   uint64_t processes_started = 0;
 
  private:

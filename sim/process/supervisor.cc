@@ -16,8 +16,12 @@ void Supervisor::Crash() {
   EndProcess();
 }
 
+void Supervisor::Stop() {
+  if (can_be_stopped()) world_.choices.Below(2) == 0 ? Crash() : Shutdown();
+}
+
 void Supervisor::StartSoon(int64_t delay_micros) {
-  start_timer_.Set(delay_micros, [this] { Start(); });
+  start_timer_.Set(delay_micros, [this] { is_held_down_ ? StartSoon(stack_.election_micros() / 2) : Start(); });
 }
 
 void Supervisor::EndProcess() {

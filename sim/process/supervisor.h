@@ -38,6 +38,11 @@ class Supervisor {
   // Crash and Shutdown require a process.
   void Crash();
   virtual void Shutdown() = 0;
+  // Crashes the process or shuts it down, at random, if it can be stopped.
+  void Stop();
+  // While this is set, no process starts.
+  void SetHeldDown(bool is_held_down) { is_held_down_ = is_held_down; }
+  bool is_held_down() const { return is_held_down_; }
 
   // ---- The run loop.
 
@@ -74,6 +79,7 @@ class Supervisor {
   void MaybeLosePower();
 
   StackContext& stack_;
+  bool is_held_down_ = false;
   runtime::Timer start_timer_;
 };
 

@@ -43,8 +43,15 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
     PauseUntil(micros);
     Rebase(micros);
   }
-  bool is_paused() const { return now_ < paused_until_; }
-  int64_t paused_until() const { return paused_until_; }
+  // Lets each task take `task_micros` until the given time, as on a computer that lacks CPU. Events then arrive between
+  // tasks that otherwise follow each other at once.
+  void StarveUntil(int64_t micros, int64_t task_micros) {
+    starved_until_ = micros;
+    task_micros_ = task_micros;
+  }
+  // For these two, a process that is starved counts as paused.
+  bool is_paused() const { return now_ < paused_until(); }
+  int64_t paused_until() const { return std::max(paused_until_, starved_until_); }
 
   // ---- The run loop.
 
@@ -52,13 +59,18 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   std::optional<int64_t> next_due() const {
     const std::optional<int64_t> due = tasks_.next_due();
     if (!due.has_value()) return std::nullopt;
-    const int64_t own_micros = *due - own_base_;
-    const int64_t true_micros =
-        rate_ppm_ == kMillion ? own_micros : (own_micros * kMillion + rate_ppm_ - 1) / rate_ppm_;
-    return std::max({true_base_ + true_micros, paused_until_, now_});
+    return std::max({TrueTimeOf(kBootMicros + *due), paused_until_, now_});
+  }
+  // Returns the true time at which the monotonic clock reads `micros`, unless it is suspended before.
+  int64_t TrueTimeOf(int64_t micros) const {
+    const int64_t own_micros = micros - kBootMicros - own_base_;
+    return true_base_ + (rate_ppm_ == kMillion ? own_micros : (own_micros * kMillion + rate_ppm_ - 1) / rate_ppm_);
   }
   // Runs the task that is due first. Requires: next_due() has a value.
-  void RunNext() { tasks_.TakeFirst()(); }
+  void RunNext() {
+    if (now_ < starved_until_) paused_until_ = std::min(now_ + task_micros_, starved_until_);
+    tasks_.TakeFirst()();
+  }
   // Drops all tasks one by one, because destroying a task may cancel another.
   void Clear() {
     while (tasks_.next_due().has_value()) tasks_.TakeFirst();
@@ -82,6 +94,8 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   int64_t true_base_ = 0;
   int64_t rate_ppm_ = kMillion;
   int64_t paused_until_ = 0;
+  int64_t starved_until_ = 0;
+  int64_t task_micros_ = 0;
   int64_t wall_offset_millis_ = 0;
   runtime::TaskQueue tasks_;
 };

@@ -14,8 +14,6 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr char kGuest[] = "guest";
-constexpr char kRole[] = "some";
 constexpr std::array<const char*, 2> kPasswords = {"first", "second"};
 
 // Hashing a password is slow, so all runs share the hashes.
@@ -37,7 +35,7 @@ void UserClients::ChangeUsers(uint32_t number) {
     case 1: {
       method = "/etcdserverpb.Auth/UserAdd";
       etcdserverpb::AuthUserAddRequest add;
-      add.set_name(users_made_ == 0 ? "root" : kGuest);
+      add.set_name(users_made_ == 0 ? "root" : kGuestUser);
       add.mutable_options()->set_no_password(users_made_ == 0);
       if (users_made_ == 1) add.set_hashedpassword(absl::Base64Escape(HashOfPassword(password_)));
       request = add.SerializeAsString();
@@ -46,7 +44,7 @@ void UserClients::ChangeUsers(uint32_t number) {
     case 2: {
       method = "/etcdserverpb.Auth/RoleAdd";
       etcdserverpb::AuthRoleAddRequest add;
-      add.set_name(kRole);
+      add.set_name(kGuestsRole);
       request = add.SerializeAsString();
       break;
     }
@@ -54,8 +52,8 @@ void UserClients::ChangeUsers(uint32_t number) {
     case 4: {
       method = "/etcdserverpb.Auth/UserGrantRole";
       etcdserverpb::AuthUserGrantRoleRequest grant;
-      grant.set_user(users_made_ == 3 ? "root" : kGuest);
-      grant.set_role(users_made_ == 3 ? "root" : kRole);
+      grant.set_user(users_made_ == 3 ? "root" : kGuestUser);
+      grant.set_role(users_made_ == 3 ? "root" : kGuestsRole);
       request = grant.SerializeAsString();
       break;
     }
@@ -71,13 +69,13 @@ void UserClients::ChangeUsers(uint32_t number) {
         method = "/etcdserverpb.Auth/UserChangePassword";
         password_ = choices.Below(kPasswords.size());
         etcdserverpb::AuthUserChangePasswordRequest change;
-        change.set_name(kGuest);
+        change.set_name(kGuestUser);
         change.set_hashedpassword(absl::Base64Escape(HashOfPassword(password_)));
         request = change.SerializeAsString();
       } else if (choices.Below(2) == 0) {
         method = "/etcdserverpb.Auth/RoleGrantPermission";
         etcdserverpb::AuthRoleGrantPermissionRequest grant;
-        grant.set_name(kRole);
+        grant.set_name(kGuestsRole);
         const uint64_t type = choices.Below(6);
         grant.mutable_perm()->set_permtype(type == 0  ? authpb::Permission::WRITE
                                            : type < 3 ? authpb::Permission::READ
@@ -88,7 +86,7 @@ void UserClients::ChangeUsers(uint32_t number) {
       } else {
         method = "/etcdserverpb.Auth/RoleRevokePermission";
         etcdserverpb::AuthRoleRevokePermissionRequest revoke;
-        revoke.set_role(kRole);
+        revoke.set_role(kGuestsRole);
         revoke.set_key(key);
         revoke.set_range_end(end);
         request = revoke.SerializeAsString();
@@ -127,10 +125,10 @@ void UserClients::VisitAsGuest(uint32_t number) {
       // The revision is in the header of either response type.
       const int64_t revision = in_txn ? ReadMessage<etcdserverpb::TxnResponse>(outcome.response).header().revision()
                                       : ReadMessage<etcdserverpb::RangeResponse>(outcome.response).header().revision();
-      judge_.ShownTo(kGuest, asked, fresh, range.key(), range.range_end(), revision);
+      judge_.ShownTo(kGuestUser, asked, fresh, range.key(), range.range_end(), revision);
       calls_.Saw(number, revision);
     } else if (outcome.error == kvsm::Error::kPermissionDenied) {
-      judge_.ClosedTo(kGuest, asked, fresh, range.key(), range.range_end());
+      judge_.ClosedTo(kGuestUser, asked, fresh, range.key(), range.range_end());
     }
     calls_.Close(number, outcome, server);
   };
@@ -142,7 +140,7 @@ void UserClients::VisitAsGuest(uint32_t number) {
 void UserClients::LogIn(uint32_t number) {
   const size_t password = (password_ + world_.choices.Below(4) / 3) % kPasswords.size();
   etcdserverpb::AuthenticateRequest request;
-  request.set_name(kGuest);
+  request.set_name(kGuestUser);
   request.set_password(kPasswords[password]);
   calls_.Open(number, OperationKind::kRead, absl::StrCat("guest: log in with ", request.password()));
   const uint32_t server = calls_.ChooseServer();
@@ -154,7 +152,7 @@ void UserClients::LogIn(uint32_t number) {
                          judge_.ledger().size()};
     }
     if (is_accepted || outcome.error == kvsm::Error::kAuthFailed) {
-      judge_.LoginAnswered(kGuest, asked, HashOfPassword(password), is_accepted);
+      judge_.LoginAnswered(kGuestUser, asked, HashOfPassword(password), is_accepted);
     }
     calls_.Close(number, outcome, server);
   };
@@ -178,10 +176,10 @@ void UserClients::WriteAsGuest(uint32_t number) {
     if (outcome.end == CallEnd::kOk) {
       const auto response = ReadMessage<etcdserverpb::PutResponse>(outcome.response);
       judge_.Wrote(asked, kvsm::CommandKind::kPut, response);
-      judge_.PutAnswered(kGuest, asked, key, position, /*is_acknowledged=*/true);
+      judge_.PutAnswered(kGuestUser, asked, key, position, /*is_acknowledged=*/true);
       calls_.Saw(number, response.header().revision());
     } else if (is_old || outcome.error == kvsm::Error::kPermissionDenied) {
-      judge_.PutAnswered(kGuest, asked, key, position, /*is_acknowledged=*/false);
+      judge_.PutAnswered(kGuestUser, asked, key, position, /*is_acknowledged=*/false);
     } else {
       calls_.NotWritten(asked, kvsm::CommandKind::kPut, outcome);
     }
@@ -222,7 +220,7 @@ void UserClients::TakeFromGuestsWatch(uint32_t number, const std::string& messag
     judge_.Reached(ServiceGoal::kGuestWatchEnded);
   }
   for (const mvccpb::Event& event : response.events()) {
-    judge_.ToldTo(kGuest, event.kv().key(), event.kv().mod_revision());
+    judge_.ToldTo(kGuestUser, event.kv().key(), event.kv().mod_revision());
   }
 }
 

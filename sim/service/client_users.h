@@ -18,6 +18,9 @@
 
 namespace lockstep::sim {
 
+inline constexpr char kGuestUser[] = "guest";
+inline constexpr char kGuestsRole[] = "some";
+
 class UserClients {
  public:
   UserClients(World& world, Connections& connections, Judge& judge, ClientCalls& calls)

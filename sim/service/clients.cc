@@ -42,6 +42,11 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
        [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
       {0, [](C& c, uint32_t n) { c.users_.WriteAsGuest(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
+      {20, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/false); }},
+      {0, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/true); }, 0,
+       [](const Habits& habits) { return habits.has_users ? 40U : 0U; }},
+      {0, [](C& c, uint32_t n) { c.generated_.ChangePermission(n); }, 0,
+       [](const Habits& habits) { return habits.has_users ? 10U : 0U; }},
   };
   return acts;
 }
@@ -59,7 +64,8 @@ ServiceClients::ServiceClients(World& world, const Habits& habits, Servers& serv
       lines_(world, connections, judge, calls_, leases_),
       space_(judge, calls_, keys_),
       members_(world, habits.changes_members, servers, judge, calls_),
-      users_(world, connections, judge, calls_) {}
+      users_(world, connections, judge, calls_),
+      generated_(world, judge, calls_) {}
 
 void ServiceClients::Begin() {
   // Some runs have a few kinds of operations only: then there are many of each.

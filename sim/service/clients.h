@@ -19,6 +19,7 @@
 #include "sim/links.h"
 #include "sim/server.h"
 #include "sim/service/client_calls.h"
+#include "sim/service/client_generated.h"
 #include "sim/service/client_keys.h"
 #include "sim/service/client_leases.h"
 #include "sim/service/client_lines.h"
@@ -68,6 +69,7 @@ class ServiceClients final : public Workload {
   SpaceClients space_;
   MemberClients members_;
   UserClients users_;
+  GeneratedClients generated_;
   std::vector<uint32_t> weights_;  // Of the acts.
   Verdict verdict_ = Verdict::kLinearizable;
 };

@@ -54,6 +54,14 @@ void Visitors::Visit(const Session& other) {
   }
 }
 
+void Visitors::ResumeInherited(const Target& target, const Ledger& parent) {
+  for (const znodes::SessionId id : target.ledger->tree().sessions()) {
+    const Ledger::Session* const session = parent.FindSession(id);
+    if (session == nullptr || !target.ledger->IsInherited(id) || !context_.OneIn(3)) continue;
+    Connect(target, {.session = id, .password = session->password}, nullptr, nullptr);
+  }
+}
+
 // If a bad frame takes effect, the history check (Ledger) reports it as a write that no client sent.
 void Visitors::SendBadFrame(Connection& connection) {
   const znodes::Request write{{.op = OpCode::kSetData, .path = "/a", .data = "visitor"}};

@@ -23,6 +23,9 @@ class Visitors {
   // Starts one short-lived client of a random kind, such as one that sends a bad frame. The client may try to
   // resume the session `other` with a wrong password.
   void Visit(const Session& other);
+  // Tries to resume a session that the target's cluster has inherited from `parent`, with the password that it had
+  // there.
+  void ResumeInherited(const Target& target, const Ledger& parent);
   // Opens a session, writes, syncs, reads and closes it. Calls `done` once, with true if all of that was answered.
   void Probe(const Target& target, std::function<void(bool)> done);
 

@@ -499,6 +499,10 @@ lockstep_library(lockstep.sim.full.full
 lockstep_library(lockstep.sim.service.goals
   DIRECTORY sim/service
   SOURCES goals.cc)
+lockstep_library(lockstep.sim.service.request_generator
+  DIRECTORY sim/service
+  SOURCES request_generator.cc
+  LINKS absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.sim.sim pkg:protobuf)
 lockstep_library(lockstep.kvsm.memory.poisoning_engine
   DIRECTORY kvsm/memory
   SOURCES poisoning_engine.cc
@@ -510,9 +514,9 @@ lockstep_library(lockstep.kvsm.model.model
   LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm)
 lockstep_library(lockstep.sim.service.service
   DIRECTORY sim/service
-  SOURCES client_calls.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc client_space.cc
-    client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc judge_lines.cc
-    judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
+  SOURCES client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc
+    client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc
+    judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
     service_application.cc service_replica.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
@@ -520,7 +524,7 @@ lockstep_library(lockstep.sim.service.service
     lockstep.runtime.driver.driver lockstep.runtime.machine.machine lockstep.runtime.memory.memory
     lockstep.runtime.peers.peers lockstep.server.etcd.history.history lockstep.server.etcd.service.keys
     lockstep.server.etcd.service.service lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals
-    lockstep.sim.sim lockstep.spec.linearizability.linearizability)
+    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.sim.run
   DIRECTORY sim
   SOURCES run.cc
@@ -822,56 +826,60 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc sim/member/administrator.h
     sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h sim/member/bad_requests.cc
     sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h sim/member/command_line.cc
-    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h
-    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
-    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
-    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
-    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
-    sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
-    sim/member/request_generator.cc sim/member/request_generator.h sim/member/restore_command.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/etcd_wal.cc sim/member/etcd_wal.h
+    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
+    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
+    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
+    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
     sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
     sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
     sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
     sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_registers.cc sim/member/typed_registers.h
+    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
+    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
     sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
     sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
     sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/goals.h sim/multi/group_record.h
-    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc
-    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
-    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
-    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
-    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc
-    sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h
-    sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h
-    sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h
-    sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h sim/process/directories.cc
-    sim/process/directories.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
-    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
-    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
-    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
-    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
-    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
-    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
-    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
-    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
-    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc
-    sim/service/client_calls.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
-    sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
-    sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
-    sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
-    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
-    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
-    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
-    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
-    sim/service/ledger.h sim/service/not_built.cc sim/service/plain_history.cc sim/service/plain_history.h
-    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
-    sim/service/service_replica.h sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
-    sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc
-    sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/file_mistakes.cc
+    sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
+    sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
+    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
+    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
+    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
+    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
+    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
+    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
+    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
+    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
+    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
+    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
+    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
+    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
+    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
+    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
+    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc sim/service/client_calls.h
+    sim/service/client_generated.cc sim/service/client_generated.h sim/service/client_keys.cc
+    sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc
+    sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc
+    sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc
+    sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h sim/service/connections.cc
+    sim/service/connections.h sim/service/disk_application.cc sim/service/disk_application.h sim/service/goals.cc
+    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
+    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
+    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/not_built.cc
+    sim/service/plain_history.cc sim/service/plain_history.h sim/service/request_generator.cc
+    sim/service/request_generator.h sim/service/service_application.cc sim/service/service_application.h
+    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
+    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
+    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
+    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
     sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
     sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
     sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
@@ -926,8 +934,8 @@ lockstep_library(lockstep.traces.view.view
 lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
   SOURCES campaign_file.cc campaign_html.cc campaign_merge.cc campaign_output.cc campaign_plan.cc campaign_shard.cc
-    campaign_summary.cc campaign_verdict.cc fuzz.cc merge.cc
-  PARTS 1
+    campaign_summary.cc campaign_verdict.cc fuzz.cc hang_guard.cc merge.cc
+  PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
 lockstep_library(lockstep.sim.own.own
@@ -1134,15 +1142,16 @@ lockstep_library(lockstep.sim.disk_runner
     lockstep.sim.sim)
 lockstep_library(lockstep.sim.process.process
   DIRECTORY sim/process
-  SOURCES directories.cc process_nemesis.cc process_network.cc run_result.cc simulated_process.cc stack_context.cc
-    step_checker.cc step_queue.cc supervisor.cc
-  PARTS 1
+  SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
+    simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
+  PARTS 2
   LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES client_process.cc context.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc procedure.cc
-    process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc space_checks.cc tuning.cc workload.cc
+  SOURCES client_process.cc context.cc file_mistakes.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc
+    procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc space_checks.cc tuning.cc
+    workload.cc
   PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.caller lockstep.client.objects.objects
     lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
@@ -1162,22 +1171,23 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc command_line.cc context.cc
-    damage.cc etcd_wal.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc
-    nemesis.cc operator.cc procedure.cc process.cc request_generator.cc restore_command.cc rpc_response.cc run.cc
-    simulated_node.cc simulation.cc stalled_client.cc typed_clients.cc typed_errands.cc typed_leases.cc
-    typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
+    etcd_wal.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc
+    operator.cc outages.cc procedure.cc process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc
+    simulation.cc stalled_client.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc
+    typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
     lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
     lockstep.runtime.memory.memory lockstep.runtime.recording.recording lockstep.runtime.runtime
-    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.gateway.json_gateway
-    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.kv.kv
-    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.settings
-    lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner lockstep.sim.full.wires
-    lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.sim
-    lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
+    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.service.service lockstep.server.http.http
+    lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
+    lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
+    lockstep.sim.full.wires lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
+    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto
+    pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc

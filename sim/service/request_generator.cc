@@ -1,6 +1,5 @@
-#include "sim/member/request_generator.h"
+#include "sim/service/request_generator.h"
 
-#include <initializer_list>
 #include <string>
 #include <vector>
 
@@ -15,19 +14,19 @@
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/api/watch.pb.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 namespace {
 
 using google::protobuf::FieldDescriptor;
 
 class FieldDrawer {
  public:
-  FieldDrawer(Choices& choices, int64_t revision) : choices_(choices), revision_(revision) {}
+  FieldDrawer(Choices& choices, const Vocabulary& vocabulary) : choices_(choices), vocabulary_(vocabulary) {}
 
   void Fill(google::protobuf::Message& message, int depth) {
     const google::protobuf::Descriptor& type = *message.GetDescriptor();
     // A message with many options is seldom valid, so most have few.
-    const uint64_t odds = OneOf({8, 3, 2});
+    const uint64_t odds = OneOf<uint64_t>({8, 3, 2});
     for (int i = 0; i < type.field_count(); ++i) {
       const FieldDescriptor& field = *type.field(i);
       if (field.message_type() != nullptr && depth == kDepthMax) continue;
@@ -36,7 +35,8 @@ class FieldDrawer {
           Set(message, *choice->field(Below(choice->field_count())), depth);
       } else if (field.is_repeated()) {
         for (int count = Below(3); count > 0; --count) Set(message, field, depth);
-      } else if (IsEssential(field) ? !OneIn(16) : OneIn(odds)) {
+      } else if (IsEssential(field) ? !OneIn(16)
+                                    : OneIn(field.name() == "value" || field.name() == "range_end" ? 2 : odds)) {
         Set(message, field, depth);
       }
     }
@@ -46,31 +46,30 @@ class FieldDrawer {
   static constexpr int kDepthMax = 4;
 
   static bool IsEssential(const FieldDescriptor& field) {
-    return field.index() == 0 || field.name() == "key" || field.name() == "value" || field.name() == "ID";
+    return field.index() == 0 || field.name() == "key" || field.name() == "ID" || field.message_type() != nullptr;
   }
 
   int Below(int bound) { return static_cast<int>(choices_.Below(bound)); }
   bool OneIn(uint64_t odds) { return choices_.Below(odds) == odds - 1; }
   template <typename T>
-  T OneOf(std::initializer_list<T> values) {
-    return values.begin()[choices_.Below(values.size())];
+  T OneOf(const std::vector<T>& values) {
+    return values[choices_.Below(values.size())];
   }
 
-  // The keys sort after those of all other clients, so a range without an end covers none of theirs.
   std::string DrawText(const FieldDescriptor& field) {
-    if (field.type() == FieldDescriptor::TYPE_STRING) return OneOf({"visitor", "2", "a \"b\"\n\u00e9"});
-    if (field.name() == "range_end") return OneOf<std::string>({std::string(1, '\0'), "~b", "~c", "~a"});
+    if (field.type() == FieldDescriptor::TYPE_STRING) return OneOf(vocabulary_.names);
+    if (field.name() == "range_end") return OneOf(vocabulary_.range_ends);
     if (field.name() == "value") {
-      const char byte = OneOf({'v', '\0', '\xff'});
+      const char byte = OneOf<char>({'v', '\0', '\xff'});
       return std::string(OneOf<size_t>({1, 2, 300}), byte);
     }
-    return OneOf<std::string>({"~a", "~b", "~a/7001", std::string("~b\0\xff", 4)});
+    return OneOf(vocabulary_.keys);
   }
 
   int64_t DrawNumber(const FieldDescriptor& field) {
     if (OneIn(12)) return OneOf<int64_t>({-1, INT64_MAX, INT64_MIN});
-    if (absl::StrContains(field.name(), "rev")) return revision_ + choices_.Between(-6, 1);
-    if (field.name() == "lease" || absl::EndsWith(field.name(), "ID")) return OneOf({0x7001, 0x7002});
+    if (absl::StrContains(field.name(), "rev")) return vocabulary_.revision + choices_.Between(-6, 1);
+    if (field.name() == "lease" || absl::EndsWith(field.name(), "ID")) return OneOf(vocabulary_.ids);
     return choices_.Between(1, 3);
   }
 
@@ -99,7 +98,7 @@ class FieldDrawer {
   }
 
   Choices& choices_;
-  const int64_t revision_;
+  const Vocabulary& vocabulary_;
 };
 
 }  // namespace
@@ -123,10 +122,10 @@ std::unique_ptr<google::protobuf::Message> NewMessage(const google::protobuf::De
 }
 
 std::unique_ptr<google::protobuf::Message> DrawMessage(Choices& choices, const google::protobuf::Descriptor& type,
-                                                       int64_t revision) {
+                                                       const Vocabulary& vocabulary) {
   std::unique_ptr<google::protobuf::Message> message = NewMessage(type);
-  FieldDrawer(choices, revision).Fill(*message, 0);
+  FieldDrawer(choices, vocabulary).Fill(*message, 0);
   return message;
 }
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-#include "sim/member/request_generator.h"
+#include "sim/service/request_generator.h"
 
 #include <google/protobuf/descriptor_database.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 namespace {
 
 using Names = std::set<std::string>;
@@ -60,10 +60,10 @@ TEST(RequestGeneratorTest, DrawsEveryCallFieldAndOptionOfTheApi) {
   for (int i = 0; i < 5000; ++i) {
     const auto& method = DrawMethod(choices);
     missing.erase(std::string(method.full_name()));
-    EraseDrawn(*DrawMessage(choices, *method.input_type(), 10), missing);
+    EraseDrawn(*DrawMessage(choices, *method.input_type(), {.revision = 10}), missing);
   }
   EXPECT_EQ(missing, Names());
 }
 
 }  // namespace
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim

@@ -1,0 +1,49 @@
+#include "sim/member/outages.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace lockstep::sim::member {
+namespace {
+
+void RestartWithAnyEngine(Context& context, Host& host) {
+  if (!host.can_be_stopped()) return;
+  if (context.tuning.disk_engine_ppm != 0) host.command_line().uses_disk_engine = context.world.choices.Below(2) != 0;
+  host.Stop();
+}
+
+void BeginOutage(Context& context, Host& host, bool is_down) {
+  host.SetHeldDown(is_down);
+  if (is_down) {
+    context.Log(host.number(), "the operator keeps the member down");
+    return host.Stop();
+  }
+  const uint64_t moment = context.world.choices.Below(8);
+  if (moment == 7) return RestartWithAnyEngine(context, host);
+  if (moment >= 2) host.OnSnapshotArriving([&context, &host] { RestartWithAnyEngine(context, host); });
+}
+
+}  // namespace
+
+void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
+                 const std::function<void(const Host&)>& plan_service) {
+  const std::vector<Host*> members = fleet.Members();
+  for (int64_t outages = context.world.choices.Between(1, 3); outages > 0; --outages) {
+    std::vector<Host*> majority = members;
+    while (majority.size() > members.size() / 2 + 1) std::erase(majority, context.Pick(majority));
+    steps.Do([&context, members, majority] {
+      for (Host* host : members) BeginOutage(context, *host, /*is_down=*/std::ranges::count(majority, host) == 0);
+    });
+    for (const Host* host : majority) plan_service(*host);
+    if (majority != members) steps.Do([&context] { context.Reach(Goal::kMajorityServed); });
+    steps.Sleep(context.DrawDuration());
+  }
+  steps.Do([members] {
+    for (Host* host : members) {
+      host->SetHeldDown(false);
+      host->OnSnapshotArriving(nullptr);
+    }
+  });
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,21 @@
+// An operator keeps one minority after another down while the clients go on, and restarts the other members at any
+// moment, with either storage engine. The operator never waits for a member to catch up.
+#ifndef LOCKSTEP_SIM_MEMBER_OUTAGES_H_
+#define LOCKSTEP_SIM_MEMBER_OUTAGES_H_
+
+#include <functional>
+
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/process/step_queue.h"
+
+namespace lockstep::sim::member {
+
+// Appends the outages to `steps`. `plan_service` appends the steps that show that a member of the majority serves. The
+// other arguments outlive the steps. Requires: the faults have ended, and the membership does not change.
+void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
+                 const std::function<void(const Host&)>& plan_service);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_OUTAGES_H_

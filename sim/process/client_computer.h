@@ -1,0 +1,34 @@
+// ClientComputer has the clock, the scheduler and the network of a remote client. Its clock may drift, the nemesis
+// pauses it, and it may share a server's side of every partition. Destroying it breaks its connections, as a crash
+// does.
+#ifndef LOCKSTEP_SIM_PROCESS_CLIENT_COMPUTER_H_
+#define LOCKSTEP_SIM_PROCESS_CLIENT_COMPUTER_H_
+
+#include <cstdint>
+
+#include "runtime/memory/memory_network.h"
+#include "sim/process/stack_context.h"
+#include "sim/process/task_list.h"
+
+namespace lockstep::sim {
+
+class ClientComputer {
+ public:
+  // `context` outlives this object, which none of its own tasks may destroy.
+  ClientComputer(StackContext& context, int64_t drift_ppm_max);
+  ~ClientComputer() { std::erase(context_.client_tasks, &tasks_); }
+  ClientComputer(const ClientComputer&) = delete;
+  ClientComputer& operator=(const ClientComputer&) = delete;
+
+  TaskList& tasks() { return tasks_; }
+  runtime::Network& network() { return network_; }
+
+ private:
+  StackContext& context_;
+  TaskList tasks_;
+  runtime::MemoryHost network_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_CLIENT_COMPUTER_H_

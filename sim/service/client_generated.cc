@@ -1,0 +1,135 @@
+#include "sim/service/client_generated.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/api/auth.pb.h"
+#include "kvsm/txn.h"
+#include "sim/service/client_users.h"
+#include "sim/service/request_generator.h"
+
+namespace lockstep::sim {
+
+// The keys are those that only the judge follows. The mark tells equal requests apart in the log.
+template <typename Request>
+Request GeneratedClients::Draw(uint32_t number) {
+  Vocabulary vocabulary{.revision = calls_.revision(number),
+                        .keys = {"x0", "x1", "x2", "x", "xc50"},
+                        .range_ends = {"y", "x1", "x2", "xc7"},
+                        .names = {kGuestsRole},
+                        .ids = {-2}};
+  for (const auto& [id, life] : judge_.ledger().leases()) {
+    if (life.ended == 0) vocabulary.ids.push_back(id);
+  }
+  return ReadMessage<Request>(calls_.Marked(*DrawMessage(world_.choices, *Request::descriptor(), vocabulary)));
+}
+
+template <typename Response>
+void GeneratedClients::Send(uint32_t number, bool is_guest, OperationKind kind, const char* method,
+                            const google::protobuf::Message& request,
+                            const std::function<void(const Asked&, const Response&)>& check) {
+  calls_.Open(number, kind, absl::StrCat(is_guest ? "guest: " : "", method, " ", request.ShortDebugString()));
+  const uint32_t server = calls_.ChooseServer();
+  const Asked asked = judge_.Ask(server, request.SerializeAsString(), /*own=*/kind == OperationKind::kWrite);
+  const auto told = [=, this](const CallOutcome& outcome) {
+    if (outcome.end == CallEnd::kOk) {
+      const auto response = ReadMessage<Response>(outcome.response);
+      check(asked, response);
+      calls_.Saw(number, response.header().revision());
+    }
+    if (outcome.end == CallEnd::kRefused && kind == OperationKind::kWrite) judge_.Refused(asked);
+    calls_.Close(number, outcome, server);
+  };
+  calls_.Call(number, server, method, asked.request, calls_.TimeoutMicros(), told, is_guest);
+}
+
+template <typename Response, typename Request>
+void GeneratedClients::Write(uint32_t number, bool is_guest, const char* method, kvsm::CommandKind kind,
+                             const Request& request) {
+  Send<Response>(number, is_guest, OperationKind::kWrite, method, request,
+                 [this, kind](const Asked& asked, const Response& response) { judge_.Wrote(asked, kind, response); });
+}
+
+void GeneratedClients::CheckRange(const Asked& asked, bool is_guest, const etcdserverpb::RangeRequest& request,
+                                  const etcdserverpb::RangeResponse& response) {
+  judge_.Read(asked, request, response);
+  if (!is_guest) return;
+  judge_.ShownTo(kGuestUser, asked, !request.serializable(), request.key(), request.range_end(),
+                 response.header().revision());
+}
+
+void GeneratedClients::CheckReads(const Asked& asked, bool is_guest, int64_t revision,
+                                  const etcdserverpb::TxnRequest& request, const etcdserverpb::TxnResponse& response) {
+  for (const etcdserverpb::Compare& compare : request.compare()) {
+    if (is_guest) judge_.ShownTo(kGuestUser, asked, /*fresh=*/false, compare.key(), compare.range_end(), revision);
+  }
+  const auto& branch = response.succeeded() ? request.success() : request.failure();
+  if (branch.size() != response.responses_size()) {
+    return world_.Fail("LogOrderProp", kNoNode, "a transaction's responses are not those of its branch");
+  }
+  for (int i = 0; i < branch.size(); ++i) {
+    const etcdserverpb::ResponseOp& part = response.responses(i);
+    if (branch[i].has_request_range()) CheckRange(asked, is_guest, branch[i].request_range(), part.response_range());
+    if (branch[i].has_request_txn())
+      CheckReads(asked, is_guest, revision, branch[i].request_txn(), part.response_txn());
+  }
+}
+
+void GeneratedClients::Act(uint32_t number, bool is_guest) {
+  namespace api = etcdserverpb;
+  using kvsm::CommandKind;
+  constexpr OperationKind kRead = OperationKind::kRead;
+  const uint64_t call = world_.choices.Below(16);
+  if (call < 4) {
+    return Write<api::PutResponse>(number, is_guest, "/etcdserverpb.KV/Put", CommandKind::kPut,
+                                   Draw<api::PutRequest>(number));
+  }
+  if (call < 6) {
+    return Write<api::DeleteRangeResponse>(number, is_guest, "/etcdserverpb.KV/DeleteRange", CommandKind::kDeleteRange,
+                                           Draw<api::DeleteRangeRequest>(number));
+  }
+  if (call < 9) {
+    const auto range = Draw<api::RangeRequest>(number);
+    const auto check = [=, this](const Asked& asked, const auto& response) {
+      CheckRange(asked, is_guest, range, response);
+    };
+    return Send<api::RangeResponse>(number, is_guest, kRead, "/etcdserverpb.KV/Range", range, check);
+  }
+  if (call == 9 && is_guest) {
+    return Write<api::LeaseRevokeResponse>(number, is_guest, "/etcdserverpb.Lease/LeaseRevoke",
+                                           CommandKind::kLeaseRevoke, Draw<api::LeaseRevokeRequest>(number));
+  }
+  if (call < 12 && is_guest) {
+    const auto check = [this](const Asked& asked, const api::LeaseTimeToLiveResponse& response) {
+      for (const std::string& key : response.keys()) {
+        judge_.ShownTo(kGuestUser, asked, /*fresh=*/true, key, "", response.header().revision());
+      }
+    };
+    return Send<api::LeaseTimeToLiveResponse>(number, is_guest, kRead, "/etcdserverpb.Lease/LeaseTimeToLive",
+                                              Draw<api::LeaseTimeToLiveRequest>(number), check);
+  }
+  const auto txn = Draw<api::TxnRequest>(number);
+  if (!kvsm::IsReadOnly(txn)) {
+    judge_.Expect(txn);
+    return Write<api::TxnResponse>(number, is_guest, "/etcdserverpb.KV/Txn", CommandKind::kTxn, txn);
+  }
+  const auto check = [=, this](const Asked& asked, const api::TxnResponse& response) {
+    CheckReads(asked, is_guest, response.header().revision(), txn, response);
+  };
+  Send<api::TxnResponse>(number, is_guest, kRead, "/etcdserverpb.KV/Txn", txn, check);
+}
+
+void GeneratedClients::ChangePermission(uint32_t number) {
+  namespace api = etcdserverpb;
+  const auto ignore = [](const Asked&, const auto&) {};
+  if (world_.choices.Below(3) == 2) {
+    return Send<api::AuthRoleRevokePermissionResponse>(number, false, OperationKind::kWrite,
+                                                       "/etcdserverpb.Auth/RoleRevokePermission",
+                                                       Draw<api::AuthRoleRevokePermissionRequest>(number), ignore);
+  }
+  Send<api::AuthRoleGrantPermissionResponse>(number, false, OperationKind::kWrite,
+                                             "/etcdserverpb.Auth/RoleGrantPermission",
+                                             Draw<api::AuthRoleGrantPermissionRequest>(number), ignore);
+}
+
+}  // namespace lockstep::sim

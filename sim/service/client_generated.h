@@ -1,0 +1,46 @@
+// GeneratedClients sends requests from request_generator.h, as root or as the guest, on the keys, leases and role of
+// the other clients. The judge compares every command with the model, so any combination of fields has an exact oracle.
+#ifndef LOCKSTEP_SIM_SERVICE_CLIENT_GENERATED_H_
+#define LOCKSTEP_SIM_SERVICE_CLIENT_GENERATED_H_
+
+#include <cstdint>
+#include <functional>
+
+#include "kvsm/api/kv.pb.h"
+#include "sim/service/client_calls.h"
+#include "sim/service/judge.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+class GeneratedClients {
+ public:
+  GeneratedClients(World& world, Judge& judge, ClientCalls& calls) : world_(world), judge_(judge), calls_(calls) {}
+
+  // Begins an operation of the client `number`.
+  void Act(uint32_t number, bool is_guest);
+  // Grants or revokes any permission of the guest's role.
+  void ChangePermission(uint32_t number);
+
+ private:
+  template <typename Request>
+  Request Draw(uint32_t number);
+  // Calls `method`, and passes a successful call's response to `check`.
+  template <typename Response>
+  void Send(uint32_t number, bool is_guest, OperationKind kind, const char* method,
+            const google::protobuf::Message& request, const std::function<void(const Asked&, const Response&)>& check);
+  template <typename Response, typename Request>
+  void Write(uint32_t number, bool is_guest, const char* method, kvsm::CommandKind kind, const Request& request);
+  void CheckRange(const Asked& asked, bool is_guest, const etcdserverpb::RangeRequest& request,
+                  const etcdserverpb::RangeResponse& response);
+  void CheckReads(const Asked& asked, bool is_guest, int64_t revision, const etcdserverpb::TxnRequest& request,
+                  const etcdserverpb::TxnResponse& response);
+
+  World& world_;
+  Judge& judge_;
+  ClientCalls& calls_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_SERVICE_CLIENT_GENERATED_H_
