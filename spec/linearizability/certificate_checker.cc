@@ -1,6 +1,7 @@
 #include "spec/linearizability/certificate_checker.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -136,7 +137,25 @@ bool QueueCanOmit(const History& history, const Conflict& conflict, const Operat
   return std::all_of(left_in_queue.begin(), left_in_queue.end(), [](const auto& left) { return left.second <= 0; });
 }
 
+// Replays one operation on a queue. The queue's Model would move all elements for each dequeue.
+bool ApplyToQueue(const Operation& op, std::deque<Value>& queue) {
+  if (op.kind == Kind::kEnqueue) {
+    queue.push_back(op.argument);
+    return true;
+  }
+  const bool has_result = op.outcome == Outcome::kOk && op.result != kUnknownValue;
+  if (queue.empty()) return !has_result || op.result == kNil;
+  const Value front = queue.front();
+  queue.pop_front();
+  return !has_result || (op.result != kNil && op.result == front);
+}
+
 }  // namespace
+
+absl::Status RejectedWitness(const absl::Status& reason) {
+  return absl::InternalError(absl::StrCat("internal error: the verifier rejected the order that the checker found (",
+                                          reason.message(), "); please report this bug with the history"));
+}
 
 absl::Status VerifyConflict(const History& history, const Semantics& semantics, const Conflict& conflict) {
   std::vector<OperationId> ids;
@@ -192,12 +211,14 @@ absl::Status VerifyOrders(const History& history, const Semantics& semantics, co
     const auto model = MakeModel(history, semantics, orders[index]);
     if (!model.ok()) return model.status();
     Model::State state = (*model)->Initial();
+    std::deque<Value> queue;
     Position latest_invoke = 0;
     for (OperationId id : orders[index]) {
       const Operation& op = history.operation(id);
       if (taken[id] || RelevanceOf(semantics, op) == Relevance::kIgnored) return Wrong(id, "appears twice, or in vain");
       if (op.complete < latest_invoke) return Wrong(id, "completed before one that the order puts first began");
-      if (!(*model)->Apply(id, state)) return Wrong(id, "has an answer that is impossible at its place in the order");
+      const bool is_legal = semantics.model == ModelKind::kQueue ? ApplyToQueue(op, queue) : (*model)->Apply(id, state);
+      if (!is_legal) return Wrong(id, "has an answer that is impossible at its place in the order");
       taken[id] = true;
       latest_invoke = std::max(latest_invoke, op.invoke);
       KeysOf(history, op, &(keys = {}));

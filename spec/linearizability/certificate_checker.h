@@ -20,6 +20,9 @@ namespace lockstep::linearizability {
 // Errors: FailedPrecondition: what is wrong. Cost: O(n).
 absl::Status VerifyOrders(const History& history, const Semantics& semantics, const std::vector<Order>& orders);
 
+// Returns the internal error that replaces a pass whose witness a verifier has rejected for `reason`.
+absl::Status RejectedWitness(const absl::Status& reason);
+
 // Verifies that the conflict proves the history not linearizable. An operation x outside it must be one that
 //   - changes nothing; or
 //   - begins after every definite operation of the conflict has ended; or

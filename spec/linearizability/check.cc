@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/access.h"
+#include "spec/linearizability/certificate_checker.h"
 #include "spec/linearizability/conflict.h"
 #include "spec/linearizability/contest.h"
 #include "spec/linearizability/model.h"
@@ -32,7 +33,7 @@ class Checker {
   absl::StatusOr<CheckResult> Run() {
     result_.verdict = Verdict::kLinearizable;
     result_.components = partition_.size();
-    if (options_.want_orders) result_.orders.resize(partition_.size());
+    result_.orders.resize(partition_.size());
     for (size_t component = 0; component < partition_.size() && !IsRefuted(); ++component) {
       if (absl::Status status = Begin(component); !status.ok()) return status;
     }
@@ -43,7 +44,11 @@ class Checker {
       });
     }
     for (const Open& open : open_) GiveUp(open);
-    if (result_.verdict != Verdict::kLinearizable) result_.orders.clear();
+    if (result_.verdict == Verdict::kLinearizable) {
+      const absl::Status verified = VerifyOrders(history_, semantics_, result_.orders);
+      if (!verified.ok()) return RejectedWitness(verified);
+    }
+    if (result_.verdict != Verdict::kLinearizable || !options_.want_orders) result_.orders.clear();
     result_.steps = meter_.steps();
     return std::move(result_);
   }
@@ -77,7 +82,7 @@ class Checker {
     }
     if (semantics_.model == ModelKind::kQueue) {
       meter_.Spend(ids.size());
-      Answer answer = CheckQueue(history_, ids, options_.want_orders);
+      Answer answer = CheckQueue(history_, ids, /*want_order=*/true);
       if (answer.decision == Decision::kLinearizable) Accept(component, Stage::kQueue, std::move(answer.order));
       if (answer.decision == Decision::kNotLinearizable) Refuse(Stage::kQueue, kNever, {std::move(answer.conflict)});
       if (answer.decision != Decision::kInapplicable) return absl::OkStatus();
@@ -87,14 +92,14 @@ class Checker {
       accesses = AccessesOf(history_, semantics_, ids);
       DropUnread(&accesses);
       meter_.Spend(accesses.size());
-      Answer answer = CheckZones(accesses, Initial(ids), options_.want_orders);
+      Answer answer = CheckZones(accesses, Initial(ids), /*want_order=*/true);
       if (answer.decision != Decision::kInapplicable) {
         Settle(component, Stage::kZones, std::move(answer));
         return absl::OkStatus();
       }
     }
     Open open{component, std::make_unique<Contest>(history_, semantics_, ids, std::move(model), accesses,
-                                                   options_.want_orders, &meter_)};
+                                                   /*want_order=*/true, &meter_)};
     if (!Advance(&open, 0)) open_.push_back(std::move(open));
     return absl::OkStatus();
   }
@@ -155,7 +160,7 @@ class Checker {
 
   void Accept(size_t component, Stage stage, Order order) {
     if (result_.verdict == Verdict::kLinearizable) result_.stage = stage;
-    if (options_.want_orders) result_.orders[component] = std::move(order);
+    result_.orders[component] = std::move(order);
   }
 
   void GiveUp(const Open& open) {

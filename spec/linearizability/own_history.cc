@@ -33,8 +33,8 @@ OwnVerdict CheckSpans(std::span<const Span> spans, NumberedStates& states, const
   }
   NumberedModel model(states);
   Meter meter(budget, expired);
-  Answer answer = CheckCalls(calls, {}, model, meter);
-  if (answer.decision == Decision::kExhausted) return {};
+  VerifiedAnswer answer = CheckCalls(calls, {}, model, meter);
+  if (answer.decision == Decision::kExhausted) return {.error = answer.error};
   const bool holds = answer.decision == Decision::kLinearizable;
   return {holds ? Verdict::kLinearizable : Verdict::kNotLinearizable, std::move(answer.order), answer.event};
 }

@@ -27,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
 #include "spec/linearizability/check.h"
@@ -39,6 +40,9 @@ struct OwnVerdict {
   Order order;  // For kLinearizable, this order explains all results.
   // For kNotLinearizable, `event` is the first event that no order explains, if known. Events are numbered from 0.
   Position event = kNever;
+  // The verdict is kUnknown with this error if the order that was found fails when it is replayed. A model whose Apply
+  // is not deterministic can cause that.
+  absl::Status error = absl::OkStatus();
 };
 
 // A Span holds the positions of an operation's invocation and completion. `complete` is kNever if there was no

@@ -1047,9 +1047,10 @@ lockstep_generated(lockstep.spec.linearizability.report.page_template_cc
   INPUTS spec/linearizability/report/page.html spec/linearizability/report/page.js)
 lockstep_library(lockstep.spec.linearizability.transactions.transactions
   DIRECTORY spec/linearizability/transactions
-  SOURCES anomaly.cc cycles.cc inference.cc transaction_check.cc version_order.cc
+  SOURCES anomaly.cc chain_search.cc cycles.cc execution.cc inference.cc point_order.cc transaction_check.cc
+    version_order.cc visibility.cc
   PARTS 1
-  LINKS absl::flat_hash_map absl::flat_hash_set absl::statusor absl::strings
+  LINKS absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor absl::strings
     lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.spec.linearizability.report.report
   DIRECTORY spec/linearizability/report

@@ -99,8 +99,8 @@ struct Finding {
 Finding CheckOnce(const DeclaredModel& model, Component& component, Guessing guessing, Meter& meter) {
   RuleMachine machine(model, component.rules, guessing, meter);
   for (Call& call : component.calls) call.read_only = call.complete != kNever && machine.ReadOnly(call.id);
-  const Answer answer = CheckCalls(component.calls, component.alike, machine, meter);
-  if (answer.decision != Decision::kNotLinearizable) return {answer.decision};
+  const VerifiedAnswer answer = CheckCalls(component.calls, component.alike, machine, meter);
+  if (answer.decision != Decision::kNotLinearizable) return {answer.decision, kNever, answer.error};
   return {machine.is_incomplete() ? Decision::kInapplicable : answer.decision, answer.event, machine.error()};
 }
 
@@ -122,7 +122,7 @@ Finding CheckComponents(const DeclaredModel& model, std::vector<Component> open,
       Meter part = meter.Part(share);
       Finding finding = CheckComponent(model, component, part);
       meter.Spend(part.steps());
-      if (finding.decision == Decision::kNotLinearizable) return finding;
+      if (finding.decision == Decision::kNotLinearizable || absl::IsInternal(finding.error)) return finding;
       if (finding.decision == Decision::kExhausted && part.steps() >= share) {
         undecided.push_back(std::move(component));
       } else if (finding.decision != Decision::kLinearizable) {

@@ -101,9 +101,9 @@ EtcdVerdict CheckEtcdReport(const format::EtcdReport& report, const Budget& budg
   const std::unique_ptr<Model> model = MakeEtcdModel(operations);
   const std::vector<Call> calls = CallsOf(operations, *model);
   Meter meter(budget, expired);
-  const Answer answer = CheckCalls(calls, {}, *model, meter);
+  const VerifiedAnswer answer = CheckCalls(calls, {}, *model, meter);
   if (answer.decision == Decision::kLinearizable) return {.verdict = Verdict::kLinearizable};
-  if (answer.decision != Decision::kNotLinearizable) return {};
+  if (answer.decision != Decision::kNotLinearizable) return {.error = answer.error};
   const auto culprit = answer.event == kNever ? calls.end() : std::ranges::find(calls, answer.event, &Call::complete);
   return {
       Verdict::kNotLinearizable, false,

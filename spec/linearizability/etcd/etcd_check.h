@@ -7,6 +7,7 @@
 
 #include <string>
 
+#include "absl/status/status.h"
 #include "spec/linearizability/budget.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/format/etcd_report.h"
@@ -19,6 +20,7 @@ struct EtcdVerdict {
   // revisions, or the operations of some clients are missing. The verdict is then kNotLinearizable.
   bool has_unexplained_revisions = false;
   std::string explanation;  // Only a kNotLinearizable verdict has an explanation.
+  absl::Status error;       // The verdict is kUnknown with this error if the verifier rejected the witness.
 };
 
 // Checks the operations of `report` within `budget`. `expired` may be null; see budget.h.

@@ -45,6 +45,7 @@ class Database {
   };
   struct Process {
     uint32_t number = 0;
+    uint32_t commits_at_start = 0;
     std::vector<Step> steps;
     std::string completion;
   };
@@ -76,11 +77,24 @@ class Database {
       key = static_cast<uint32_t>(keys_.size());
       keys_.emplace_back();
     }
+    process.commits_at_start = commits_;
     text_ += Event(process, "invoke", steps);
   }
 
+  void Garble(uint32_t key, std::vector<uint32_t>& seen) const {
+    const uint32_t at = choose_(static_cast<uint32_t>(seen.size()) + 1);
+    if (at == seen.size()) {
+      seen.push_back(1 + choose_(keys_[key].issued + 1));
+    } else if (choose_(2) == 0) {
+      seen.erase(seen.begin() + at);
+    } else {
+      std::swap(seen[at], seen.back());
+    }
+  }
+
   void Execute(Process& process) {
-    const uint32_t snapshot = Chance(shape_.stale_snapshot_percent) ? StaleCommit() : commits_;
+    const uint32_t latest = shape_.snapshot_isolation ? process.commits_at_start : commits_;
+    const uint32_t snapshot = Chance(shape_.stale_snapshot_percent) ? StaleCommit() : latest;
     std::map<uint32_t, std::vector<uint32_t>> written;
     std::string steps;
     for (const Step& step : process.steps) {
@@ -92,9 +106,17 @@ class Database {
         if (step.value == 0 && version.commit <= visible) seen.push_back(version.value);
       }
       seen.insert(seen.end(), own.begin(), own.end());
+      if (Chance(shape_.garbled_percent)) Garble(step.key, seen);
       steps += Text(step, seen.empty()   ? "nil"
                           : shape_.lists ? "[" + absl::StrJoin(seen, " ") + "]"
                                          : absl::StrCat(seen.back()));
+    }
+    if (shape_.snapshot_isolation && std::ranges::any_of(process.steps, [&](const Step& step) {
+          const std::vector<Version>& versions = keys_[step.key].versions;
+          return step.value != 0 && !versions.empty() && versions.back().commit > snapshot;
+        })) {
+      process.completion = Event(process, "fail", steps);
+      return;
     }
     const bool is_unknown = Chance(shape_.unknown_percent);
     process.completion = Event(process, is_unknown ? "info" : Chance(shape_.dirty_percent) ? "fail" : "ok", steps);

@@ -20,9 +20,13 @@ struct TransactionShape {
   uint32_t stale_read_percent = 0;      // This share of the individual reads sees an earlier state.
   uint32_t unknown_percent = 0;         // This share of the transactions has an unknown outcome. Half of them commit.
   uint32_t dirty_percent = 0;           // This share of the transactions commits but reports a failure.
+  uint32_t garbled_percent = 0;         // This share of the reads loses, gains or swaps a write.
+  // If true, a transaction reads the state as of its invocation, and fails if a key that it writes has changed since.
+  bool snapshot_isolation = false;
 };
 
-// Returns a random history. It is strictly serializable if the stale and dirty percentages are all 0.
+// Returns a random history. It is strictly serializable unless the shape asks for stale, dirty or garbled results or
+// for snapshot isolation.
 std::string MakeTransactions(const TransactionShape& shape, const Choose& choose);
 
 }  // namespace lockstep::linearizability

@@ -4,14 +4,37 @@
 
 namespace lockstep::linearizability::transactions {
 
-std::string_view Name(Consistency level) {
-  constexpr std::string_view kNames[] = {"strict-serializable", "serializable", "snapshot-isolation", "read-committed"};
-  return kNames[static_cast<int>(level)];
+namespace {
+
+struct LevelTraits {
+  std::string_view name;
+  int isolation;  // A greater number restricts the reads more.
+  int order;      // A level respects no order (0), that of each process (1), or real time (2).
+};
+
+LevelTraits TraitsOf(Consistency level) {
+  constexpr LevelTraits kTraits[] = {{"strict-serializable", 4, 2},
+                                     {"serializable", 4, 0},
+                                     {"snapshot-isolation", 3, 0},
+                                     {"read-committed", 1, 0},
+                                     {"read-uncommitted", 0, 0},
+                                     {"read-atomic", 2, 0},
+                                     {"causal", 2, 1},
+                                     {"strong-session-snapshot-isolation", 3, 1},
+                                     {"strong-session-serializable", 4, 1}};
+  return kTraits[static_cast<int>(level)];
 }
 
+}  // namespace
+
+bool Implies(Consistency level, Consistency other) {
+  return TraitsOf(level).isolation >= TraitsOf(other).isolation && TraitsOf(level).order >= TraitsOf(other).order;
+}
+
+std::string_view Name(Consistency level) { return TraitsOf(level).name; }
+
 std::optional<Consistency> ConsistencyOf(std::string_view name) {
-  for (const Consistency level : {Consistency::kStrictSerializable, Consistency::kSerializable,
-                                  Consistency::kSnapshotIsolation, Consistency::kReadCommitted}) {
+  for (const Consistency level : kAllLevels) {
     if (Name(level) == name) return level;
   }
   return std::nullopt;

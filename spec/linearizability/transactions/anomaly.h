@@ -13,12 +13,42 @@
 
 namespace lockstep::linearizability::transactions {
 
-// The levels are listed from the strongest to the weakest.
-enum class Consistency : uint8_t { kStrictSerializable, kSerializable, kSnapshotIsolation, kReadCommitted };
+// The levels are only partially ordered; see Implies. docs/histories.md defines them.
+enum class Consistency : uint8_t {
+  kStrictSerializable,
+  kSerializable,
+  kSnapshotIsolation,
+  kReadCommitted,
+  kReadUncommitted,
+  kReadAtomic,
+  kCausal,
+  kSessionSnapshotIsolation,
+  kSessionSerializable,
+};
 
-// Returns "strict-serializable", "serializable", "snapshot-isolation" or "read-committed".
+// Each level in this list precedes all that it implies.
+inline constexpr Consistency kAllLevels[] = {Consistency::kStrictSerializable, Consistency::kSessionSerializable,
+                                             Consistency::kSerializable,       Consistency::kSessionSnapshotIsolation,
+                                             Consistency::kSnapshotIsolation,  Consistency::kCausal,
+                                             Consistency::kReadAtomic,         Consistency::kReadCommitted,
+                                             Consistency::kReadUncommitted};
+
+// Returns true if every history that satisfies `level` also satisfies `other`.
+bool Implies(Consistency level, Consistency other);
+
+// Returns true if a transaction must see the earlier transactions of its process.
+inline bool HasSessions(Consistency level) { return Implies(level, Consistency::kCausal); }
+
+// Returns the level's name for --consistency, such as "snapshot-isolation".
 std::string_view Name(Consistency level);
 std::optional<Consistency> ConsistencyOf(std::string_view name);
+
+// A Link is an edge of a cycle, from a step of one transaction to a step of the next.
+struct Link {
+  std::string label;   // The label is "ww", "wr", "rw", "rt" or "process".
+  int from_step = -1;  // A step of -1 stands for the whole transaction.
+  int to_step = -1;
+};
 
 struct Anomaly {
   std::string name;  // Examples of names are "G1a" and "G-single-realtime".
@@ -27,6 +57,7 @@ struct Anomaly {
   std::vector<std::string> reasons;  // A cycle has one reason for each edge. Other anomalies have a single reason.
   bool is_cycle = false;
   bool is_shortest = false;  // If true, the search for a shorter cycle of this kind was exhaustive.
+  std::vector<Link> links;   // A cycle has one link for each edge.
 };
 
 // An ExplanationLine is one line of an anomaly's explanation. It concerns one transaction if `transaction` is set.

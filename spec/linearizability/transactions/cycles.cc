@@ -31,7 +31,9 @@ bool IsAnti(EdgeKind kind) { return kind == EdgeKind::kReadWrite; }
 
 constexpr Shape kWritesOnly = {
     0, [](uint32_t state, EdgeKind kind) {
-      return state == 0 && (kind == EdgeKind::kWriteWrite || kind == EdgeKind::kRealTime) ? 0 : kNone;
+      return state == 0 && (kind == EdgeKind::kWriteWrite || kind == EdgeKind::kRealTime || kind == EdgeKind::kSession)
+                 ? 0
+                 : kNone;
     }};
 constexpr Shape kNoAnti = {0, [](uint32_t state, EdgeKind kind) {
                              return state == 0 && !IsAnti(kind) && kind != EdgeKind::kForcedWrite ? 0 : kNone;
@@ -186,31 +188,67 @@ class ShapeSearch {
   Cycle best_;
 };
 
-// Returns the text of the transaction's first read from the key, or of its last write to it; empty if there is none.
-std::string ValueText(const History& history, OperationId id, Key key, bool wants_read) {
+// Returns the index of the transaction's last write to the key, or -1.
+int LastWrite(const History& history, OperationId id, Key key) {
   TransactionStep single;
-  Value value = kUnknownValue;
+  int index = 0, last = -1;
   for (const TransactionStep& step : StepsOf(history, id, &single)) {
-    if (step.key != key || (step.kind == OperationKind::kRead) != wants_read) continue;
-    if (!wants_read || value == kUnknownValue) value = wants_read ? step.result : step.argument;
+    if (step.key == key && step.kind != OperationKind::kRead) last = index;
+    ++index;
   }
-  return value == kUnknownValue ? "" : history.values().ToString(value);
+  return last;
 }
 
-std::string Reason(const History& history, const Edge& edge, const std::string& from, const std::string& to) {
-  if (edge.kind == EdgeKind::kRealTime)
-    return absl::StrCat(from, " -rt-> ", to, ": ", from, " completed before ", to, " began");
+// Returns the index of the transaction's first read of the key, or -1. If `shown` is given, the read must show it.
+int FirstRead(const History& history, OperationId id, Key key, Value shown = kUnknownValue) {
+  TransactionStep single;
+  const ValuePool& values = history.values();
+  const std::span<const TransactionStep> steps = StepsOf(history, id, &single);
+  const auto read = std::ranges::find_if(steps, [&](const TransactionStep& step) {
+    if (step.key != key || step.kind != OperationKind::kRead || step.result == kUnknownValue) return false;
+    return shown == kUnknownValue || step.result == shown ||
+           (values.TypeOf(step.result) == ValuePool::Type::kList &&
+            std::ranges::count(values.AsList(step.result), shown) != 0);
+  });
+  return read == steps.end() ? -1 : static_cast<int>(read - steps.begin());
+}
+
+// Returns the value that a step read or wrote.
+Value ValueAt(const History& history, OperationId id, int index) {
+  if (index < 0) return kUnknownValue;
+  TransactionStep single;
+  const TransactionStep& step = StepsOf(history, id, &single)[static_cast<size_t>(index)];
+  return step.kind == OperationKind::kRead ? step.result : step.argument;
+}
+
+Link LinkOf(const History& history, const Edge& edge) {
+  if (edge.kind == EdgeKind::kRealTime) return {"rt"};
+  if (edge.kind == EdgeKind::kSession) return {"process"};
+  if (IsAnti(edge.kind)) return {"rw", FirstRead(history, edge.from, edge.key), LastWrite(history, edge.to, edge.key)};
+  const int write = LastWrite(history, edge.from, edge.key);
+  if (edge.kind != EdgeKind::kWriteRead) return {"ww", write, LastWrite(history, edge.to, edge.key)};
+  return {"wr", write, FirstRead(history, edge.to, edge.key, ValueAt(history, edge.from, write))};
+}
+
+std::string Reason(const History& history, const Edge& edge, const Link& link, const std::string& from,
+                   const std::string& to) {
+  const std::string arrow = absl::StrCat(from, " -", link.label, "-> ", to, ": ");
+  if (edge.kind == EdgeKind::kRealTime) return absl::StrCat(arrow, from, " completed before ", to, " began");
+  if (edge.kind == EdgeKind::kSession) return absl::StrCat(arrow, "one process ran ", from, " and then ", to);
   const std::string key = history.key_name(edge.key).empty() ? "the key" : "key " + history.key_name(edge.key);
-  const std::string earlier = absl::StrCat(from, "'s write of ", ValueText(history, edge.from, edge.key, false));
-  const std::string later = absl::StrCat(to, "'s write of ", ValueText(history, edge.to, edge.key, false));
-  if (edge.kind == EdgeKind::kWriteRead)
-    return absl::StrCat(from, " -wr-> ", to, ": ", to, " read ", earlier, " to ", key);
-  if (edge.kind == EdgeKind::kReadWrite) {
-    return absl::StrCat(from, " -rw-> ", to, ": ", from, " read ", key, " before ", later, " (it read ",
-                        ValueText(history, edge.from, edge.key, true), ")");
+  const std::string value = history.values().ToString(ValueAt(history, edge.from, link.from_step));
+  const std::string earlier = absl::StrCat(from, "'s write of ", value);
+  if (edge.kind == EdgeKind::kWriteRead) return absl::StrCat(arrow, to, " read ", earlier, " to ", key);
+  const std::string later =
+      absl::StrCat(to, "'s write of ", history.values().ToString(ValueAt(history, edge.to, link.to_step)));
+  if (IsAnti(edge.kind)) return absl::StrCat(arrow, from, " read ", key, " before ", later, " (it read ", value, ")");
+  std::string text = absl::StrCat(arrow, later, " to ", key, " follows ", earlier);
+  if (edge.kind == EdgeKind::kForcedWrite) text += " (the opposite order closes another cycle)";
+  if (edge.kind == EdgeKind::kSeenWrite) {
+    absl::StrAppend(&text, " (the transaction on line ", history.complete_line(edge.reader), " depends on ", from,
+                    ", and read ", to, "'s version)");
   }
-  return absl::StrCat(from, " -ww-> ", to, ": ", later, " to ", key, " follows ", earlier,
-                      edge.kind == EdgeKind::kForcedWrite ? " (the opposite order closes another cycle)" : "");
+  return text;
 }
 
 std::string NameOf(const Cycle& cycle) {
@@ -228,15 +266,16 @@ Anomaly AnomalyOf(const History& history, Cycle cycle) {
   // read the key, it is an anti-dependency too. Reporting it as one avoids an assumption about the order of the writes.
   for (Edge& edge : cycle) {
     if (std::ranges::any_of(cycle, IsAnti, &Edge::kind)) break;
-    if (edge.kind == EdgeKind::kForcedWrite && !ValueText(history, edge.from, edge.key, true).empty()) {
+    if (edge.kind == EdgeKind::kForcedWrite && FirstRead(history, edge.from, edge.key) >= 0) {
       edge.kind = EdgeKind::kReadWrite;
     }
   }
   Anomaly anomaly{.name = NameOf(cycle), .is_cycle = true};
   for (size_t i = 0; i < cycle.size(); ++i) {
     anomaly.transactions.push_back(cycle[i].from);
-    anomaly.reasons.push_back(
-        Reason(history, cycle[i], absl::StrCat("T", i + 1), absl::StrCat("T", (i + 1) % cycle.size() + 1)));
+    anomaly.links.push_back(LinkOf(history, cycle[i]));
+    anomaly.reasons.push_back(Reason(history, cycle[i], anomaly.links.back(), absl::StrCat("T", i + 1),
+                                     absl::StrCat("T", (i + 1) % cycle.size() + 1)));
   }
   return anomaly;
 }
@@ -259,7 +298,7 @@ std::vector<Anomaly> FindCycles(const History& history, const Graph& graph, Cons
     if (cycle.empty()) return false;
     Anomaly anomaly = AnomalyOf(history, std::move(cycle));
     anomaly.is_shortest = is_shortest;
-    if (level == Consistency::kStrictSerializable) anomaly.name += "-realtime";
+    if (HasSessions(level)) anomaly.name += level == Consistency::kStrictSerializable ? "-realtime" : "-process";
     const bool is_known = std::ranges::any_of(anomalies, [&](const Anomaly& known) {
       return known.name == anomaly.name || std::ranges::is_permutation(known.transactions, anomaly.transactions);
     });
@@ -269,7 +308,7 @@ std::vector<Anomaly> FindCycles(const History& history, const Graph& graph, Cons
   find(kWritesOnly);
   find(kNoAnti);
   if (find(kNoAdjacentAnti)) find(kOneAnti);
-  if (level <= Consistency::kSerializable) find(kAdjacentAnti);
+  if (Implies(level, Consistency::kSerializable)) find(kAdjacentAnti);
   std::ranges::stable_sort(anomalies, {}, [](const Anomaly& anomaly) { return anomaly.transactions.size(); });
   return anomalies;
 }

@@ -16,6 +16,9 @@ namespace lockstep::linearizability::transactions {
 // an edge from each of its predecessors to each of its successors, which keeps the number of edges linear.
 using Node = uint32_t;
 
+// kNobody means no transaction. It is also the writer of a key's initial version.
+inline constexpr OperationId kNobody = UINT32_MAX;
+
 enum class EdgeKind : uint8_t {
   kWriteWrite,   // `to` wrote the key after `from`, as the result of some transaction's read reveals.
   kWriteRead,    // `to` read what `from` wrote.
@@ -24,6 +27,8 @@ enum class EdgeKind : uint8_t {
   kForcedWrite,  // `to` must have written after `from`, since the opposite order would create a cycle.
   kJunction,     // This is the second half of an anti-dependency routed through an auxiliary node.
   kLater,        // This is the second half of a real-time edge routed through an auxiliary node.
+  kSession,      // `from` completed before the same process invoked `to`.
+  kSeenWrite,    // `to` must have written after `from`, since `reader` depends on `from` and yet read what `to` wrote.
 };
 
 inline bool LeavesJunction(EdgeKind kind) { return kind == EdgeKind::kJunction || kind == EdgeKind::kLater; }
@@ -33,6 +38,7 @@ struct Edge {
   Node to = 0;
   Key key = 0;
   EdgeKind kind = EdgeKind::kWriteWrite;
+  OperationId reader = 0;  // Only kSeenWrite has a reader.
 };
 
 struct Graph {

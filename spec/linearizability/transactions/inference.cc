@@ -1,6 +1,7 @@
 #include "spec/linearizability/transactions/inference.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -11,9 +12,6 @@
 
 namespace lockstep::linearizability::transactions {
 namespace {
-
-// kNobody means no transaction. It is also the writer of a key's initial version.
-constexpr OperationId kNobody = UINT32_MAX;
 
 struct Write {
   OperationId transaction = 0;
@@ -28,6 +26,7 @@ struct Read {
   Value result = kNil;
   uint32_t length = 0;           // For a list, counts the elements read, without the reader's own appends.
   OperationId writer = kNobody;  // This transaction wrote the version that was read.
+  std::span<const Value> items;  // For a list, holds the elements that must be a prefix of its final value.
 };
 
 struct KeyHistory {
@@ -44,7 +43,9 @@ class Inference {
         values_(history.values()),
         semantics_(semantics),
         is_list_(semantics.model == ModelKind::kListAppend),
-        has_snapshots_(level != Consistency::kReadCommitted),
+        has_snapshots_(Implies(level, Consistency::kSnapshotIsolation)),
+        is_atomic_(Implies(level, Consistency::kReadAtomic)),
+        allows_dirty_reads_(level == Consistency::kReadUncommitted),
         meter_(meter),
         initial_(history.key_count(), semantics.initial),
         keys_(history.key_count()),
@@ -52,6 +53,7 @@ class Inference {
         out_{.graph = {static_cast<Node>(history.size()), MeteredVector<Edge>(&meter)}} {
     for (const auto& [key, value] : semantics.initial_by_key) initial_[key] = value;
     out_.committed.resize(history.size());
+    if (is_atomic_ && !has_snapshots_) out_.reads.resize(history.size());
   }
 
   Dependencies Run() && {
@@ -113,6 +115,23 @@ class Inference {
     }
   }
 
+  // Returns the elements of a list that constrain the order of the writes. A dirty read may also show elements that are
+  // rolled back later, which are left out unless they are repeated.
+  std::span<const Value> LastingItems(Key key, Value list) {
+    if (!allows_dirty_reads_) return ItemsOf(list);
+    MeteredVector<Value>& items = lasting_items_.emplace_back(&meter_);
+    absl::flat_hash_set<Value> dropped;
+    for (const Value item : ItemsOf(list)) {
+      const auto write = writes_.find({key, item});
+      if (write == writes_.end() || history_.operation(write->second.transaction).outcome == Outcome::kOk) {
+        items.push_back(item);
+      } else if (!dropped.insert(item).second) {
+        items.insert(items.end(), 2, item);
+      }
+    }
+    return items;
+  }
+
   // Checks each read against the transaction's own earlier steps, and keeps the part of its result that other
   // transactions must have written.
   void CollectReads(OperationId id) {
@@ -135,20 +154,22 @@ class Inference {
         complain("garbage-read", ", which is not a list.");
         continue;
       }
-      const std::span<const Value> items = is_list_ ? ItemsOf(step.result) : std::span(&step.result, 1);
+      const std::span<const Value> items = is_list_ ? LastingItems(step.key, step.result) : std::span(&step.result, 1);
       const size_t visible = is_list_ ? own.written.size() : std::min<size_t>(1, own.written.size());
       if (items.size() < visible || !std::ranges::equal(items.last(visible), std::span(own.written).last(visible))) {
         complain("internal", absl::StrCat(" after its own write of ", values_.ToString(own.written.back()), "."));
         continue;
       }
       if (!is_list_ && visible != 0) continue;
-      const Read read{id, step.result, static_cast<uint32_t>(items.size() - visible)};
-      if (has_snapshots_ && own.read &&
-          (is_list_ ? own.read->length != read.length : own.read->result != read.result)) {
+      const Read read{id, step.result, static_cast<uint32_t>(items.size() - visible), kNobody,
+                      is_list_ ? items : std::span<const Value>()};
+      if (is_atomic_ && own.read && (is_list_ ? own.read->length != read.length : own.read->result != read.result)) {
         complain("internal", absl::StrCat(", but had read ", values_.ToString(own.read->result), " before."));
         continue;
       }
-      if (!own.read || own.read->result != read.result) keys_[step.key].reads.push_back(read);
+      if (!own.read || own.read->result != read.result || own.read->length != read.length) {
+        keys_[step.key].reads.push_back(read);
+      }
       own.read = read;
     }
   }
@@ -159,6 +180,8 @@ class Inference {
     const auto seen = [&] { return absl::StrCat("T1 read ", values_.ToString(value), " from ", KeyText(key)); };
     if (found == writes_.end()) {
       Report("garbage-read", {reader}, seen() + ", which nobody wrote.");
+    } else if (allows_dirty_reads_) {
+      return &found->second;
     } else if (history_.operation(found->second.transaction).outcome == Outcome::kFail) {
       Report("G1a", {reader, found->second.transaction}, seen() + ", which T2 wrote, but T2 failed (aborted read).");
     } else {
@@ -171,7 +194,7 @@ class Inference {
   // Records that `read` saw the version whose last write is `value`.
   void Resolve(Key key, Value value, const Write& write, Read& read) {
     read.writer = write.transaction;
-    if (write.is_final && write.transaction != read.transaction) return;
+    if ((write.is_final || allows_dirty_reads_) && write.transaction != read.transaction) return;
     const std::string seen = absl::StrCat("T1 read ", KeyText(key), " as of the write of ", values_.ToString(value));
     if (write.transaction == read.transaction)
       return Report("internal", {read.transaction}, seen + ", which it made later.");
@@ -186,12 +209,13 @@ class Inference {
     }
   }
 
-  // Returns the write of each element of the list that `read` saw. Checks that each element appears once, and after the
-  // elements that the same transaction appended earlier.
+  // Returns the write of each element of the list that `read` saw. Checks that each element appears once, and that
+  // the appends of each transaction are in order, with nothing between them.
   std::vector<const Write*> ResolveElements(Key key, const Read& read) {
     std::vector<const Write*> elements;
-    for (const Value item : ItemsOf(read.result)) {
+    for (const Value item : read.items) {
       Write* write = FindWrite(key, item, read.transaction);
+      const Write* before = elements.empty() ? nullptr : elements.back();
       elements.push_back(write);
       if (write == nullptr) continue;
       const auto seen = [&] { return absl::StrCat("T1 read ", values_.ToString(item), " in ", KeyText(key)); };
@@ -201,6 +225,10 @@ class Inference {
         Report("incompatible-order", {read.transaction, write->transaction},
                absl::StrCat(seen(), " without ", values_.ToString(write->previous),
                             " before it, which T2 appended first."));
+      } else if (before != nullptr && !before->is_final && before->transaction != write->transaction) {
+        Report("G0", {read.transaction, before->transaction, write->transaction},
+               absl::StrCat(seen(), ", which T3 appended, directly after ",
+                            values_.ToString(read.items[elements.size() - 2]), ", where T2's next append belongs."));
       }
     }
     return elements;
@@ -209,24 +237,37 @@ class Inference {
   void ResolveListReads(Key key) {
     std::vector<Read>& reads = keys_[key].reads;
     if (reads.empty()) return;
-    const Read longest = *std::ranges::max_element(reads, {}, [&](const Read& r) { return ItemsOf(r.result).size(); });
-    const std::span<const Value> order = ItemsOf(longest.result);
+    const Read longest = *std::ranges::max_element(reads, {}, [](const Read& r) { return r.items.size(); });
+    const std::span<const Value> order = longest.items;
     const std::vector<const Write*> elements = ResolveElements(key, longest);
     for (const Write* write : elements) keys_[key].observed.push_back(write == nullptr ? kNobody : write->transaction);
     for (Read& read : reads) {
-      const std::span<const Value> items = ItemsOf(read.result);
+      const std::span<const Value> items = read.items;
       if (!std::ranges::equal(items, order.first(items.size()))) {
         for (const Value item : items) FindWrite(key, item, read.transaction);
         Report("incompatible-order", {read.transaction, longest.transaction},
                absl::StrCat("T1 and T2 read ", KeyText(key), ", and neither list is a prefix of the other."));
       } else if (read.length != 0 && elements[read.length - 1] != nullptr) {
         Resolve(key, order[read.length - 1], *elements[read.length - 1], read);
+        // At the other levels, a read of the reader's own later append closes a cycle.
+        for (size_t i = 0; allows_dirty_reads_ && i < read.length; ++i) {
+          if (keys_[key].observed[i] == read.transaction) Resolve(key, order[i], *elements[i], read);
+        }
       }
     }
   }
 
   void Add(Node from, Node to, Key key, EdgeKind kind) {
     if (from != kNobody && from != to) out_.graph.edges.push_back({from, to, key, kind});
+  }
+
+  void LinkRead(Key key, const Read& read) {
+    if (!allows_dirty_reads_) Add(read.writer, read.transaction, key, EdgeKind::kWriteRead);
+    if (out_.reads.empty()) return;
+    out_.reads[read.transaction].push_back({key, read.writer});
+    // The reader of a list has seen the writers of all its elements.
+    for (size_t i = 1; i < read.length; ++i)
+      Add(keys_[key].observed[i - 1], read.transaction, key, EdgeKind::kWriteRead);
   }
 
   // `readers` all read the same version of `key`. Returns one of them that also wrote the key, or kNobody. That
@@ -267,7 +308,7 @@ class Inference {
     }
     Chain first{kNobody, kNobody, {}};
     for (const Read& read : list.reads) {
-      Add(read.writer, read.transaction, key, EdgeKind::kWriteRead);
+      LinkRead(key, read);
       if (read.length == list.observed.size()) {
         first.readers.push_back(read.transaction);
       } else if (has_snapshots_) {
@@ -289,7 +330,7 @@ class Inference {
     // Maps the writer of each version to the transactions that read that version.
     absl::flat_hash_map<OperationId, std::vector<OperationId>> readers;
     for (const Read& read : versions.reads) {
-      Add(read.writer, read.transaction, key, EdgeKind::kWriteRead);
+      LinkRead(key, read);
       readers[read.writer].push_back(read.transaction);
     }
     if (!has_snapshots_) return;
@@ -319,10 +360,13 @@ class Inference {
   // Is true if the consistency level makes each transaction read from one snapshot. Only then can anti-dependencies
   // cause a violation.
   const bool has_snapshots_;
+  const bool is_atomic_;
+  const bool allows_dirty_reads_;
   Meter& meter_;
   std::vector<Value> initial_;  // Holds the initial value of each key.
   std::vector<KeyHistory> keys_;
   MeteredMap<std::pair<Key, Value>, Write> writes_;
+  std::deque<MeteredVector<Value>> lasting_items_;
   Dependencies out_;
 };
 
@@ -365,6 +409,16 @@ void AddRealTimeEdges(const History& history, Dependencies& dependencies) {
       now = graph.node_count++;
     }
     graph.edges.push_back({id, now, 0, EdgeKind::kRealTime});
+  }
+}
+
+void AddSessionEdges(const History& history, Dependencies& dependencies) {
+  absl::flat_hash_map<uint32_t, OperationId> last_of;
+  for (OperationId id = 0; id < history.size(); ++id) {
+    if (!dependencies.committed[id]) continue;
+    OperationId& last = last_of.try_emplace(history.operation(id).process, kNobody).first->second;
+    if (last != kNobody) dependencies.graph.edges.push_back({last, id, 0, EdgeKind::kSession});
+    if (history.operation(id).outcome == Outcome::kOk) last = id;
   }
 }
 

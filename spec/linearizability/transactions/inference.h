@@ -29,6 +29,12 @@ struct UnorderedChains {
   std::vector<Chain> chains;
 };
 
+// A ReadFrom says whose version of a key a transaction read.
+struct ReadFrom {
+  Key key = 0;
+  OperationId writer = kNobody;
+};
+
 struct Dependencies {
   // If this is not empty, it explains why no dependencies can be inferred, and the other fields are meaningless.
   std::string obstacle;
@@ -39,18 +45,22 @@ struct Dependencies {
   std::vector<bool> committed;
   Graph graph;
   std::vector<UnorderedChains> unordered;
+  // Lists the reads of each transaction in order of key, but only for read atomic and causal consistency.
+  std::vector<std::vector<ReadFrom>> reads;
 };
 
 // Returns the steps of a transaction. Any other operation is one step, which is stored in `single`.
 std::span<const TransactionStep> StepsOf(const History& history, OperationId id, TransactionStep* single);
 
-// Infers the dependencies that `level` needs, except for real-time edges. Throws std::bad_alloc if the memory budget is
-// exhausted.
-// Requires: Validate accepts the history.
+// Infers the dependencies that `level` needs, except for real-time and session edges. Throws std::bad_alloc if the
+// memory budget is exhausted. Requires: Validate accepts the history.
 Dependencies InferDependencies(const History& history, const Semantics& semantics, Consistency level, Meter& meter);
 
 // Adds edges from each committed transaction to all that were invoked after it completed.
 void AddRealTimeEdges(const History& history, Dependencies& dependencies);
+
+// Adds an edge to each committed transaction from the last one that its process had completed successfully.
+void AddSessionEdges(const History& history, Dependencies& dependencies);
 
 }  // namespace lockstep::linearizability::transactions
 

@@ -4,14 +4,19 @@
 #include <memory>
 #include <new>
 #include <numeric>
+#include <span>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "spec/linearizability/certificate_checker.h"
 #include "spec/linearizability/model.h"
 #include "spec/linearizability/model_check.h"
 #include "spec/linearizability/transactions/cycles.h"
+#include "spec/linearizability/transactions/execution.h"
 #include "spec/linearizability/transactions/inference.h"
 #include "spec/linearizability/transactions/version_order.h"
+#include "spec/linearizability/transactions/visibility.h"
 #include "spec/linearizability/validate.h"
 
 namespace lockstep::linearizability::transactions {
@@ -19,81 +24,172 @@ namespace {
 
 using Result = VersionOrder::Result;
 
-// Returns the anomalies of a graph that has a cycle. Cycles without real-time edges are more serious, so they are
-// preferred. `untimed_edges` is the number of edges before the real-time edges were added.
-std::vector<Anomaly> NameCycles(const History& history, Dependencies& dependencies, size_t untimed_edges,
-                                Consistency level, Meter& meter) {
-  if (level != Consistency::kStrictSerializable) return FindCycles(history, dependencies.graph, level);
-  const Graph timed = dependencies.graph;
-  dependencies.graph.edges.resize(untimed_edges);
-  if (FindVersionOrder(history, dependencies, {.may_choose = false}, meter).result == Result::kCycle) {
-    return FindCycles(history, dependencies.graph, Consistency::kSerializable);
-  }
-  return FindCycles(history, timed, level);
-}
+// GraphCheck decides one level with the dependency graph. It sets `fallback` in the result if it reaches no verdict.
+class GraphCheck {
+ public:
+  GraphCheck(const History& history, const CheckOptions& options, Consistency level, Meter& meter)
+      : history_(history),
+        options_(options),
+        level_(level),
+        meter_(meter),
+        snapshots_(Implies(level, Consistency::kSnapshotIsolation) && !Implies(level, Consistency::kSerializable)),
+        dependencies_(InferDependencies(history, options.semantics, level, meter)),
+        inferred_edges_(dependencies_.graph.edges.size()) {}
 
-// Returns true if a valid version order is found that also respects real time. Most databases order their writes
-// that way, even at a weak consistency level. The real-time edges prune the search strongly, and a version order
-// that is valid with these edges is also valid without them.
-bool HasOrderInRealTime(const History& history, Dependencies& dependencies, bool snapshots, Meter& meter) {
-  const Node node_count = dependencies.graph.node_count;
-  const size_t edge_count = dependencies.graph.edges.size();
-  AddRealTimeEdges(history, dependencies);
-  Meter part = meter.Part(1000 * uint64_t{edge_count});
-  const Result result = FindVersionOrder(history, dependencies, {.snapshots = snapshots}, part).result;
-  meter.Spend(part.steps());
-  dependencies.graph.node_count = node_count;
-  dependencies.graph.edges.resize(edge_count);
-  return result == Result::kFound;
-}
-
-// Checks the history with the dependency graph. Sets result.fallback if the graph gives no verdict.
-void CheckByGraph(const History& history, const CheckOptions& options, Consistency level, Meter& meter,
-                  TransactionResult& result) {
-  Dependencies dependencies = InferDependencies(history, options.semantics, level, meter);
-  result.fallback = dependencies.obstacle;
-  if (!result.fallback.empty()) return;
-  result.anomalies = std::move(dependencies.anomalies);
-  if (!result.anomalies.empty()) {
-    result.check.verdict = Verdict::kNotLinearizable;
-    return;
-  }
-  const bool is_strict = level == Consistency::kStrictSerializable;
-  const bool snapshots = level == Consistency::kSnapshotIsolation;
-  if (!is_strict && !dependencies.unordered.empty() && HasOrderInRealTime(history, dependencies, snapshots, meter)) {
-    result.check.verdict = Verdict::kLinearizable;
-    return;
-  }
-  const size_t untimed_edges = dependencies.graph.edges.size();
-  if (is_strict) AddRealTimeEdges(history, dependencies);
-  VersionOrder order = FindVersionOrder(history, dependencies, {.snapshots = snapshots}, meter);
-  if (order.result == Result::kUndecided) {
-    result.fallback = "the budget ran out before an order of the writes was found";
-  } else if (order.result == Result::kFound) {
-    result.check.verdict = Verdict::kLinearizable;
-    if (is_strict && options.want_orders) result.check.orders.push_back(std::move(order.commits));
-  } else {
+  absl::Status Run(TransactionResult& result) {
+    result.fallback = dependencies_.obstacle;
+    if (!result.fallback.empty()) return absl::OkStatus();
+    result.anomalies = std::move(dependencies_.anomalies);
+    VersionOrder order = result.anomalies.empty() ? FindOrder() : VersionOrder{Result::kCycle};
+    if (order.result == Result::kFound) return Verify({std::move(order.commits), std::move(order.snapshots)}, result);
+    if (order.result == Result::kUndecided) {
+      result.fallback = "the budget ran out before an order of the writes was found";
+      return absl::OkStatus();
+    }
     result.check.verdict = Verdict::kNotLinearizable;
     if (order.result == Result::kNone) {
       result.anomalies.push_back(
-          {"no-version-order", {}, {"Every order of the writes that no read orders closes a cycle."}});
-    } else if (options.want_minimal_conflict) {
-      result.anomalies = NameCycles(history, dependencies, untimed_edges, level, meter);
+          {"no-version-order",
+           order.culprits,
+           {"T1 and T2 write the same key. Whichever is first, every order of the other writes closes a cycle."}});
+    } else if (result.anomalies.empty() && options_.want_minimal_conflict) {
+      result.anomalies = NameCycles();
     }
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status Verify(Execution execution, TransactionResult& result) {
+    const absl::Status verified = VerifyExecution(history_, options_.semantics, level_, execution, meter_);
+    if (absl::IsResourceExhausted(verified)) {
+      result.fallback = "the budget ran out before the order of the writes was verified";
+      return absl::OkStatus();
+    }
+    if (!verified.ok()) return RejectedWitness(verified);
+    result.check.verdict = Verdict::kLinearizable;
+    if (level_ == Consistency::kStrictSerializable && options_.want_orders) {
+      result.check.orders.push_back(std::move(execution.commits));
+    }
+    return absl::OkStatus();
+  }
+
+  VersionOrder FindOrder() {
+    if (level_ == Consistency::kStrictSerializable) {
+      AddRealTimeEdges(history_, dependencies_);
+    } else {
+      if (VersionOrder order = TryRealTime(); order.result == Result::kFound) return order;
+      if (HasSessions(level_)) AddSessionEdges(history_, dependencies_);
+    }
+    VersionOrder order = FindVersionOrder(history_, dependencies_, {.snapshots = snapshots_}, meter_);
+    if (order.result != Result::kFound || dependencies_.reads.empty()) return order;
+    has_visibility_edges_ = true;
+    AddVisibilityEdges(history_, level_, order.commits, dependencies_, meter_);
+    return FindVersionOrder(history_, dependencies_, {}, meter_);
+  }
+
+  // Searches briefly for a version order that also respects real time. Most databases order their writes that way,
+  // even at a weak level, and the real-time edges prune the search strongly.
+  VersionOrder TryRealTime() {
+    if (dependencies_.unordered.empty()) return {};
+    const Node node_count = dependencies_.graph.node_count;
+    AddRealTimeEdges(history_, dependencies_);
+    Meter part = meter_.Part(options_.budget.steps / 4);
+    VersionOrder order = FindVersionOrder(history_, dependencies_, {.snapshots = snapshots_}, part);
+    meter_.Spend(part.steps());
+    dependencies_.graph.node_count = node_count;
+    dependencies_.graph.edges.resize(inferred_edges_);
+    return order;
+  }
+
+  // Returns the anomalies of a graph that has a cycle. Cycles without real-time or session edges are more serious, so
+  // they are preferred.
+  std::vector<Anomaly> NameCycles() {
+    Graph& graph = dependencies_.graph;
+    if (has_visibility_edges_) {
+      std::vector<Anomaly> anomalies = FindCycles(history_, graph, level_);
+      anomalies.resize(1);
+      anomalies[0].name = level_ == Consistency::kCausal ? "causality-violation" : "fractured-read";
+      return anomalies;
+    }
+    if (!HasSessions(level_)) return FindCycles(history_, graph, level_);
+    const Graph ordered = graph;
+    graph.edges.resize(inferred_edges_);
+    if (FindVersionOrder(history_, dependencies_, {.snapshots = snapshots_, .may_choose = false}, meter_).result ==
+        Result::kCycle) {
+      return FindCycles(history_, graph, snapshots_ ? Consistency::kSnapshotIsolation : Consistency::kSerializable);
+    }
+    return FindCycles(history_, ordered, level_);
+  }
+
+  const History& history_;
+  const CheckOptions& options_;
+  const Consistency level_;
+  Meter& meter_;
+  const bool snapshots_;
+  Dependencies dependencies_;
+  const size_t inferred_edges_;
+  bool has_visibility_edges_ = false;
+};
+
+absl::Status CheckByGraph(const History& history, const CheckOptions& options, Consistency level, Meter& meter,
+                          TransactionResult& result) {
+  try {
+    return GraphCheck(history, options, level, meter).Run(result);
+  } catch (const std::bad_alloc&) {
+    if (result.check.verdict == Verdict::kUnknown) result.fallback = "the graph does not fit in the memory budget";
+    return absl::OkStatus();
   }
 }
 
-// Searches for any serial order, by letting all transactions overlap.
-Decision SearchSerialOrder(const History& history, const CheckOptions& options) {
+// SessionModel lets an operation take effect only after the earlier successful ones of its process. It appends the
+// number of those that have taken effect, for each process, to the state of a model whose states have a fixed size.
+class SessionModel final : public Model {
+ public:
+  SessionModel(const History& history, std::span<const Call> calls, Model& model)
+      : model_(model), initial_(model.Initial()), turns_(history.size()) {
+    absl::flat_hash_map<uint32_t, Turn> next;
+    for (const Call& call : calls) {
+      const auto [turn, is_new] = next.try_emplace(history.operation(call.id).process, Turn{initial_.size()});
+      if (is_new) initial_.push_back(0);
+      turn->second.counts = call.complete != kNever;
+      turns_[call.id] = turn->second;
+      turn->second.earlier += turn->second.counts;
+    }
+  }
+  State Initial() const override { return initial_; }
+  bool ReadOnly(OperationId) const override { return false; }
+  size_t bytes() const override { return model_.bytes(); }
+  bool Apply(OperationId id, State& state) override {
+    const Turn& turn = turns_[id];
+    if (state[turn.word] < turn.earlier) return false;
+    state[turn.word] += turn.counts;
+    return model_.Apply(id, state);
+  }
+
+ private:
+  struct Turn {
+    size_t word = 0;
+    uint32_t earlier = 0;
+    bool counts = false;
+  };
+  Model& model_;
+  State initial_;
+  std::vector<Turn> turns_;
+};
+
+// Searches for a serial order that need not respect real time, by letting all transactions overlap.
+VerifiedAnswer SearchSerialOrder(const History& history, const CheckOptions& options, bool has_sessions) {
   std::vector<OperationId> ids(history.size());
   std::iota(ids.begin(), ids.end(), 0u);
   const std::unique_ptr<Model> model = *MakeModel(history, options.semantics, ids);
   std::vector<Call> calls = CallsOf(history, options.semantics, ids, *model);
   for (Call& call : calls) {
     if (call.complete != kNever) call.complete += history.event_count();
+    if (has_sessions) call.read_only = false;
   }
   Meter meter(options.budget, &options.expired);
-  return CheckCalls(calls, {}, *model, meter).decision;
+  SessionModel sessions(history, calls, *model);
+  return CheckCalls(calls, {}, has_sessions ? sessions : *model, meter);
 }
 
 absl::Status CheckBySearch(const History& history, CheckOptions options, Consistency level, TransactionResult& result) {
@@ -107,15 +203,17 @@ absl::Status CheckBySearch(const History& history, CheckOptions options, Consist
   result.check = *std::move(strict);
   // Strict serializability implies serializability, which implies the weaker levels.
   if (is_strict || result.check.verdict == Verdict::kLinearizable) return absl::OkStatus();
-  const Decision serial = SearchSerialOrder(history, options);
+  const VerifiedAnswer answer = SearchSerialOrder(history, options, HasSessions(level));
+  if (!answer.error.ok()) return answer.error;
+  const Decision serial = answer.decision;
   result.check = {.stage = Stage::kSearch};
   if (serial == Decision::kLinearizable) {
     result.check.verdict = Verdict::kLinearizable;
-  } else if (serial == Decision::kNotLinearizable && level == Consistency::kSerializable) {
+  } else if (serial == Decision::kNotLinearizable && Implies(level, Consistency::kSerializable)) {
     result.check.verdict = Verdict::kNotLinearizable;
   } else if (serial == Decision::kNotLinearizable) {
-    absl::StrAppend(&result.fallback, "; the history is not serializable, and the search cannot decide ",
-                    std::string(Name(level)));
+    absl::StrAppend(&result.fallback, "; the history is not ", HasSessions(level) ? "strong-session-" : "",
+                    "serializable, and the search cannot decide ", std::string(Name(level)));
   }
   return absl::OkStatus();
 }
@@ -136,11 +234,7 @@ absl::StatusOr<TransactionResult> CheckTransactions(const History& history, cons
   if (absl::Status status = Validate(history, options.semantics); !status.ok()) return status;
   TransactionResult result;
   Meter meter({options.budget.steps / 2, options.budget.bytes}, &options.expired);
-  try {
-    CheckByGraph(history, options, level, meter, result);
-  } catch (const std::bad_alloc&) {
-    if (result.check.verdict == Verdict::kUnknown) result.fallback = "the graph does not fit in the memory budget";
-  }
+  if (absl::Status status = CheckByGraph(history, options, level, meter, result); !status.ok()) return status;
   CheckOptions rest = options;
   rest.budget.steps -= std::min(options.budget.steps / 2, meter.steps());
   if (!result.fallback.empty()) {
@@ -162,6 +256,33 @@ absl::StatusOr<TransactionResult> CheckTransactions(const History& history, cons
     result.check.log_order_evidence = witness->log_order_evidence;
   }
   return result;
+}
+
+absl::StatusOr<LevelSurvey> SurveyLevels(const History& history, const CheckOptions& options, Consistency checked,
+                                         Verdict verdict) {
+  CheckOptions each = options;
+  each.want_orders = each.want_minimal_conflict = false;
+  each.budget.steps /= std::size(kAllLevels);
+  LevelSurvey survey;
+  for (const Consistency level : kAllLevels) {
+    const auto implies_level = [level](Consistency stronger) { return Implies(stronger, level); };
+    if (!implies_level(checked) || std::ranges::any_of(survey.strongest_held, implies_level)) continue;
+    TransactionResult result;
+    Meter meter(each.budget, &each.expired);
+    if (level == checked) {
+      result.check.verdict = verdict;
+    } else if (meter.Spend(1)) {
+      if (absl::Status status = CheckByGraph(history, each, level, meter, result); !status.ok()) return status;
+    }
+    if (result.check.verdict == Verdict::kNotLinearizable) {
+      std::erase_if(survey.undecided, implies_level);
+      std::erase_if(survey.weakest_violated, implies_level);
+      survey.weakest_violated.push_back(level);
+    } else {
+      (result.check.verdict == Verdict::kLinearizable ? survey.strongest_held : survey.undecided).push_back(level);
+    }
+  }
+  return survey;
 }
 
 }  // namespace lockstep::linearizability::transactions

@@ -2,8 +2,8 @@
 //
 // If all written values are unique, the verdict comes from the dependency graph. Otherwise, or if the search for
 // a version order runs out of budget, the general linearizability search takes over and treats each transaction
-// as one atomic operation. Its success proves the weaker levels too, but its failure does not refute snapshot
-// isolation or read committed. The verdict at those two levels is then "holds" or "unknown".
+// as one atomic operation. Its success proves the weaker levels too, but its failure refutes only the
+// serializable ones. Either way, a pass is returned only after a verifier has accepted its witness.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 
@@ -33,6 +33,18 @@ bool SupportsTransactions(const Semantics& semantics);
 // SupportsTransactions is false.
 absl::StatusOr<TransactionResult> CheckTransactions(const History& history, const CheckOptions& options,
                                                     Consistency level = Consistency::kStrictSerializable);
+
+// The levels are only partially ordered, so each list of a LevelSurvey can have several entries.
+struct LevelSurvey {
+  std::vector<Consistency> strongest_held;
+  std::vector<Consistency> weakest_violated;
+  std::vector<Consistency> undecided;
+};
+
+// Checks the levels below `checked`, whose verdict is known, with the dependency graph. They share the budget equally.
+// Requires: CheckTransactions accepts the history. Errors: Internal if the verifier rejects a witness.
+absl::StatusOr<LevelSurvey> SurveyLevels(const History& history, const CheckOptions& options, Consistency checked,
+                                         Verdict verdict);
 
 }  // namespace lockstep::linearizability::transactions
 

@@ -23,26 +23,37 @@ void Report(benchmark::State& state) {
   }
 }
 
-void RunTransactions(benchmark::State& state, bool lists) {
-  const TransactionShape shape{.lists = lists,
-                               .transactions = static_cast<uint32_t>(state.range(0)),
-                               .processes = 10,
-                               .keys = 10,
-                               .unknown_percent = 1};
+// The arguments are the numbers of transactions and of clients.
+void RunTransactions(benchmark::State& state, TransactionShape shape) {
+  shape.transactions = static_cast<uint32_t>(state.range(0));
+  shape.processes = static_cast<uint32_t>(state.range(1));
+  shape.keys = 10;
+  shape.unknown_percent = 1;
+  const Consistency level =
+      shape.snapshot_isolation ? Consistency::kSnapshotIsolation : Consistency::kStrictSerializable;
   const format::Source source = format::Source::FromText("random", MakeTransactions(shape, FromSeed(1)));
   for (auto _ : state) {
     const auto file = format::ReadHistory(source);
-    const auto result = file.ok() ? CheckTransactions(file->history, {.semantics = file->semantics}) : file.status();
+    const auto result =
+        file.ok() ? CheckTransactions(file->history, {.semantics = file->semantics}, level) : file.status();
     if (!result.ok() || result->check.verdict != Verdict::kLinearizable) state.SkipWithError("wrong verdict");
   }
   Report(state);
 }
 
-void ListAppend(benchmark::State& state) { RunTransactions(state, /*lists=*/true); }
-BENCHMARK(ListAppend)->Arg(10'000)->Arg(100'000)->Arg(1'000'000)->Iterations(1)->Unit(benchmark::kMillisecond);
+void ListAppend(benchmark::State& state) { RunTransactions(state, {.lists = true}); }
+BENCHMARK(ListAppend)->ArgsProduct({{10'000, 100'000, 1'000'000}, {10}})->Iterations(1)->Unit(benchmark::kMillisecond);
 
-void Registers(benchmark::State& state) { RunTransactions(state, /*lists=*/false); }
-BENCHMARK(Registers)->Arg(10'000)->Iterations(1)->Unit(benchmark::kMillisecond);
+void Registers(benchmark::State& state) { RunTransactions(state, {.lists = false}); }
+BENCHMARK(Registers)
+    ->Args({1'000, 100})
+    ->Args({10'000, 10})
+    ->Args({100'000, 10})
+    ->Iterations(1)
+    ->Unit(benchmark::kMillisecond);
+
+void Snapshots(benchmark::State& state) { RunTransactions(state, {.lists = false, .snapshot_isolation = true}); }
+BENCHMARK(Snapshots)->Args({10'000, 10})->Iterations(1)->Unit(benchmark::kMillisecond);
 
 void Queue(benchmark::State& state) {
   const HistoryShape shape{.model = ModelKind::kQueue,

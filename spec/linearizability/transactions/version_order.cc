@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "spec/linearizability/transactions/chain_search.h"
+
 namespace lockstep::linearizability::transactions {
 namespace {
 
@@ -33,15 +35,15 @@ class Solver {
         visited_(rank_.size(), 0) {}
 
   VersionOrder Run(bool may_choose) {
-    Result result = Propagate();
-    if (result == Result::kUndecided && may_choose) {
-      const size_t certain = edges_.size();
-      const std::vector<Pair> open = open_;
-      result = ChooseGreedily();
-      if (result == Result::kCycle) {
-        edges_.resize(certain);
-        open_ = open;
-        result = Backtrack();
+    // Each round of pruning sorts the whole graph, and the later rounds find little that the search would not.
+    constexpr size_t kRoundsBeforeSearch = 4;
+    Result result = Prune(may_choose ? kRoundsBeforeSearch : SIZE_MAX);
+    if (result == Result::kUndecided && may_choose && !meter_.exhausted()) {
+      const ChainSearchResult search = Search();
+      if (search.decision == Decision::kLinearizable) result = Result::kFound;
+      if (search.decision == Decision::kNotLinearizable) {
+        if (Prune(SIZE_MAX) == Result::kCycle) return {Result::kCycle};
+        return {.result = Result::kNone, .culprits = {search.culprits[0] >> shift_, search.culprits[1] >> shift_}};
       }
     }
     if (result != Result::kFound) return {result};
@@ -49,8 +51,14 @@ class Solver {
     for (OperationId id = 0; id < history_.size(); ++id) {
       if (dependencies_.committed[id]) commits.push_back(id);
     }
-    std::ranges::sort(commits, {}, [&](OperationId id) { return rank_[Commit(id)]; });
-    return {result, std::move(commits)};
+    const auto commit_rank = [&](OperationId id) { return rank_[Commit(id)]; };
+    std::ranges::sort(commits, {}, commit_rank);
+    std::vector<uint32_t> snapshots;
+    for (const OperationId id : commits) {
+      const auto next = std::ranges::lower_bound(commits, rank_[Start(id)], {}, commit_rank);
+      snapshots.push_back(static_cast<uint32_t>(next - commits.begin()));
+    }
+    return {result, std::move(commits), std::move(snapshots)};
   }
 
  private:
@@ -137,12 +145,13 @@ class Solver {
   }
 
   // Orders each pair of chains (runs of consecutive versions) for which the opposite order would close a cycle, and
-  // repeats until nothing changes. If the result is kUndecided, open_ holds the pairs whose order must be guessed.
-  Result Propagate() {
+  // repeats that at most `rounds` times, until nothing changes.
+  Result Prune(size_t rounds) {
     while (!meter_.exhausted()) {
       if (!Sort()) return Result::kCycle;
+      if (rounds-- == 0) break;
       const size_t known = edges_.size();
-      open_.clear();
+      bool is_open = false;
       for (const UnorderedChains& unordered : dependencies_.unordered) {
         std::vector<const Chain*> chains;
         chains.reserve(unordered.chains.size());
@@ -157,45 +166,43 @@ class Solver {
           } else if (ClosesCycle(pair)) {
             Impose(pair.Reversed());
           } else {
-            open_.push_back(pair);
+            is_open = true;
           }
         }
       }
-      if (edges_.size() == known) return open_.empty() ? Result::kFound : Result::kUndecided;
+      if (edges_.size() == known) return is_open ? Result::kUndecided : Result::kFound;
     }
     return Result::kUndecided;
   }
 
-  // Guesses, all at once, the order of every pair of version chains (runs of consecutive versions of one key) that
-  // is still unordered. Most pairs are independent of each other, so this usually succeeds.
-  Result ChooseGreedily() {
-    Result result = Result::kUndecided;
-    while (result == Result::kUndecided && !meter_.exhausted()) {
-      for (const Pair& pair : open_) Impose(pair);
-      result = Propagate();
+  // Returns a topological order in which each point comes as late as the completions allow, because the search only
+  // moves points forward.
+  std::vector<uint32_t> LatestOrder() const {
+    std::vector<uint32_t> points(rank_.size());
+    for (uint32_t point = 0; point < rank_.size(); ++point) points[rank_[point]] = point;
+    std::vector<Position> deadline(rank_.size(), kNever);
+    for (size_t rank = points.size(); rank-- > 0;) {
+      const uint32_t point = points[rank];
+      if (const Node node = point >> shift_; node < history_.size())
+        deadline[point] = history_.operation(node).complete;
+      for (const Adjacency::Arc& arc : graph_->ArcsOf(point))
+        deadline[point] = std::min(deadline[point], deadline[arc.to]);
     }
-    return result;
+    std::ranges::stable_sort(points, {}, [&](uint32_t point) { return deadline[point]; });
+    return points;
   }
 
-  Result Backtrack() {
-    // Each entry holds the number of edges before a guess, and the opposite order to try after backtracking.
-    std::vector<std::pair<size_t, Pair>> alternatives;
-    Result result = Result::kUndecided;
-    while (result != Result::kFound) {
-      if (meter_.exhausted()) return Result::kUndecided;
-      if (result == Result::kUndecided) {
-        const Pair pair = *std::ranges::min_element(open_, {}, [&](const Pair& p) { return p.after->first; });
-        alternatives.emplace_back(edges_.size(), pair.Reversed());
-        Impose(pair);
-      } else if (alternatives.empty()) {
-        return Result::kNone;
-      } else {
-        edges_.resize(alternatives.back().first);
-        Impose(alternatives.back().second);
-        alternatives.pop_back();
+  ChainSearchResult Search() {
+    std::vector<ChainPoints> chains;
+    for (const UnorderedChains& unordered : dependencies_.unordered) {
+      for (const Chain& chain : unordered.chains) {
+        chains.push_back({unordered.key, Start(chain.first), Commit(chain.first), Commit(chain.last)});
+        for (const OperationId reader : chain.readers) chains.back().reader_starts.push_back(Start(reader));
       }
-      result = Propagate();
     }
+    PointOrder order(*graph_, LatestOrder(), meter_);
+    ChainSearchResult result = SeparateChains(chains, order, meter_);
+    rank_ = order.ranks();
     return result;
   }
 
@@ -210,7 +217,6 @@ class Solver {
   // reached it.
   std::vector<uint64_t> visited_;
   uint64_t visit_ = 0;
-  std::vector<Pair> open_;
 };
 
 }  // namespace

@@ -6,12 +6,13 @@
 //
 // It sorts the graph topologically, and examines the chains that overlap in the sorted sequence. If putting chain A
 // before chain B would close a cycle, then B must precede A, and the search adds the edges that follow from that.
-// If no such decision is forced, the search guesses one, and backtracks when a cycle appears. The problem is
-// NP-complete, so the search is bounded by a budget.
+// This is the pruning of Cobra and PolySI. chain_search.h decides the pairs that remain. The problem is NP-complete,
+// so the search is bounded by a budget.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VERSION_ORDER_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VERSION_ORDER_H_
 
 #include <cstdint>
+#include <vector>
 
 #include "spec/linearizability/budget.h"
 #include "spec/linearizability/certificate.h"
@@ -36,9 +37,11 @@ struct VersionOrder {
   };
   Result result = Result::kUndecided;
   Order commits;
+  std::vector<uint32_t> snapshots;    // This many commits precede the start of each transaction in `commits`.
+  std::vector<OperationId> culprits;  // For kNone, these two transactions wrote one key and fit in neither order.
 };
 
-// Searches for a version order, and adds the resulting edges to dependencies.graph. Throws std::bad_alloc if the memory
+// Searches for a version order, and adds the forced edges to dependencies.graph. Throws std::bad_alloc if the memory
 // budget is exhausted.
 VersionOrder FindVersionOrder(const History& history, Dependencies& dependencies, const VersionOrderOptions& options,
                               Meter& meter);
