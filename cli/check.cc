@@ -18,6 +18,7 @@
 #include "cli/arguments.h"
 #include "cli/check_file.h"
 #include "cli/check_verdict.h"
+#include "cli/escape.h"
 #include "cli/memory.h"
 #include "cli/recording_check.h"
 #include "cli/terminal.h"
@@ -51,9 +52,9 @@ These defaults apply unless a file or an option overrides them, and the output l
 Exit status:
   0  every history is linearizable (the output says if it is not linearizable in the order of its log indices)
   1  a history is not linearizable
-  2  invalid arguments or input
-  3  unknown: the budget ran out, no operation succeeded, or the file has two interpretations of which only one is
-     linearizable (the output names the options that select one)
+  2  invalid arguments or input, or an internal error
+  3  unknown: the budget ran out, no operation returned a result, an unused field may matter, or the file has two
+     interpretations of which only one is linearizable (the output names the options that decide)
 With several files, 1 takes precedence over 2, and 2 over 3.)";
 
 struct Arguments : FileCheckOptions {
@@ -92,7 +93,7 @@ class Reporter {
   }
 
   void Complain(const std::string& message) {
-    std::fprintf(stderr, "lockstep check: %s\n", message.c_str());
+    std::fprintf(stderr, "lockstep check: %s\n", TerminalText(message).c_str());
     status_ = MoreSevere(status_, CheckStatus::kUnusable);
   }
 
@@ -108,9 +109,9 @@ class Reporter {
 
  private:
   void Summarize() const {
-    const bool is_strict =
-        arguments_.consistency.value_or(linearizability::transactions::Consistency::kStrictSerializable) ==
-        linearizability::transactions::Consistency::kStrictSerializable;
+    const bool is_strict = std::ranges::all_of(verdicts_, [](const FileVerdict& verdict) {
+      return verdict.consistency.empty() || verdict.consistency == "strict-serializable";
+    });
     const std::pair<CheckStatus, const char*> kinds[] = {
         {CheckStatus::kHolds, is_strict ? "linearizable" : "consistent"},
         {CheckStatus::kViolated, is_strict ? "not linearizable" : "not consistent"},
@@ -223,7 +224,33 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          },
          "Whether a successful read without a recorded result may have returned any value (unknown), or returned nil")
       ->check(CLI::IsMember({"unknown", "nil"}));
-  app.add_option("--ignore-field", read->ignored_fields, "Ignore this unknown field; may be repeated")
+  const auto add_choice = [&app](const char* name, std::optional<bool>* choice, const std::string& yes,
+                                 const std::string& no, const char* help) {
+    app.add_option_function<std::string>(
+           name, [choice, yes](const std::string& word) { *choice = word == yes; }, help)
+        ->check(CLI::IsMember({yes, no}));
+  };
+  add_choice("--missing-flag", &read->missing_flag, "true", "false",
+             "The value of a flag such as \"ok\" in the records that omit it");
+  add_choice("--last-return", &read->last_return_is_timeout, "timeout", "response",
+             "What it means if a record ends at the file's greatest time with an empty output");
+  add_choice("--drain", &read->drain_is_ordered, "ordered", "unordered",
+             "Whether a queue's drain removes its elements in order just before it ends, or in any order while it runs");
+  app.add_option_function<std::vector<std::string>>(
+         "--map",
+         [read](const std::vector<std::string>& texts) {
+           for (const std::string& text : texts) {
+             const absl::Status status = read->map.Add(text);
+             if (!status.ok()) throw CLI::ValidationError(std::string(status.message()));
+           }
+         },
+         "The file's own names, as in client=who,call=t.from,return=t.to,read=0,ok=200; may be repeated\n"
+         "fields: client, call, return, op, key, input, output, outcome, old, found, error, records\n"
+         "values: invoke, ok, fail, unknown, absent, and each function")
+      ->type_name("NAME=TEXT,...")
+      ->allow_extra_args(false);
+  app.add_option("--ignore-field", read->ignored_fields,
+                 "Ignore this unused field, or with FUNCTION.NAME only that of one function; may be repeated")
       ->type_name("NAME")
       ->allow_extra_args(false);
 }
@@ -279,13 +306,15 @@ int RunCheck(int argc, char** argv) {
       ->type_name("SECONDS");
   app.add_flag("--report", arguments.report, "Also print statistics on how strong a test the history is: unknown outcomes, concurrency, ambiguous values");
   app.add_flag("-q,--quiet", arguments.quiet, "Print only errors; the exit status gives the verdict");
+  std::vector<std::string> levels;
+  for (const auto level : linearizability::transactions::kAllLevels) levels.emplace_back(Name(level));
   app.add_option_function<std::string>(
          "--consistency",
          [&arguments](const std::string& name) {
            arguments.consistency = linearizability::transactions::ConsistencyOf(name);
          },
          "The consistency level that transactions must satisfy (default: strict-serializable)")
-      ->check(CLI::IsMember({"strict-serializable", "serializable", "snapshot-isolation", "read-committed"}));
+      ->check(CLI::IsMember(levels));
   app.add_flag("--json", arguments.json, "Print one JSON object for each file, each on its own line");
   app.add_option("--junit", arguments.junit, "Write the verdicts as JUnit XML")->type_name("FILE");
   CLI::Option* page =

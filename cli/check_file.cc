@@ -4,12 +4,14 @@
 #include <chrono>
 #include <filesystem>
 #include <functional>
+#include <new>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "spec/linearizability/declared/declared_history.h"
 #include "spec/linearizability/etcd/etcd_check.h"
 #include "spec/linearizability/etcd/etcd_model.h"
@@ -98,7 +100,12 @@ class FileCheck {
   }
 
   FileVerdict Run(std::string* write_error) && {
-    const absl::Status status = Dispatch();
+    absl::Status status;
+    try {
+      status = Dispatch();
+    } catch (const std::bad_alloc&) {
+      Withhold("unknown", "out of memory; raise the process's memory limit, or check a shorter history");
+    }
     *write_error = std::string(written_.message());
     if (status.ok()) return std::move(out_);
     FileVerdict error{.file = out_.file, .verdict = "error", .reason = std::string(status.message())};
@@ -113,7 +120,8 @@ class FileCheck {
     if (const std::vector<std::string> files = EtcdFilesIn(out_.file); !files.empty()) return CheckEtcdDirectory(files);
     const absl::StatusOr<Source> source = Source::Open(out_.file);
     if (!source.ok()) return source.status();
-    const absl::StatusOr<format::Format> kind = options_.read.format ? *options_.read.format : DetectFormat(*source);
+    const absl::StatusOr<format::Format> kind =
+        options_.read.format ? *options_.read.format : DetectFormat(*source, options_.read);
     if (!kind.ok()) return kind.status();
     out_.format = Name(*kind);
     if (options_.model != nullptr) return CheckDeclared(*source);
@@ -130,10 +138,9 @@ class FileCheck {
 
   std::string Words(Verdict verdict) const {
     if (verdict == Verdict::kUnknown) return "unknown (budget)";
-    const char* holds = level_ == Consistency::kStrictSerializable  ? "linearizable"
-                        : level_ == Consistency::kSerializable      ? "serializable"
-                        : level_ == Consistency::kSnapshotIsolation ? "snapshot-isolated"
-                                                                    : "read-committed";
+    const std::string holds = level_ == Consistency::kStrictSerializable
+                                  ? "linearizable"
+                                  : absl::StrReplaceAll(std::string(Name(level_)), {{"isolation", "isolated"}});
     return absl::StrCat(verdict == Verdict::kLinearizable ? "" : "not ", holds);
   }
 
@@ -144,32 +151,45 @@ class FileCheck {
   }
 
   // Sets the status of the result from `verdict`. `doubts` lists the other interpretations of an ambiguous file, and
-  // `judge` checks one of them. The status becomes unknown if the history tests nothing, or if a plausible
-  // interpretation leads to a different verdict.
-  void Conclude(Verdict verdict, const std::vector<Reading>& doubts,
-                const std::function<absl::StatusOr<Verdict>(const Reading&)>& judge) {
+  // `judge` checks one of them. The status becomes unknown if the history tests nothing, if the verdict
+  // may depend on unused input, or if a plausible interpretation leads to a different verdict.
+  absl::Status Conclude(Verdict verdict, const std::vector<format::Caveat>& caveats, const std::vector<Reading>& doubts,
+                        const std::function<absl::StatusOr<Verdict>(const Reading&)>& judge) {
     const bool holds = verdict == Verdict::kLinearizable;
     out_.status = holds                          ? CheckStatus::kHolds
                   : verdict == Verdict::kUnknown ? CheckStatus::kUnknown
                                                  : CheckStatus::kViolated;
     if (out_.verdict.empty()) out_.verdict = Words(verdict);
-    if (out_.basis.operations() == 0) return Withhold("empty", "no operations, nothing was checked");
-    if (verdict == Verdict::kUnknown) return;
+    if (out_.basis.operations() == 0) Withhold("empty", "no operations, nothing was checked");
+    if (verdict == Verdict::kUnknown && out_.explanation.empty()) {
+      out_.reason = "the search ran out of steps, memory or time; raise --budget, --budget-bytes or --seconds";
+    }
+    if (out_.status == CheckStatus::kUnknown) return absl::OkStatus();
+    const Reading::Overturns harmless = holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass;
+    for (const format::Caveat& caveat : caveats) {
+      if (caveat.overturns == harmless) continue;
+      if (!caveat.option.empty()) out_.deciding_options.push_back(caveat.option);
+      Withhold("unknown", absl::StrCat(out_.reason, out_.reason.empty() ? "" : "\n  ", caveat.words));
+    }
+    if (out_.status == CheckStatus::kUnknown) return absl::OkStatus();
     for (const Reading& doubt : doubts) {
-      if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
+      if (doubt.overturns == harmless) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
+      if (absl::IsInternal(other.status())) return other.status();
       // `other` is the verdict under an alternative interpretation of the file, and `verdict` is the original one. Skip
       // the alternative if it makes the file malformed, because it is then not plausible. If the checker cannot decide
       // under the alternative, a pass becomes "ambiguous", but a violation is still reported.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
-      return Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict),
-                                                ", ", doubt.other_words, " it is ", Words(*other), ": pass ",
-                                                doubt.other_option, ", or ", doubt.option));
+      Withhold("ambiguous",
+               absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict), ", ", doubt.other_words,
+                            " it is ", Words(*other), ": pass ", doubt.other_option, ", or ", doubt.option));
+      return absl::OkStatus();
     }
     if (const std::string why = report::WhyVacuous(out_.basis); holds && !why.empty()) {
       Withhold("unknown", why + ", so the history proves nothing");
     }
+    return absl::OkStatus();
   }
 
   bool HasTransactions(const HistoryFile& file) const {
@@ -179,31 +199,77 @@ class FileCheck {
                                     }));
   }
 
-  absl::StatusOr<TransactionResult> Decide(const HistoryFile& file, const CheckOptions& check) const {
-    if (HasTransactions(file)) return transactions::CheckTransactions(file.history, check, level_);
+  absl::StatusOr<TransactionResult> Decide(const HistoryFile& file, const CheckOptions& check,
+                                           Consistency level) const {
+    if (HasTransactions(file)) return transactions::CheckTransactions(file.history, check, level);
     absl::StatusOr<CheckResult> result = linearizability::Check(file.history, check);
     if (!result.ok()) return result.status();
     return TransactionResult{*std::move(result)};
   }
 
-  absl::StatusOr<Verdict> JudgeOtherReading(const Source& source, const HistoryFile& file, const Reading& doubt) const {
+  absl::StatusOr<Verdict> JudgeOtherReading(const Source& source, const HistoryFile& file, const Reading& doubt,
+                                            Consistency level) {
     absl::StatusOr<HistoryFile> other = HistoryFile();
     if (!doubt.semantics) other = ReadHistory(source, doubt.other);
     if (!other.ok()) return other.status();
     CheckOptions check = check_;
     check.want_orders = check.want_minimal_conflict = false;
     check.semantics = doubt.semantics.value_or(other->semantics);
-    const absl::StatusOr<TransactionResult> result = Decide(doubt.semantics ? file : *other, check);
+    const absl::StatusOr<TransactionResult> result = Decide(doubt.semantics ? file : *other, check, level);
     if (!result.ok()) return result.status();
+    // If reads of nil are the only results, a pass rests on the stricter reading, in which they count.
+    if (out_.basis.results == 0 && doubt.semantics && doubt.overturns == Reading::Overturns::kPass) {
+      out_.basis = report::BasisOf(file.history, *doubt.semantics);
+    }
     return result->check.verdict;
   }
 
+  // Selects the strongest level that a file without invocations can show.
+  absl::Status DropRealTime(HistoryFile& file) {
+    if (!options_.copy.empty() || !options_.certificate.empty()) {
+      return absl::InvalidArgumentError(
+          "--write and --certificate need invocations, and this file has only completions");
+    }
+    if (level_ != Consistency::kStrictSerializable) return absl::OkStatus();
+    level_ = Consistency::kSessionSerializable;
+    const std::string option = "--consistency=" + std::string(Name(level_));
+    file.assumed.push_back(option + " (the file has no invocations, so it shows no real-time order)");
+    if (options_.consistency) {
+      file.caveats.push_back({"strict serializability needs invocations; record them, or pass " + option, option,
+                              Reading::Overturns::kPass});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status SurveyLevels(const Source& source, const HistoryFile& file) {
+    const auto survey = transactions::SurveyLevels(file.history, check_, level_, Verdict::kNotLinearizable);
+    if (!survey.ok()) return survey.status();
+    for (const Consistency level : survey->weakest_violated) out_.weakest_violated.emplace_back(Name(level));
+    for (const Consistency level : survey->undecided) out_.undecided_levels.emplace_back(Name(level));
+    // A level that holds under one interpretation of the file may fail under another.
+    const auto spares_passes = [](const auto& doubt) { return doubt.overturns == Reading::Overturns::kViolation; };
+    for (const Consistency level : survey->strongest_held) {
+      bool holds = std::ranges::all_of(file.caveats, spares_passes);
+      for (const Reading& doubt : file.doubts) {
+        if (!holds || spares_passes(doubt)) continue;
+        const absl::StatusOr<Verdict> other = JudgeOtherReading(source, file, doubt, level);
+        if (absl::IsInternal(other.status())) return other.status();
+        holds = !other.ok() || *other == Verdict::kLinearizable;
+      }
+      (holds ? out_.strongest_held : out_.undecided_levels).emplace_back(Name(level));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status CheckBuiltIn(const Source& source) {
-    const absl::StatusOr<HistoryFile> file = ReadHistory(source, options_.read);
+    absl::StatusOr<HistoryFile> file = ReadHistory(source, options_.read);
     if (!file.ok()) return file.status();
+    if (!file->has_invocations) {
+      if (absl::Status status = DropRealTime(*file); !status.ok()) return status;
+    }
     out_.read_seconds = Lap();
     check_.semantics = file->semantics;
-    const absl::StatusOr<TransactionResult> result = Decide(*file, check_);
+    const absl::StatusOr<TransactionResult> result = Decide(*file, check_, level_);
     if (!result.ok()) return result.status();
     out_.check_seconds = Lap();
     const CheckResult& check = result->check;
@@ -214,6 +280,9 @@ class FileCheck {
     out_.keys = file->history.key_count();
     out_.basis = report::BasisOf(file->history, file->semantics);
     out_.assumed = file->assumed;
+    if (HasTransactions(*file) && !file->has_clients) {
+      out_.assumed.emplace_back("records without a client form sessions in the order of their times");
+    }
     out_.ignored = file->ignored;
     if (level_ == Consistency::kStrictSerializable &&
         (check.verdict != Verdict::kUnknown || check.event != linearizability::kNever)) {
@@ -223,10 +292,13 @@ class FileCheck {
     }
     Explain(*file, *result);
     if (options_.report) out_.statistics = report::InWords(report::Measure(*file), *file);
-    Conclude(check.verdict, file->doubts,
-             [&](const Reading& doubt) { return JudgeOtherReading(source, *file, doubt); });
-    written_ = WriteFiles(*file, *result);
-    return absl::OkStatus();
+    absl::Status status = Conclude(check.verdict, file->caveats, file->doubts, [&](const Reading& doubt) {
+      return JudgeOtherReading(source, *file, doubt, level_);
+    });
+    if (by_graph && out_.status == CheckStatus::kViolated && check_.want_minimal_conflict)
+      status.Update(SurveyLevels(source, *file));
+    if (status.ok()) written_ = WriteFiles(*file, *result);
+    return status;
   }
 
   void Explain(const HistoryFile& file, const TransactionResult& result) {
@@ -283,12 +355,12 @@ class FileCheck {
     out_.ignored = result->ignored;
     out_.explanation = result->words;
     if (result->verdict == Verdict::kUnknown && !result->words.empty()) out_.verdict = "unknown";
-    Conclude(result->verdict, result->doubts, [&](const Reading& doubt) -> absl::StatusOr<Verdict> {
-      const auto other = check(doubt.other);
-      if (!other.ok()) return other.status();
-      return other->verdict;
-    });
-    return absl::OkStatus();
+    return Conclude(result->verdict, result->caveats, result->doubts,
+                    [&](const Reading& doubt) -> absl::StatusOr<Verdict> {
+                      const auto other = check(doubt.other);
+                      if (!other.ok()) return other.status();
+                      return other->verdict;
+                    });
   }
 
   absl::Status CheckEtcdDirectory(const std::vector<std::string>& files) {
@@ -317,6 +389,7 @@ class FileCheck {
     const linearizability::etcd::EtcdVerdict result =
         linearizability::etcd::CheckEtcdReport(etcd, check_.budget, &check_.expired);
     out_.check_seconds = Lap();
+    if (!result.error.ok()) return result.error;
     out_.format = Name(format::Format::kEtcdReport);
     out_.model = "etcd";
     out_.engine = "search";
@@ -328,7 +401,7 @@ class FileCheck {
       out_.basis.Count(is_unknown ? linearizability::Outcome::kUnknown : linearizability::Outcome::kOk);
       out_.basis.results += op.results.size();
     }
-    Conclude(result.verdict, {}, nullptr);
+    if (absl::Status status = Conclude(result.verdict, {}, {}, nullptr); !status.ok()) return status;
     if (result.has_unexplained_revisions && !is_whole) {
       Withhold("unknown",
                "other clients' requests seem to be missing; name the report's directory, which holds client-*/");
@@ -338,7 +411,7 @@ class FileCheck {
 
   const FileCheckOptions& options_;
   CheckOptions check_;
-  const Consistency level_;
+  Consistency level_;
   Clock::time_point lap_ = Clock::now();
   FileVerdict out_;
   absl::Status written_;

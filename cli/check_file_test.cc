@@ -79,11 +79,14 @@ struct Case {
   int status;
   std::string says = "";
   std::string model = "";
+  std::string map = "";
 };
 
 void Expect(const std::vector<Case>& cases) {
   for (const Case& c : cases) {
-    const FileVerdict verdict = CheckText(c.text, {}, c.model);
+    FileCheckOptions options;
+    EXPECT_TRUE(c.map.empty() || options.read.map.Add(c.map).ok());
+    const FileVerdict verdict = CheckText(c.text, options, c.model);
     const std::string output = verdict.reason + "\n" + AsText(verdict, {});
     EXPECT_EQ(static_cast<int>(verdict.status), c.status) << c.text << output;
     EXPECT_NE(output.find(c.says), std::string::npos) << c.text << output;
@@ -96,7 +99,7 @@ TEST(CheckFileTest, TwoReadingsThatDisagreeNameTheOptionThatDecides) {
       {write + Edn("read", "nil", ":ok :value nil"), 3, "--nil-read=value"},
       {Edn("read", "nil", ":ok :value nil") + write, 0},
       {write + Edn("cas", "[1 2]", ":fail"), 3, "--failed-cas=fact"},
-      {write + Edn("cas", "[1 2]", ":fail :error :refused"), 0},
+      {write + Edn("cas", "[1 2]", ":fail :error :refused") + Edn("read", "nil", ":ok :value 1"), 0},
       {write + Edn("read", "nil", ":ok :value 1") + Edn("read", "nil", ":ok"), 3, "--missing-result=nil"},
       {Edn("read", "nil", ":ok :value 0") + Edn("write", "0", ":ok"), 3, "--initial=0"},
       {Edn("read", "nil", ":ok :value \"\"") + Edn("write", "\"\"", ":ok"), 3, "--initial="},
@@ -111,6 +114,7 @@ TEST(CheckFileTest, APassMustRestOnSomething) {
   Expect({
       {Edn("write", "1", ":info"), 3, "no operation succeeded"},
       {Edn("write", "1", ":fail"), 3, "no operation succeeded"},
+      {Edn("write", "1", ":ok") + Edn("read", "nil", ":fail"), 3, "no operation returned a result"},
       {Read("{}"), 3, "no successful read has a recorded result"},
       {Write() + Read("{'value':1}"), 0, "rests on 2 successful operations and 1 result"},
       {Edn("next", "nil", ":info"), 3, "no operation succeeded", "next -> ok\n"},
@@ -127,8 +131,8 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Write("{'Err':'timeout'}") + Read("{'value':null}"), 0, "the error \"timeout\""},
       {Write() + Read("{'Err':'ErrNoKey'}"), 1},
       {Write() + Read("{'exists':false,'value':0}"), 1},
-      {Write() + Read("{'val':7}"), 2, "--ignore-field=val"},
-      {Write() + Read("{'val':7}"), 2, "matches no pattern after", "write x -> ok\nread -> ok x\n  x == 1\n"},
+      {Write() + Read("{'got':7}"), 2, "--ignore-field=got"},
+      {Write() + Read("{'got':7}"), 2, "matches no pattern after", "write x -> ok\nread -> ok x\n  x == 1\n"},
       {Write() + Read("{'value':1,'shard':3}"), 0, "output field \"shard\" (once)"},
       {Write("{'rejected':true}"), 2, "rejected"},
       {Write("{}", "'done':2"), 2, "--ignore-field=done"},
@@ -141,10 +145,10 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Edn("read", "nil", ":ok :result 7"), 2, "--ignore-field=result"},
       {Edn("read", "nil", ":ok :value nil :result 7"), 2, "--ignore-field=result"},
       {Edn("cas", "[nil 1]", ":ok :value [nil 1] :success false"), 2, "--ignore-field=success"},
-      {Edn("write", "1", ":ok :shard 7"), 0, "field \"shard\" (once)"},
+      {Edn("write", "1", ":ok :shard 7"), 3, "field \"shard\" (once)"},
       {Edn("read", "nil", ":ok :value nil :value 7"), 2, "two fields named value"},
       {"{:process :a :type :invoke :f :store :value 1}", 2, "unknown function store"},
-      {Edn("write", "1", ":ok") + "{:process :nemesis :type :info :f :kill}", 0, "event of the nemesis (once)"},
+      {Edn("cas", "[nil 1]", ":ok") + "{:process :nemesis :type :info :f :kill}", 0, "event of the nemesis (once)"},
   });
 }
 
@@ -168,6 +172,131 @@ TEST(CheckFileTest, TimesAndShapesThatAreNoViolation) {
       {Edn("range", "[\"a\" \"c\"]", ":ok :value []"), 0},
       {in_key("1", "[:w :x 1]") + in_key("2", "[:r :x nil]"), 0},
   });
+}
+
+// Returns flat records that follow each other in time.
+std::string Flat(const std::vector<std::string>& records, const char* separator = "\n") {
+  std::string text;
+  for (size_t i = 0; i < records.size(); ++i) {
+    absl::StrAppend(&text, i == 0 ? "" : separator, "{'call_ns':", 10 * i + 10, ",'return_ns':", 10 * i + 15, ",",
+                    records[i], "}");
+  }
+  return Json(text);
+}
+
+TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
+  const std::string put = "'op':'put','value':1", get = "'op':'get','value':1", found = "'op':'delete','found':true";
+  const std::string store =
+      "state v = nil\nput x -> ok\n  v = x\nget -> ok x\n  v == x\ndelete -> ok {found}\n  found == (v != nil)\n  v = "
+      "nil\n";
+  const std::string events = Edn("write", "1 :cell :a", ":ok") + Edn("read", "nil :cell :b", ":ok :value 1");
+  const std::string read = Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value 1");
+  Expect({
+      {Flat({put, get, found}), 3, "--ignore-field=delete.found"},
+      {Flat({put, get + ",'found':true", found}), 0, "", store},
+      {Flat({put, get, found, found}), 1, "", store},
+      {Flat({get, put, found}), 1},
+      {Flat({put + ",'output':7", get}), 3, "--ignore-field=put.output"},
+      {Flat({put + ",'output':{'prev':null}", get}), 3, "--ignore-field=prev"},
+      {Flat({"'op':'incr','value':1,'output':1", get}), 3, "--ignore-field=incr.output"},
+      {Flat({put + ",'type':'fail'", get + ",'type':'ok'"}), 1},
+      {Flat({put + ",'http':409", get + ",'http':200"}), 3, "outcome=http"},
+      {Flat({put + ",'http':409", get + ",'http':200"}), 1, "", "", "outcome=http,ok=200,fail=409"},
+      {Flat({put + ",'run':'a','id':1,'node':1", get + ",'run':'a','id':2,'node':2"}), 0},
+      {Flat({put + ",'id':'a'", get + ",'id':'b'"}), 3, "key=id"},
+      {Flat({put, get, "'op':'get','error':'key does not exist'"}), 1},
+      {Flat({put, get, "'op':'get','error':'leader not found'"}), 0},
+      {Flat({put, get, "'op':'get','error':'gone'"}), 3, "absent=ERROR"},
+      {Flat({put, get, "'op':'get','error':'gone'"}), 1, "", "", "absent=gone"},
+      {Flat({put + ",'swapped':false", get}), 1},
+      {Flat({put, get, "'op':'cas','old':1,'new':2,'output':0"}), 3, "outcome=output"},
+      {Flat({put, get, "'op':'get','status':'error','error':'no such key'"}), 1},
+      {Flat({put, get, "'op':'get','result':'timeout'"}), 3, "outcome=result"},
+      {Flat({put, get}) + Read("7", "'Return':null"), 3, "read.Output"},
+      {events, 3, "--map key=cell"},
+      {events, 1, "", "", "key=cell"},
+      {read + Edn("cas", "[1 2]", ":ok :swapped false"), 3, "swapped"},
+      {read + Edn("cas", "[5 2]", ":ok :swapped false"), 0, "", "", "outcome=swapped"},
+      {read + Edn("cas", "[5 2]", ":ok :swapped true"), 1, "", "", "outcome=swapped"},
+      {read + Edn("delete", "nil", ":ok :value false"), 3, "delete.value"},
+      {read + Edn("read", "nil", ":fail :error :not-found"), 3, "--missing-result=nil"},
+      {read + Edn("txn", "[[:delete :x]]", ":ok :value [[:delete :x 1]]"), 3, "txn.value"},
+  });
+  EXPECT_EQ(CheckText(Flat({put, get, found}), {.read = {.ignored_fields = {"delete.found"}}}).status,
+            CheckStatus::kHolds);
+}
+
+TEST(CheckFileTest, ConventionsOfGoProgramsAreNoViolation) {
+  const std::string put = "'op':'put','value':1", get = "'op':'get','value':1", cas = "'op':'cas','old':1,'new':2";
+  Expect({
+      {Flat({put, "'op':'delete'", "'op':'get','value':'','Err':'ErrNoKey'"}), 0},
+      {Flat({put, get + ",'found':true", "'op':'delete'", "'op':'get','value':''"}), 0},
+      {Flat({put, cas + ",'ok':true", cas}), 0, "--missing-flag=false"},
+      {Flat({put, cas, cas + ",'ok':true"}), 1},
+      {Flat({cas, put + ",'ok':true", get}), 3, "--missing-flag=false"},
+      {Flat({put + ",'ok':true,'swapped':false,'old':0", get + ",'ok':true,'swapped':false,'old':0"}), 0},
+      {Flat({put + ",'ok':false,'exists':false", get + ",'ok':false,'exists':true"}), 0},
+      {Flat({put + ",'ok':false,'exists':false", get + ",'ok':true,'exists':true"}), 1},
+      {Flat({put + ",'status':'fail','error':'timeout'", get}), 0},
+      {Write() + Read("0", "'Return':9223372036854775807") + Flat({get}), 0},
+      {Write() + Read("7", "'Return':9223372036854775807") + Flat({get}), 1},
+      {Write() + Read("0", "'Return':16") + Flat({get}), 3, "--last-return=timeout"},
+  });
+}
+
+TEST(CheckFileTest, RefusalsProposeAMap) {
+  const std::string records = Flat({"'op':'put','value':1", "'op':'get','value':1"}, ",");
+  Expect({
+      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 2, "fields seen: t0, t1, do, do.verb"},
+      {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 2, "--map client=FIELD,call=FIELD,return=FIELD,op=do.verb,"},
+      {Flat({"'op':1,'value':1"}), 2, "--map read=0,write=1"},
+      {Json("{'initial':5,'ops':[" + records + "]}"), 2, "--initial"},
+      {Json("{'a':[" + records + "],'b':[" + records + "]}"), 2, "--ignore-field=b"},
+  });
+  for (const char* map : {"", "key", "colour=x", "key=FIELD", "key=a,key=b"})
+    EXPECT_FALSE(format::FieldMap().Add(map).ok());
+}
+
+TEST(CheckFileTest, CompletionsOnlyAndShortReads) {
+  const std::string write = "{:process 0 :type :ok :value [[:w :x 1]]}\n";
+  const std::string stale = write + "{:process 1 :type :ok :value [[:r :x nil]]}";
+  Expect({
+      {stale, 0, "no real-time order"},
+      {write + "{:process 0 :type :ok :value [[:r :x nil]]}", 1,
+       "strongest levels that hold: serializable\n  weakest levels that fail: causal"},
+      {"{:type :info :value [[:w :x 1]]}{:type :ok :value [[:r :x 1]]}", 0},
+      {write + Edn("txn", "[[:r :x]]", ":ok"), 2, "record all or none"},
+      {"{:type :invoke :value [[:r :x] [:w :x 1]]}{:type :ok :value [[:r :x nil] [:w :x 1]]}", 0},
+      {Edn("txn", "[[:w :x 1] [:r :x] [:r :y]]", ":ok :value [[:w :x 1] [:r :x] [:r :y nil]]"), 3, "--missing-result"},
+  });
+  EXPECT_EQ(CheckText(stale, {.consistency = lin::transactions::Consistency::kStrictSerializable}).status,
+            CheckStatus::kUnknown);
+}
+
+TEST(CheckFileTest, Drains) {
+  const std::string three = Edn("enqueue", "1", ":ok") + Edn("enqueue", "2", ":ok") + Edn("enqueue", "3", ":ok");
+  const auto both = [&](const std::string& first, const std::string& second) {
+    return three + "{:process 1 :type :invoke :f :drain}" + Edn("drain", "nil", ":ok :value " + first) +
+           "{:process 1 :type :ok :f :drain :value " + second + "}";
+  };
+  Expect({
+      {three + Edn("drain", "nil", ":ok :value [1 2 3]"), 0},
+      {three + Edn("drain", "nil", ":ok :value #{3 2 1}"), 0},
+      {three + Edn("drain", "nil", ":ok :value [1 3 2]"), 1},
+      {three + Edn("drain", "nil", ":ok :value [1 2]"), 1},
+      {three + Edn("drain", "nil", ":ok :value :done"), 2},
+      {three + Edn("drain", "nil", ":fail") + Edn("dequeue", "nil", ":ok :value 3"), 3, "a drain did not succeed"},
+      {both("[1 3]", "[2]"), 0},
+      {both("[2]", "[1 3]"), 3, "--drain=unordered"},
+      {both("[1]", "[3]"), 1},
+  });
+}
+
+TEST(CheckFileTest, OutputHasNoControlCharactersOfTheFile) {
+  const FileVerdict verdict = CheckText(Flat({"'client':'\\u001b[2J\\r','key':'\\u009b\\u007f','op':'get','value':1"}));
+  ASSERT_EQ(verdict.status, CheckStatus::kViolated);
+  EXPECT_EQ((AsText(verdict, {}) + AsJson(verdict)).find_first_of("\033\r\x9b\x7f"), std::string::npos);
+  EXPECT_EQ(nlohmann::json::parse(AsJson(verdict))["explanation"], verdict.explanation);
 }
 
 TEST(CheckFileTest, JepsensLogsMayHoldFreeText) {
@@ -253,7 +382,8 @@ std::vector<std::string> Spellings(const format::HistoryFile& file) {
                        ",\"key\":", field.contains("key") ? field["key"] : "null", ",\"value\":", value, "}");
     } else {
       intervals = absl::StrCat(open.extract(field["process"]).mapped(), ",\"Return\":", time,
-                               ",\"Output\":{\"status\":", field["type"], ",\"value\":", value, "}}\n", intervals);
+                               ",\"Output\":{\"status\":", field["type"],
+                               ",\"value\":", field["f"] == "\"add\"" ? "null" : value, "}}\n", intervals);
     }
   }
   for (const auto& [process, record] : open) intervals += record + "}\n";
@@ -352,6 +482,72 @@ TEST(CheckFileTest, EveryModelInEveryFormatAgreesWithBruteForce) {
     }
     EXPECT_GT(verdicts[true], 5) << Name(model);
     EXPECT_GT(verdicts[false], 5) << Name(model);
+  }
+}
+
+// The property: if each write is read, then changing any one result or any one write's outcome ends the pass.
+TEST(CheckFileTest, EveryFormatNoticesOneChangedResultOrOutcome) {
+  struct Shape {
+    std::string record, map = "", head = "";
+  };
+  const Shape shapes[] = {
+      {"{'client_id':0,'op':'$F','key':'$K','value':$V,'call_ns':$B,'return_ns':$E,'ok':$Y}"},
+      {"{'input':{'kind':'$F','k':'$K','val':$I},'output':{'val':$O},'startTime':$B,'endTime':$E,'type':'$S'}"},
+      {"{'op':{'type':'$F','key':'$K','value':$I},'result':$O,'invoked_at':$B,'completed_at':$E,'outcome':'$S'}"},
+      {"{'operation':{'kind':'$F','key':'$K','input':$I,'output':$O,'call':$B,'ret':$E,'success':$Y}}"},
+      {"{'op':'$F','key':'$K','value':$V,'result':'$S','start_us':$B,'end_us':$E}", "", "{'rate':0.5,'history':["},
+      {"{'op':'$F','key':'$K','value':$V,'status':'$S','invoke':$B,'response':$E}"},
+      {"{'t':{'a':$B,'b':$E},'do':$N,'on':'$K','x':$I,'y':{'z':$O,'ok':$Y}}",
+       "call=t.a,return=t.b,op=do,key=on,input=x,output=y.z,read=0,write=1"},
+      {"{'a':$B,'b':$E,'op':'$F','key':'$K','x':$V,'good':$Y}", "call=a,return=b,input=x,outcome=good", "{'log':["},
+      {"{'who':1,'is':'go','do':$N,'on':'$K','x':$I}{'who':1,'is':'$S','y':$V}",
+       "client=who,outcome=is,invoke=go,op=do,key=on,input=x,output=y,read=0,write=1"},
+      {"{'client_id':1,'event':'call','op':'$F','k':'$K','value':$I}{'client_id':1,'event':'$S','value':$V}"},
+  };
+  constexpr int kOperations = 6;
+  for (uint32_t seed = 0; seed < 5 * (kOperations + 1); ++seed) {
+    const lin::Choose choose = lin::FromSeed(seed);
+    const int changed = static_cast<int>(seed) % (kOperations + 1);
+    const int expected = changed == kOperations ? 0 : 1;
+    lin::HistoryBuilder builder;
+    std::vector<std::string> texts(std::size(shapes));
+    std::string key, etcd;
+    for (int i = 0; i < kOperations; ++i) {
+      const bool writes = i % 2 == 0, is_ok = !writes || i != changed;
+      if (writes) key = absl::StrCat("k", choose(2));
+      const int revision = 2 + i / 2;
+      const int number = 10 * (1 + (i / 2 + (!writes && i == changed ? 1 + static_cast<int>(choose(2)) : 0)) % 3);
+      const lin::Value value = builder.values().Integer(number);
+      ASSERT_TRUE(builder
+                      .Invoke(0, {writes ? lin::OperationKind::kWrite : lin::OperationKind::kRead,
+                                  builder.InternKey(key), writes ? value : lin::kNil})
+                      .ok());
+      ASSERT_TRUE(
+          builder.Complete(0, {is_ok ? lin::Outcome::kOk : lin::Outcome::kFail, writes ? lin::kUnknownValue : value})
+              .ok());
+      etcd += writes ? EtcdPut(number, is_ok ? revision : revision - 1)
+                     : EtcdGet(5 * i + 10, 0, number, revision, revision);
+      const std::string text = absl::StrCat(number);
+      const std::map<std::string, std::string> parts = {{"$F", writes ? "Put" : "Get"},
+                                                        {"$N", writes ? "1" : "0"},
+                                                        {"$K", key},
+                                                        {"$V", text},
+                                                        {"$I", writes ? text : "0"},
+                                                        {"$O", writes ? "0" : text},
+                                                        {"$B", absl::StrCat(2 * i)},
+                                                        {"$E", absl::StrCat(2 * i + 1)},
+                                                        {"$Y", is_ok ? "true" : "false"},
+                                                        {"$S", is_ok ? "ok" : "fail"}};
+      for (size_t s = 0; s < texts.size(); ++s) {
+        texts[s] += i == 0 ? shapes[s].head : shapes[s].head.empty() ? "\n" : ",";
+        texts[s] += absl::StrReplaceAll(shapes[s].record, parts);
+      }
+    }
+    for (size_t s = 0; s < texts.size(); ++s) {
+      Expect({{Json(texts[s] + (shapes[s].head.empty() ? "" : "]}")), expected, "", "", shapes[s].map}});
+    }
+    for (const std::string& text : Spellings({.history = std::move(builder).Finish()})) Expect({{text, expected}});
+    Expect({{etcd, expected}});
   }
 }
 

@@ -168,7 +168,7 @@ TEST_F(CheckTest, FlagsChangeTheMeaning) {
   EXPECT_EQ(Check({cas, "--initial=5"}).status, 3);
   EXPECT_EQ(Check({cas, "--initial=5", "--failed-cas=fact"}).status, 1);
   const std::string nil = Save("nil.edn", "{:type :invoke :f :read} {:type :ok :f :read :value nil}");
-  EXPECT_EQ(Check({nil, "--initial=5"}).status, 0);
+  EXPECT_EQ(Check({nil, "--initial=5"}).status, 3);  // The only read says nothing.
   EXPECT_EQ(Check({nil, "--initial=5", "--nil-read=value"}).status, 1);
   const std::string pair =
       Save("pair.edn", "{:type :invoke :f :read :value [1 nil]} {:type :ok :f :read :value [1 7]}");

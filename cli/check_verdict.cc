@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "cli/escape.h"
 #include "nlohmann/json.hpp"
 
@@ -44,7 +45,14 @@ std::string Details(const FileVerdict& verdict, bool with_assumptions) {
   std::string text = verdict.reason.empty() ? "" : absl::StrCat("  ", verdict.reason, "\n");
   if (verdict.basis.operations() != 0) absl::StrAppend(&text, "  ", InWords(verdict.basis), "\n");
   if (with_assumptions) text += List("assumed:", verdict.assumed);
-  return text + List("ignored:", verdict.ignored) + Indented(verdict.explanation) + verdict.statistics;
+  text += List("ignored:", verdict.ignored) + Indented(verdict.explanation);
+  const auto add_levels = [&text](const char* heading, const std::vector<std::string>& levels) {
+    if (!levels.empty()) absl::StrAppend(&text, "  ", heading, ": ", absl::StrJoin(levels, ", "), "\n");
+  };
+  add_levels("strongest levels that hold", verdict.strongest_held);
+  add_levels("weakest levels that fail", verdict.weakest_violated);
+  add_levels("levels not decided", verdict.undecided_levels);
+  return text + verdict.statistics;
 }
 
 }  // namespace
@@ -69,17 +77,17 @@ std::string AsText(const FileVerdict& verdict, const TextOptions& options) {
   const char* color = verdict.status == CheckStatus::kHolds      ? "32"
                       : verdict.status == CheckStatus::kViolated ? "1;31"
                                                                  : "33";
-  std::string text = absl::StrFormat("%-*s  ", static_cast<int>(options.name_width), verdict.file);
+  std::string text = absl::StrFormat("%-*s  ", static_cast<int>(options.name_width), TerminalText(verdict.file));
   text += options.color ? absl::StrCat("\033[", color, "m", verdict.verdict, "\033[0m") : verdict.verdict;
   if (verdict.basis.operations() == 0) {
-    return text + ": no operations, nothing was checked\n" + List("ignored:", verdict.ignored);
+    return text + TerminalText(": " + verdict.reason + "\n" + List("ignored:", verdict.ignored));
   }
   constexpr size_t kVerdictWidth = 16;
   if (!verdict.engine.empty() && verdict.verdict.size() < kVerdictWidth)
     text.append(kVerdictWidth - verdict.verdict.size(), ' ');
   absl::StrAppend(&text, "  ", Counted(verdict.basis.operations(), "operation"),
                   verdict.keys > 1 ? ", " + Counted(verdict.keys, "key") : "", "; ", Timing(verdict), "\n");
-  return text + Details(verdict, !options.is_one_of_many || verdict.status != CheckStatus::kHolds);
+  return text + TerminalText(Details(verdict, !options.is_one_of_many || verdict.status != CheckStatus::kHolds));
 }
 
 std::string AsJson(const FileVerdict& verdict) {
@@ -105,10 +113,14 @@ std::string AsJson(const FileVerdict& verdict) {
   for (const FileVerdict::Anomaly& anomaly : verdict.anomalies) {
     json["anomalies"].push_back({{"name", anomaly.name}, {"lines", anomaly.lines}});
   }
+  if (!verdict.weakest_violated.empty()) {
+    json["levels"] = {
+        {"hold", verdict.strongest_held}, {"fail", verdict.weakest_violated}, {"undecided", verdict.undecided_levels}};
+  }
   add("explanation", verdict.explanation);
   add("report", verdict.statistics);
   json["seconds"] = verdict.read_seconds + verdict.check_seconds;
-  return Dump(json) + "\n";
+  return TerminalText(Dump(json)) + "\n";
 }
 
 std::string AsJunit(const std::vector<FileVerdict>& verdicts) {

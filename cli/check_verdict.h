@@ -41,6 +41,8 @@ struct FileVerdict {
   std::string statistics;   // Holds the text that --report prints.
   double read_seconds = 0;
   double check_seconds = 0;
+  // These lists name consistency levels. They are set if a history of transactions violates the level that was checked.
+  std::vector<std::string> strongest_held, weakest_violated, undecided_levels;
 };
 
 // Returns the count and the noun in singular or plural, such as "1 key" or "2 keys".

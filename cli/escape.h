@@ -1,4 +1,5 @@
-// These functions make arbitrary bytes, such as the evidence of a violation, safe to embed in JSON and XML.
+// These functions make arbitrary bytes, such as the evidence of a violation, safe to embed in JSON and XML,
+// and to print.
 #ifndef LOCKSTEP_CLI_ESCAPE_H_
 #define LOCKSTEP_CLI_ESCAPE_H_
 
@@ -8,6 +9,10 @@ namespace lockstep::cli {
 
 // Returns `raw` with U+FFFD in place of each invalid UTF-8 sequence.
 std::string ValidUtf8(const std::string& raw);
+
+// Returns `raw` as valid UTF-8 in which each control character, except for newline and tab, is written as in JSON
+// (\u001b). JSON stays valid.
+std::string TerminalText(const std::string& raw);
 
 // Escapes `raw` for an element or a quoted attribute. XML 1.0 has no way to write most control characters, U+FFFE or
 // U+FFFF, so they become question marks.

@@ -18,36 +18,48 @@ std::optional<uint64_t> NumberIn(const std::string& name) {
   return file >> number ? std::optional(number) : std::nullopt;
 }
 
-// Returns the value of the line `name: N kB` in /proc/meminfo, in bytes.
-std::optional<uint64_t> MemoryLine(const std::string& name) {
-  std::ifstream file("/proc/meminfo");
-  std::string word;
-  uint64_t kilobytes = 0;
-  while (file >> word) {
-    if (word == name + ":" && file >> kilobytes) return kilobytes << 10;
+// Returns the number that follows the word `name` in a file.
+std::optional<uint64_t> NumberAfter(const std::string& path, const std::string& name) {
+  std::ifstream file(path);
+  uint64_t number = 0;
+  for (std::string word; file >> word;) {
+    if (word == name && file >> number) return number;
   }
   return std::nullopt;
 }
 
-// Returns the directory of this process's cgroup.
-std::string ControlGroup() {
-  std::ifstream file("/proc/self/cgroup");
-  std::string line;
-  while (std::getline(file, line)) {
-    if (line.starts_with("0::")) return "/sys/fs/cgroup" + line.substr(3);
-  }
-  return "/sys/fs/cgroup";
+// Returns what is left of one cgroup's limit. Inactive file pages count as free, because the kernel reclaims them.
+uint64_t LeftInGroup(const std::string& directory, bool is_v2) {
+  const std::optional<uint64_t> limit = NumberIn(directory + (is_v2 ? "/memory.max" : "/memory.limit_in_bytes"));
+  if (!limit) return UINT64_MAX;
+  uint64_t used = NumberIn(directory + (is_v2 ? "/memory.current" : "/memory.usage_in_bytes")).value_or(0);
+  used -= std::min(
+      used, NumberAfter(directory + "/memory.stat", is_v2 ? "inactive_file" : "total_inactive_file").value_or(0));
+  return *limit - std::min(*limit, used);
 }
 
 }  // namespace
 
-uint64_t MemoryAllowed(uint64_t wanted) {
-  uint64_t left = MemoryLine("MemAvailable").value_or(2 * wanted);
-  const std::string group = ControlGroup();
-  if (const auto most = NumberIn(group + "/memory.max"); most.has_value()) {
-    const uint64_t used = NumberIn(group + "/memory.current").value_or(0);
-    left = std::min(left, *most - std::min(*most, used));
+uint64_t CgroupMemoryLeft(const std::string& root) {
+  uint64_t left = UINT64_MAX;
+  std::ifstream file(root + "/proc/self/cgroup");
+  for (std::string id, controllers, path;
+       std::getline(file, id, ':') && std::getline(file, controllers, ':') && std::getline(file, path);) {
+    const bool is_v2 = controllers.empty();
+    if (!is_v2 && controllers.find("memory") == std::string::npos) continue;
+    const std::string mount = root + (is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory");
+    // A container may have its own group mounted as the root, so a missing directory does not end the walk.
+    for (size_t end = path.size(); end != std::string::npos; end = path.rfind('/')) {
+      path.resize(end);
+      left = std::min(left, LeftInGroup(mount + path, is_v2));
+    }
   }
+  return left;
+}
+
+uint64_t MemoryAllowed(uint64_t wanted) {
+  uint64_t left = CgroupMemoryLeft();
+  if (const auto kilobytes = NumberAfter("/proc/meminfo", "MemAvailable:")) left = std::min(left, *kilobytes << 10);
   rlimit space = {};
   if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY) {
     // The first number in statm is the size of the address space in pages.

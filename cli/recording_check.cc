@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cli/escape.h"
 #include "cli/terminal.h"
 #include "server/etcd/history/response_summary.h"
 #include "sim/incident/answers.h"
@@ -73,10 +74,11 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
     verdict.reason = std::string(report.status().message());
     return verdict;
   }
-  for (const std::string& lost : report->lost) std::fprintf(stderr, "Not known: %s\n", lost.c_str());
+  for (const std::string& lost : report->lost) std::fprintf(stderr, "Not known: %s\n", TerminalText(lost).c_str());
   const linearizability::RevisionTotals& totals = report->totals;
   verdict.ignored = report->lost;
-  verdict.basis = {.succeeded = totals.answers, .results = totals.facts};
+  // The revision that a write returned is a result too.
+  verdict.basis = {.succeeded = totals.answers, .results = totals.facts + totals.changes};
   if (totals.answers == 0) {
     verdict.status = CheckStatus::kUnknown;
     verdict.verdict = "empty";
@@ -92,7 +94,7 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
   }
   if (options.quiet) return verdict;
   for (const std::string& assumed : verdict.assumed) std::printf("Note: %s.\n", assumed.c_str());
-  std::printf("%s", verdict.explanation.c_str());
+  std::printf("%s", TerminalText(verdict.explanation).c_str());
   const Palette palette = PaletteFor(UseColor(stdout, false));
   std::printf("%s answers of %zu member%s, revisions %s to %s, %s .. %s UTC\n", WithThousands(totals.answers).c_str(),
               report->members.size(), report->members.size() == 1 ? "" : "s",

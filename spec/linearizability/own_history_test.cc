@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
 #include <string>
 
 namespace lockstep::linearizability {
@@ -33,6 +34,25 @@ struct Lock {
 using LockHistory = OwnHistory<Lock, LockCall, bool>;
 
 void Do(LockHistory& history, const LockCall& call, bool done) { history.Complete(history.Invoke(call), done); }
+
+// This model allows its operation only when it is first asked, so the search finds an order that cannot be replayed.
+class FickleStates final : public NumberedStates {
+ public:
+  std::optional<uint32_t> Next(uint32_t, OperationId) override {
+    return calls_++ == 0 ? std::optional(1u) : std::nullopt;
+  }
+
+ private:
+  int calls_ = 0;
+};
+
+TEST(OwnHistoryTest, ARejectedWitnessIsAnInternalError) {
+  FickleStates states;
+  const Span spans[] = {{0, 1}};
+  const OwnVerdict verdict = CheckSpans(spans, states, {});
+  EXPECT_EQ(verdict.verdict, Verdict::kUnknown);
+  EXPECT_TRUE(absl::IsInternal(verdict.error)) << verdict.error;
+}
 
 TEST(OwnHistoryTest, ReentrantLock) {
   LockHistory history;

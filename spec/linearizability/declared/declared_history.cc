@@ -62,6 +62,13 @@ class Matcher final : public format::CustomFunctions {
                           absl::StrCat("this response to ", function, " matches no pattern after `->` in the model"));
   }
 
+  bool UsesField(std::string_view function, bool in_output, std::string_view name) const override {
+    return std::ranges::any_of(model_.rules(), [&](const Rule& rule) {
+      const Pattern& pattern = in_output ? rule.response_pattern : rule.request_pattern;
+      return rule.function == function && std::ranges::count(pattern.keys, name) != 0;
+    });
+  }
+
   const RuleCall& call(uint32_t index) const { return calls_[index]; }
   const std::string& function(uint32_t index) const { return *functions_[index]; }
 
@@ -198,7 +205,8 @@ absl::StatusOr<DeclaredVerdict> CheckDeclared(const Source& source, const format
   DeclaredVerdict result{.operations = history.size(),
                          .assumed = std::move(file->assumed),
                          .ignored = std::move(file->ignored),
-                         .doubts = std::move(file->doubts)};
+                         .doubts = std::move(file->doubts),
+                         .caveats = std::move(file->caveats)};
   for (format::Reading& doubt : result.doubts) doubt.other.functions = nullptr;
   for (const Operation& op : history.operations()) {
     result.basis.Count(op.outcome);

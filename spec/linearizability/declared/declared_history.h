@@ -28,6 +28,7 @@ struct DeclaredVerdict {
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
   std::vector<format::Reading> doubts;
+  std::vector<format::Caveat> caveats;
 };
 
 // Reads `source` as ReadHistory does and checks it. `expired` may be null; see budget.h.

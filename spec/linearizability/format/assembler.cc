@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_order.h"
+#include "spec/linearizability/format/outcome_words.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -25,8 +26,6 @@ HistoryBuilder::AfterUnknown AfterUnknownIn(Format format) {
   const bool ours = format == Format::kNdjson || format == Format::kProtobuf || format == Format::kIntervals;
   return ours ? HistoryBuilder::AfterUnknown::kProcessContinues : HistoryBuilder::AfterUnknown::kProcessEnds;
 }
-
-bool IsNil(const Data& data, uint32_t index) { return index == Event::kAbsent || data[index].kind == Kind::kNil; }
 
 std::string Text(std::string_view view) { return std::string(view); }
 
@@ -84,6 +83,22 @@ absl::Status Assembler::Add(const Data& data, Event event) {
   if (event.client) {
     if (absl::Status status = NumberProcess(&event); !status.ok()) return status;
   }
+  const bool invokes = event.type == Event::Type::kInvoke;
+  if (event.client && events_ == 0 && !invokes && options_.functions == nullptr && HasSteps(data, event)) {
+    has_invocations_ = false;
+  }
+  if (event.client && !has_invocations_) {
+    if (invokes) {
+      return source_.ErrorAt(event.offset,
+                             "the file's first transaction has no invocation, but this one has; record all or none");
+    }
+    if (event.type != Event::Type::kInfo || HasSteps(data, event)) {
+      Event invocation = event;
+      invocation.type = Event::Type::kInvoke;
+      builder_.NameProcess(event.process, ProcessName(event));  // A named process may go on after an `info`.
+      if (absl::Status status = AddClientEvent(data, invocation, client); !status.ok()) return status;
+    }
+  }
   const bool note = event.type == Event::Type::kInfo && builder_.OpenOperation(event.process) == nullptr;
   if (!event.client || note) {
     ++ignored_;
@@ -93,6 +108,11 @@ absl::Status Assembler::Add(const Data& data, Event event) {
     }
     return absl::OkStatus();
   }
+  if (options_.functions == nullptr && event.f == "drain") return AddDrain(data, std::move(event));
+  return AddClientEvent(data, std::move(event), client);
+}
+
+absl::Status Assembler::AddClientEvent(const Data& data, Event event, uint32_t client) {
   if (!event.process_told) process_missing_ = true;
   absl::Status status = InferFunction(data, &event);
   if (!status.ok()) return status;
@@ -114,36 +134,11 @@ absl::Status Assembler::InferFunction(const Data& data, Event* event) const {
     if (options_.functions == nullptr) event->f = FunctionOf(open->kind);
     return absl::OkStatus();
   }
-  const absl::StatusOr<Parts> parts = PartsOf(data, *event);
-  if (parts.ok() && parts->value != Event::kAbsent && data[parts->value].kind == Kind::kVector &&
-      (data[parts->value].integer == 0 || ValueReader::LooksLikeSteps(data, parts->value))) {
+  if (HasSteps(data, *event)) {
     event->f = FunctionOf(K::kTransaction);
     return absl::OkStatus();
   }
   return source_.ErrorAt(event->offset, "this event has no f; expected a function such as read or write");
-}
-
-absl::Status Assembler::AccountForFields(const Data& data, const Event& event, bool lacks_result) {
-  for (const uint32_t field : event.unknown_fields) {
-    const std::string_view name = data[field].text;
-    // Beside a value of nil, or if it says false, a field with such a name is more likely the result than the value is.
-    constexpr std::string_view kResultNames[] = {"result", "output", "response", "return",
-                                                 "ret",    "val",    "ok",       "success"};
-    const Datum& content = data[data[field].next];
-    const bool overrules_value = event.type == Event::Type::kOk &&
-                                 std::ranges::find(kResultNames, InSmallLetters(name)) != std::end(kResultNames) &&
-                                 (content.kind == Kind::kBoolean ? content.integer == 0 : IsNil(data, event.value));
-    if ((lacks_result || overrules_value) &&
-        std::ranges::find(options_.ignored_fields, name) == options_.ignored_fields.end()) {
-      return source_.ErrorAt(
-          data[field].offset,
-          absl::StrCat("unknown field ", Quoted(name), ", which may be the result of this ", Text(event.f),
-                       "; a result belongs in \"value\" and a failure in \"type\", or else pass ",
-                       "--ignore-field=", Text(name)));
-    }
-    Ignore("field " + Quoted(name));
-  }
-  return absl::OkStatus();
 }
 
 absl::Status Assembler::AddCustom(const Data& data, Event event, uint32_t client) {
@@ -217,7 +212,8 @@ absl::Status Assembler::Invoke(const Data& data, const Event& event) {
   if (!kind) {
     return source_.ErrorAt(event.offset, "unknown function " + Text(event.f) +
                                              "; expected read, write, cas, append, delete, range, delete-range, txn, "
-                                             "acquire, release, renew, add, enqueue, dequeue or transfer");
+                                             "acquire, release, renew, add, enqueue, dequeue, drain or transfer; "
+                                             "translate it as in --map write=NAME, or define it with --model=FILE");
   }
   absl::StatusOr<Parts> parts = PartsOf(data, event);
   if (!parts.ok()) return parts.status();
@@ -262,6 +258,10 @@ absl::Status Assembler::ReadArgument(const Data& data, const Event& event, uint3
       NotePairs(data, value);
       return absl::OkStatus();
     case K::kDelete:
+      if (!IsNil(data, value) && IsNil(data, event.key) && !options_.independent) {
+        UnusedValue(data, event, UnusedField::Place::kRequest, value);
+      }
+      return absl::OkStatus();
     case K::kAcquire:
     case K::kDequeue:
       return absl::OkStatus();
@@ -352,9 +352,15 @@ absl::Status Assembler::Complete(const Data& data, const Event& event) {
   const bool lacks_result =
       open != nullptr && event.type == Event::Type::kOk && event.value == Event::kAbsent && HasResult(open->kind);
   if (absl::Status status = AccountForFields(data, event, lacks_result); !status.ok()) return status;
-  if (lacks_result && (open->kind == K::kRead || open->kind == K::kDequeue)) {
+  // A read that failed with "not found" may have read nil.
+  const bool found_nothing = open != nullptr && event.type == Event::Type::kFail && event.error != Event::kAbsent &&
+                             ErrorWord(options_.map.OutcomeOf(data[event.error])) == OutcomeWord::kAbsent;
+  if ((lacks_result || found_nothing) && (open->kind == K::kRead || open->kind == K::kDequeue)) {
     result_missing_ = true;
-    if (options_.missing_result == MissingResult::kNull) completion.result = kNil;
+    if (options_.missing_result == MissingResult::kNull) {
+      completion.outcome = Outcome::kOk;
+      completion.result = kNil;
+    }
   }
   if (open != nullptr && open->kind == K::kTransaction && event.type == Event::Type::kInfo) {
     open_transactions_.erase(event.process);
@@ -430,6 +436,7 @@ absl::Status Assembler::CheckRepeated(const Data& data, const Event& event, uint
       break;
     }
     default:
+      if (reader_.ToValue(data, value) != open.argument) UnusedValue(data, event, UnusedField::Place::kResult, value);
       break;
   }
   if (same) return absl::OkStatus();
@@ -475,7 +482,7 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   if (result_missing_ && !options_.missing_result && !has_header_) {
     ReadOptions other = options_;
     other.missing_result = MissingResult::kNull;
-    file.doubts.push_back({"if a success without a result says nothing", "--missing-result=unknown",
+    file.doubts.push_back({"if a read without a result says nothing", "--missing-result=unknown",
                            "if it returned nil", "--missing-result=nil", other, Reading::Overturns::kPass});
   }
   file.ignored = ignored_input_.Phrases();
@@ -491,6 +498,9 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   // An operation without a key still carries key 0, which must exist.
   if (events_ != 0 && !reader_.has_key()) reader_.SoleKey();
   file.history = std::move(builder_).Finish();
+  file.caveats = unused_.Caveats(file.history.size());
+  file.has_invocations = has_invocations_;
+  FinishDrains(&file);
   return file;
 }
 

@@ -42,6 +42,7 @@ class Assembler final : public EventTaker {
   absl::Status AddHeader(const Data& data, uint32_t map) override;
 
   void Ignore(std::string_view what) override { ignored_input_.Add(what); }
+  void Unused(const UnusedField& field, uint32_t line) override;
 
   // The history of all events. Errors: as SettleSemantics (settings.h).
   absl::StatusOr<HistoryFile> Finish() &&;
@@ -54,12 +55,22 @@ class Assembler final : public EventTaker {
   };
   absl::StatusOr<Parts> PartsOf(const Data& data, const Event& event) const;
 
+  static bool IsNil(const Data& data, uint32_t index) {
+    return index == Event::kAbsent || data[index].kind == Datum::Kind::kNil;
+  }
   static std::string ProcessName(const Event& event);
   absl::Status NumberProcess(Event* event);
   // Supplies the function of an event that names none, as in Elle's files.
   absl::Status InferFunction(const Data& data, Event* event) const;
   // Reports the event's unknown fields, or refuses them if one of them may hold a missing result.
   absl::Status AccountForFields(const Data& data, const Event& event, bool lacks_result);
+  absl::Status AddClientEvent(const Data& data, Event event, uint32_t client);
+  bool HasSteps(const Data& data, const Event& event) const;
+  // Reports data[value], which is the event's value or a part of it, as unused.
+  void UnusedValue(const Data& data, const Event& event, UnusedField::Place place, uint32_t value);
+  // A drain becomes one dequeue for each of its elements, and one that finds the queue empty (assembler_drains.cc).
+  absl::Status AddDrain(const Data& data, Event event);
+  void FinishDrains(HistoryFile* file) const;
   absl::Status AddCustom(const Data& data, Event event, uint32_t client);
   absl::Status Invoke(const Data& data, const Event& event);
   absl::Status ReadArgument(const Data& data, const Event& event, uint32_t value, Invocation* invocation);
@@ -93,6 +104,11 @@ class Assembler final : public EventTaker {
   Position events_ = 0;
   size_t ignored_ = 0;
   IgnoredInput ignored_input_;
+  UnusedFields unused_;
+  bool has_invocations_ = true;
+  bool drain_overlaps_ = false;
+  uint32_t unfinished_drains_ = 0;
+  absl::flat_hash_map<Position, Position> drain_begins_;  // These invocations belong at the beginning of their drain.
   bool result_missing_ = false;
   bool has_header_ = false;
   std::vector<Note> notes_;

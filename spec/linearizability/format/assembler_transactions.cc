@@ -11,6 +11,13 @@ namespace lockstep::linearizability::format {
 
 using K = OperationKind;
 
+bool Assembler::HasSteps(const Data& data, const Event& event) const {
+  const absl::StatusOr<Parts> parts = PartsOf(data, event);
+  if (!parts.ok() || parts->value == Event::kAbsent || data[parts->value].kind != Datum::Kind::kVector) return false;
+  if (data[parts->value].integer == 0) return event.f.empty() || KindOf(event.f) == K::kTransaction;
+  return ValueReader::LooksLikeSteps(data, parts->value);
+}
+
 absl::Status Assembler::ReadTransaction(const Data& data, const Event& event, uint32_t value, bool answers,
                                         Transaction* out) {
   *out = Transaction();
@@ -71,6 +78,20 @@ absl::Status Assembler::AnswerTransaction(const Data& data, const Event& event, 
       if (type == ValuePool::Type::kInteger) evidence_.read_integer = true;
       if (type == ValuePool::Type::kString) evidence_.read_other = true;
     }
+  }
+  const bool took_else = transaction_.taken == Transaction::Branch::kOtherwise;
+  const uint32_t steps = took_else ? event.otherwise : value;
+  uint32_t at = steps + 1;
+  for (TransactionStep& step : took_else ? transaction_.otherwise : transaction_.then) {
+    if (steps == Event::kAbsent) break;
+    if (step.kind == K::kRead && step.result == kUnknownValue) {
+      result_missing_ = true;
+      if (options_.missing_result == MissingResult::kNull) step.result = kNil;
+    } else if ((step.kind == K::kDelete || step.kind == K::kDeleteRange) && data[at].integer == 3) {
+      const uint32_t result = data.ChildrenOf(at).back();
+      if (data[result].kind != Datum::Kind::kNil) UnusedValue(data, event, UnusedField::Place::kResult, result);
+    }
+    at = data[at].next;
   }
   completion->transaction = &transaction_;
   return absl::OkStatus();

@@ -7,6 +7,7 @@
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_CUSTOM_FUNCTIONS_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -27,6 +28,11 @@ class CustomFunctions {
 
   // Records the `ok` or `fail` event that completes `call`. Errors: as for Invoke.
   virtual absl::Status Complete(const Source& source, const Data& data, const Event& event, uint32_t call) = 0;
+
+  // Returns true if the model selects the field `name` from the input or the output object of `function`.
+  virtual bool UsesField(std::string_view /*function*/, bool /*in_output*/, std::string_view /*name*/) const {
+    return false;
+  }
 };
 
 }  // namespace lockstep::linearizability::format

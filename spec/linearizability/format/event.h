@@ -15,7 +15,9 @@
 
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
+#include "spec/linearizability/format/history_file.h"
 #include "spec/linearizability/format/source.h"
+#include "spec/linearizability/format/unused_fields.h"
 
 namespace lockstep::linearizability::format {
 
@@ -45,11 +47,13 @@ struct Event {
   uint32_t otherwise = kAbsent;
   uint32_t branch = kAbsent;
   std::vector<uint32_t> unknown_fields;  // The names of fields that the format does not define.
+  uint32_t error = kAbsent;
 };
 
 // Reads the map data[map] as an event into *event.
 // Errors: InvalidArgument, with its place, where a field is missing or not what it must be.
 absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, Event* event);
+absl::Status ParseEvent(const Source& source, const Data& data, uint32_t map, const ReadOptions& options, Event* event);
 
 // Whoever wants a file's events, in its order.
 class EventTaker {
@@ -61,6 +65,8 @@ class EventTaker {
   virtual absl::Status AddHeader(const Data& data, uint32_t map) = 0;
   // Called once for each piece of input that the reader leaves out. `what` describes it to the user.
   virtual void Ignore(std::string_view /*what*/) {}
+  // The reader calls this for each field that it leaves out although the verdict may depend on it.
+  virtual void Unused(const UnusedField& /*field*/, uint32_t /*line*/) {}
 };
 
 // "Write" and "WRITE" are write.

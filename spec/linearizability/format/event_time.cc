@@ -69,12 +69,15 @@ void OrderByTime(HistoryFile* file) {
     events[event.position] = {static_cast<long double>(file->times[event.position]),
                               file->history.operation(event.id).process, event.type == Event::Type::kInvoke};
   }
-  const std::vector<Position> order = TimeOrder(events);
+  Reorder(TimeOrder(events), file);
+}
+
+void Reorder(std::span<const Position> order, HistoryFile* file) {
   std::vector<Position> moved(order.size());
-  std::vector<int64_t> times(order.size());
+  std::vector<int64_t> times(file->times.size());
   for (Position to = 0; to < order.size(); ++to) {
     moved[order[to]] = to;
-    times[to] = file->times[order[to]];
+    if (!times.empty()) times[to] = file->times[order[to]];
   }
   for (Note& note : file->notes) note.position = note.position < moved.size() ? moved[note.position] : note.position;
   file->history = file->history.Reordered(moved);

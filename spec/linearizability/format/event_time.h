@@ -38,6 +38,9 @@ std::vector<uint32_t> TimeOrder(std::span<const TimedEvent> events);
 // Sorts the events of `file` by their timestamps. Requires: every event has one (TimesOf(*file) is not kNone).
 void OrderByTime(HistoryFile* file);
 
+// Moves event order[i] of `file` to position i.
+void Reorder(std::span<const Position> order, HistoryFile* file);
+
 }  // namespace lockstep::linearizability::format
 
 #endif  // LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_EVENT_TIME_H_

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "spec/linearizability/format/field_map.h"
 #include "spec/linearizability/history.h"
 
 namespace lockstep::linearizability::format {
@@ -51,6 +52,10 @@ struct ReadOptions {
   std::optional<MissingResult> missing_result;  // default: kUnknown
   std::vector<std::string> ignored_fields;      // Fields that the caller declares irrelevant.
   CustomFunctions* functions = nullptr;         // Replaces the built-in functions; see custom_functions.h.
+  FieldMap map;
+  std::optional<bool> missing_flag;            // This is the value of a flag such as "ok" in records that omit it.
+  std::optional<bool> last_return_is_timeout;  // If true, an empty output at the file's greatest time is no response.
+  std::optional<bool> drain_is_ordered;        // If true, a drain removed its elements in order, just before it ended.
 };
 
 // What somebody who is no client did: the nemesis, or whoever wrote a note. `position`: the client's event before which
@@ -72,6 +77,13 @@ struct Reading {
   Overturns overturns = Overturns::kEither;
   // Set if the other reading changes only the semantics, so that the file need not be read again.
   std::optional<Semantics> semantics;
+};
+
+// A Caveat describes input that the check leaves out, although the verdict may depend on it.
+struct Caveat {
+  std::string words;
+  std::string option;  // This option removes the caveat. It is empty if none does.
+  Reading::Overturns overturns = Reading::Overturns::kEither;
 };
 
 struct HistoryFile {
@@ -96,6 +108,9 @@ struct HistoryFile {
   bool nil_read_is_assumed = false;  // A read returned nil, and nobody said what that means.
   // A compare-and-set failed, nobody said what that means, and nothing shows that failures have other causes.
   bool failed_cas_may_be_fact = false;
+  std::vector<Caveat> caveats;
+  bool has_clients = true;      // If false, some records name no client, and their processes are made up.
+  bool has_invocations = true;  // If false, the file has only completions, and the history's real-time order is made up.
 };
 
 // What one format takes for granted where neither file nor flag says.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
-#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,67 +11,35 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/outcome_words.h"
 #include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
 namespace {
 
 using Kind = Datum::Kind;
-using Names = std::initializer_list<std::string_view>;
+using Place = UnusedField::Place;
 constexpr uint32_t kAbsent = Event::kAbsent;
 
-// Returns the name in lower case without separators: "clientid" for ClientId, client_id and client-id.
-std::string Normalized(std::string_view name) {
-  std::string plain = InSmallLetters(name);
-  std::erase_if(plain, [](char c) { return c == '_' || c == '-' || c == ' '; });
-  return plain;
-}
-
-bool IsOneOf(std::string_view word, Names names) { return std::ranges::find(names, word) != names.end(); }
-
-// Fields holds the fields of one JSON object. Any field that the parser has not taken by the end is an unknown field.
-class Fields {
- public:
-  struct Field {
-    std::string name;
-    uint32_t key;
-  };
-
-  Fields(const Data& data, uint32_t map) : data_(data) {
-    if (map == kAbsent || data[map].kind != Kind::kMap) return;
-    for (uint32_t key = map + 1; key < data[map].next; key = data[data[key].next].next) {
-      left_.push_back({Normalized(data[key].text), key});
-    }
-  }
-
-  // Removes the field with the first of these names that is present, and returns its value.
-  uint32_t Take(Names names) {
-    for (const std::string_view name : names) {
-      const auto field = std::ranges::find(left_, name, &Field::name);
-      if (field == left_.end()) continue;
-      const uint32_t value = data_[field->key].next;
-      left_.erase(field);
-      return value;
-    }
+// Takes the begin time. If a field of *record wraps the actual record, changes *record to that.
+uint32_t TakeBegin(Fields& fields, uint32_t* record) {
+  const Names names = {"call",    "start",   "begin",      "invoke", "called",
+                       "started", "invoked", "invocation", "tcall",  "tstart"};
+  const uint32_t begin = fields.TakeTime("call", *record, names);
+  if (begin != kAbsent) return begin;
+  const Names wrappers = {"operation", "op", "record", "entry"};
+  if (Fields trial = fields; trial.TakeTime("call", trial.Take("", {*record}, wrappers), names) == kAbsent)
     return kAbsent;
-  }
-
-  void Discard(Names names) {
-    std::erase_if(left_, [names](const Field& field) { return IsOneOf(field.name, names); });
-  }
-
-  const std::vector<Field>& left() const { return left_; }
-
- private:
-  const Data& data_;
-  std::vector<Field> left_;
-};
-
-uint32_t TakeBegin(Fields& fields) {
-  return fields.Take({"call", "start", "begin", "invoke", "calltime", "starttime"});
+  *record = fields.Take("", {*record}, wrappers);
+  return fields.TakeTime("call", *record, names);
 }
-uint32_t TakeInput(Fields& fields) { return fields.Take({"input", "request"}); }
+
+// Returns true for the greatest values of the usual number types, which stand for an operation that never returned.
+bool IsInfinity(long double time) {
+  return time >= INT64_MAX / 2 || time == INT32_MAX || time == UINT32_MAX || time == (int64_t{1} << 53) - 1;
+}
 
 // Parses a number, a number in quotes, or an RFC 3339 time, which then counts nanoseconds.
 std::optional<long double> ExactTime(const Datum& datum) {
@@ -96,16 +63,53 @@ void SetShownTime(const Datum& datum, long double exact, Event* event) {
 
 class RecordParser {
  public:
-  RecordParser(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter)
+  RecordParser(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter,
+               const RecordContext& context)
       : source_(source),
         options_(options),
         data_(data),
         reporter_(reporter),
-        top_(data, 0),
-        input_index_(TakeInput(top_)),
-        output_index_(top_.Take({"output", "response", "result"})),
-        input_(data, input_index_),
-        output_(data, output_index_) {}
+        context_(context),
+        fields_(data, 0, options.map, options.ignored_fields) {
+    begin_ = TakeBegin(fields_, &top_);
+    input_ = fields_.Take("input", {top_}, {"input", "request", "req", "in", "args", "cmd", "command"});
+    output_ = fields_.Take("output", {top_}, {"output", "response", "result", "resp", "res", "reply", "out"});
+    argument_ = Unwrap("input", &input_);
+    result_ = Unwrap("output", &output_);
+    end_ = fields_.TakeTime("return", top_,
+                            {"return", "end", "complete", "finish", "ret", "returned", "ended", "completed", "finished",
+                             "completion", "response", "treturn", "tend"});
+    // Beside "invoke", a bare "response" is a time.
+    if (end_ == kAbsent && begin_ != kAbsent && result_ != kAbsent && Normalized(NameOf(begin_)).starts_with("invo") &&
+        Normalized(NameOf(result_)) == "response") {
+      end_ = result_;
+      result_ = output_ = kAbsent;
+    }
+    const Names functions = {"op", "f", "operation", "kind", "optype", "opname", "method", "action", "type"};
+    function_ = fields_.Take("op", {input_, top_}, functions);
+    if (IsObject(function_) && input_ == kAbsent) {
+      input_ = function_;
+      function_ = fields_.Take("", {input_}, functions);
+    } else if (function_ == kAbsent && input_ != kAbsent && KindOf(data_[input_].text)) {
+      std::swap(function_, input_);
+      argument_ = kAbsent;
+    }
+    if (function_ != kAbsent) f_ = options.map.FunctionOf(data_[function_]);
+    if (IsCustom() && argument_ == kAbsent) argument_ = TakeForModel(input_, /*is_output=*/false);
+    if (IsCustom() && result_ == kAbsent) result_ = TakeForModel(output_, /*is_output=*/true);
+    client_ = fields_.Take("client", {top_},
+                           {"clientid", "client", "process", "processid", "worker", "workerid", "threadid", "cid"});
+    key_ = fields_.Take("key", {input_, top_}, {"key", "k"});
+    if (argument_ == kAbsent || (argument_ == input_ && IsNull(input_))) {
+      const uint32_t value = fields_.Take(
+          "", {input_, top_}, {"value", "arg", "argument", "val", "v", "inputvalue", "writevalue", "delta"});
+      if (value != kAbsent) argument_ = value;
+    }
+    if (result_ == kAbsent) result_ = fields_.Take("", {output_}, {"value", "result", "val", "v"});
+    if (result_ == kAbsent)
+      result_ = fields_.Take("", {top_}, {"outputvalue", "readvalue", "returnvalue", "resultvalue"});
+    status_ = fields_.Take("outcome", {output_, top_}, {"status", "outcome"});
+  }
 
   absl::Status Parse(IntervalRecord* record) {
     *record = {};
@@ -116,88 +120,139 @@ class RecordParser {
     record->completion.type = Event::Type::kOk;
     status = ParseTimes(record);
     if (status.ok()) status = ParseOutcome(&record->completion);
-    if (status.ok()) status = ParseResult(&record->completion);
-    if (!status.ok()) return status;
-    top_.Discard({"metadata", "index", "id", "opid", "node", "server", "latency", "duration"});
-    const bool lacks_output = output_index_ == kAbsent && has_result_ && record->completion.type == Event::Type::kOk;
-    return AccountFor(top_, "", lacks_end_ ? "end time" : "result",
-                      [&](uint32_t) { return lacks_end_ || lacks_output; });
+    if (status.ok()) status = ParseFlags(record);
+    if (status.ok()) status = ParseResult(record);
+    return status.ok() ? AccountForRest(*record) : status;
+  }
+
+  absl::Status WithHint(const absl::Status& error) const {
+    uint32_t function = function_;
+    for (const auto& [path, value] : FieldPaths(data_, 0)) {
+      if (function == kAbsent && KindOf(data_[value].text)) function = value;
+    }
+    return WithMapHint(error, data_,
+                       {{"client", client_},
+                        {"call", begin_},
+                        {"return", end_},
+                        {"op", function},
+                        {"key", key_},
+                        {"input", argument_},
+                        {"output", result_},
+                        {"outcome", status_}});
   }
 
  private:
+  using K = OperationKind;
+
   bool IsCustom() const { return options_.functions != nullptr; }
+  bool Is(uint32_t index, Kind kind) const { return index != kAbsent && data_[index].kind == kind; }
+  bool IsObject(uint32_t index) const { return Is(index, Kind::kMap); }
   bool IsSet(uint32_t index) const { return index != kAbsent && !IsZeroValue(data_, index); }
-  bool IsNull(uint32_t index) const { return index == kAbsent || data_[index].kind == Kind::kNil; }
-  bool IsFalse(uint32_t index) const {
-    return index != kAbsent && data_[index].kind == Kind::kBoolean && !IsSet(index);
+  bool IsNull(uint32_t index) const { return index == kAbsent || Is(index, Kind::kNil); }
+  bool IsInInput(uint32_t index) const { return input_ <= index && index != kAbsent && index < data_[input_].next; }
+  bool HasFlatValue() const { return argument_ != kAbsent && argument_ != top_ && !IsInInput(argument_); }
+  bool IsConditional() const { return kind_ == K::kCompareAndSet || kind_ == K::kAcquire; }
+  bool MayFindNothing() const { return kind_ == K::kRead || kind_ == K::kDequeue; }
+  bool HasFoundFlag() const { return MayFindNothing() || (KindOf(f_) == K::kRead && !IsObject(result_)); }
+  bool AreEqual(uint32_t a, uint32_t b) const {
+    if (a == kAbsent || b == kAbsent || data_[a].next - a != data_[b].next - b) return false;
+    for (const uint32_t end = data_[a].next; a < end; ++a, ++b) {
+      if (data_[a].text != data_[b].text || data_[a].integer != data_[b].integer) return false;
+    }
+    return true;
   }
+  std::string_view NameOf(uint32_t value) const { return data_[value - 1].text; }
+
   void Report(const std::string& what) const {
     if (reporter_ != nullptr) reporter_->Ignore(what);
   }
+  void ReportUnused(Place place, uint32_t value) const {
+    if (reporter_ != nullptr) reporter_->Unused({place, f_, NameOf(value), data_[value], !IsNull(key_)}, context_.line);
+  }
 
-  // Rejects each unknown field if `may_matter` is true for its value. Reports the other unknown fields as ignored.
-  template <typename Predicate>
-  absl::Status AccountFor(const Fields& fields, const char* where, const char* role, Predicate may_matter) const {
-    for (const Fields::Field& field : fields.left()) {
-      const Datum& name = data_[field.key];
-      if (may_matter(name.next) &&
-          std::ranges::find(options_.ignored_fields, name.text) == options_.ignored_fields.end()) {
-        return source_.ErrorAt(
-            name.offset,
-            absl::StrCat("unknown ", where, "field ", Quoted(name.text), ", which may be the operation's ", role,
-                         "; rename it (see FORMATS.md), or pass --ignore-field=", std::string(name.text)));
-      }
-      Report(absl::StrCat(where, "field ", Quoted(name.text)));
+  // Returns *part, the input or the output, if it is a bare value. If --map named that value, sets *part to the object
+  // around it, which may have more fields.
+  uint32_t Unwrap(std::string_view role, uint32_t* part) const {
+    if (IsObject(*part)) return kAbsent;
+    if (!fields_.IsMapped(role)) return *part;
+    return std::exchange(*part, fields_.ObjectOf(role) == top_ ? kAbsent : fields_.ObjectOf(role));
+  }
+
+  // Returns `object`, or the record if that is flat, if a user-defined model selects fields from it. Takes those
+  // fields, unless they also give the key or the outcome.
+  uint32_t TakeForModel(uint32_t object, bool is_output) {
+    if (!IsObject(object)) object = top_;
+    bool is_used = false;
+    for (uint32_t key = object + 1; key < data_[object].next; key = data_[data_[key].next].next) {
+      if (!options_.functions->UsesField(f_, is_output, data_[key].text)) continue;
+      is_used = true;
+      const std::string name = Normalized(data_[key].text);
+      if (!IsOneOf(name, {"key", "error", "err", "unknown", "timeout"})) fields_.Take("", {object}, {name});
     }
-    return absl::OkStatus();
+    return is_used ? object : kAbsent;
+  }
+
+  // Gives a user-defined model `object` as the event's value if no known field holds that, but others may.
+  void OfferToModel(uint32_t object, uint32_t* value, Event* event) const {
+    if (*value == kAbsent && std::ranges::count(fields_.Left(), object, &Fields::Field::object) != 0) *value = object;
+    event->value_is_record = *value != kAbsent && IsObject(*value) && (*value == object || *value == top_);
   }
 
   absl::Status ParseInput(Event* event) {
-    if (input_index_ == kAbsent || data_[input_index_].kind != Kind::kMap) {
-      return source_.Expected(data_[0].offset,
-                              "a record with an input: what was asked, as an object with op, key and value");
-    }
-    const uint32_t function = input_.Take({"op", "f", "type", "operation"});
-    if (function == kAbsent || data_[function].kind != Kind::kText || data_[function].text.empty()) {
-      return source_.Expected(data_[input_index_].offset, "an input with op: the function's name, such as \"read\"");
+    if (f_.empty()) {
+      return source_.Expected(
+          data_[function_ == kAbsent ? 0 : function_].offset,
+          "an op: the function's name, such as \"read\", or a code that is mapped as in --map read=0,write=1");
     }
     event->offset = data_[0].offset;
-    event->f = data_[function].text;
-    kind_ = IsCustom() ? std::nullopt : KindOf(event->f);
-    event->key = input_.Take({"key"});
-    if (const uint32_t outer = top_.Take({"key"}); IsNull(event->key)) {
-      event->key = IsNull(outer) ? kAbsent : outer;
-    } else if (!IsNull(outer) &&
-               (data_[outer].text != data_[event->key].text || data_[outer].integer != data_[event->key].integer)) {
+    event->f = f_;
+    kind_ = IsCustom() ? std::nullopt : KindOf(f_);
+    if (const uint32_t outer = fields_.Take("key", {top_}, {"key"}); IsNull(key_)) {
+      key_ = IsNull(outer) ? kAbsent : outer;
+    } else if (!IsNull(outer) && !AreEqual(outer, key_)) {
       return source_.ErrorAt(data_[outer].offset, "this key differs from the key in the input");
     }
-    event->value = input_.Take({"value", "arg", "argument"});
-    if (kind_ == OperationKind::kCompareAndSet) ParseExchange(event);
-    if (kind_ == OperationKind::kTransaction) {
-      event->guards = input_.Take({"guards"});
-      event->otherwise = input_.Take({"else"});
+    event->key = key_;
+    event->value = argument_;
+    if (!IsCustom()) ParseExchange(event);
+    if (kind_ == K::kTransaction) {
+      event->guards = fields_.Take("", {input_, top_}, {"guards"});
+      event->otherwise = fields_.Take("", {input_, top_}, {"else"});
       if (IsNull(event->guards)) event->guards = kAbsent;
       if (IsNull(event->otherwise)) event->otherwise = kAbsent;
     }
-    const bool has_steps = event->value != kAbsent && ValueReader::LooksLikeSteps(data_, event->value);
-    using K = OperationKind;
-    has_result_ = !kind_ || has_steps || kind_ == K::kRead || kind_ == K::kRange || kind_ == K::kDequeue;
-    if (IsCustom() && event->value == kAbsent && !input_.left().empty()) {
-      event->value = input_index_;  // A user-defined model selects the input's fields itself.
-      event->value_is_record = true;
-      return absl::OkStatus();
-    }
-    input_.Discard({"clientid", "requestid", "seq"});
-    return AccountFor(input_, "input ", "key or argument", [&](uint32_t value) { return IsSet(value); });
+    const bool has_steps = argument_ != kAbsent && ValueReader::LooksLikeSteps(data_, argument_);
+    has_result_ = !kind_ || has_steps || MayFindNothing() || kind_ == K::kRange;
+    if (IsCustom()) OfferToModel(input_, &event->value, event);
+    const bool takes_argument = has_steps || !(MayFindNothing() || kind_ == K::kDelete || kind_ == K::kAcquire);
+    if (takes_argument || Is(argument_, Kind::kVector)) return absl::OkStatus();
+    event->value = kAbsent;
+    if (IsSet(argument_) && key_ == kAbsent && (IsInInput(argument_) || result_ != kAbsent) &&
+        !AreEqual(argument_, result_))
+      ReportUnused(Place::kRequest, argument_);
+    // The value of a flat record is the result if the function takes no argument.
+    if (IsInInput(argument_) || has_result_ || result_ != kAbsent) return absl::OkStatus();
+    if (IsSet(argument_) || Is(argument_, Kind::kBoolean)) result_ = argument_;
+    return absl::OkStatus();
   }
 
   // Builds the pair [old new] of a compare-and-set whose two values are separate fields.
   void ParseExchange(Event* event) {
-    const uint32_t expected = input_.Take({"expected", "old", "oldvalue", "from"});
+    const Names old_names = {"expected", "old", "oldvalue", "from", "expect", "expectedvalue"};
+    const Names new_names = {"new", "newvalue", "to"};
+    if (kind_ != K::kCompareAndSet) {
+      // Go writes these fields for every function, with zero values.
+      for (const uint32_t value : {fields_.Take("old", {top_}, old_names), fields_.Take("", {top_}, new_names)}) {
+        if (IsSet(value)) ReportUnused(Place::kRecord, value);
+      }
+      return;
+    }
+    const uint32_t expected = fields_.Take("old", {input_, top_}, old_names);
     if (expected == kAbsent) return;
-    uint32_t replacement = input_.Take({"new", "newvalue", "to"});
-    if (replacement == kAbsent) replacement = event->value;
+    uint32_t replacement = fields_.Take("", {input_, top_}, new_names);
+    if (replacement == kAbsent) replacement = argument_;
     if (replacement == kAbsent) return;
+    if (IsSet(argument_) && !AreEqual(argument_, replacement)) ReportUnused(Place::kRecord, argument_);
     event->value = data_.Begin(Kind::kVector, data_[expected].offset);
     for (const uint32_t part : {expected, replacement}) {
       const uint32_t shift = data_.size() - part;
@@ -207,9 +262,8 @@ class RecordParser {
   }
 
   absl::Status ParseClient(Event* event) {
-    const uint32_t client = top_.Take({"clientid", "client", "process"});
-    if (IsNull(client)) return absl::OkStatus();
-    const Datum& datum = data_[client];
+    if (IsNull(client_)) return absl::OkStatus();
+    const Datum& datum = data_[client_];
     event->process_told = true;
     if (datum.kind == Kind::kInteger && datum.integer >= 0 && datum.integer <= INT32_MAX) {
       event->process = static_cast<uint32_t>(datum.integer);
@@ -225,7 +279,8 @@ class RecordParser {
   }
 
   absl::Status ParseTimes(IntervalRecord* record) {
-    const uint32_t begin = TakeBegin(top_);
+    const uint32_t begin = begin_, end = end_;
+    record->has_end = end != kAbsent;
     const std::optional<long double> begin_time = begin == kAbsent ? std::nullopt : ExactTime(data_[begin]);
     if (!begin_time) {
       return source_.Expected(data_[begin == kAbsent ? 0 : begin].offset, "when the operation began, as a number");
@@ -233,121 +288,236 @@ class RecordParser {
     record->begin = record->end = *begin_time;
     SetShownTime(data_[begin], *begin_time, &record->invocation);
     SetShownTime(data_[begin], *begin_time, &record->completion);
-    const uint32_t end = top_.Take({"return", "end", "complete", "finish", "returntime", "endtime"});
-    lacks_end_ = end == kAbsent;
     const std::optional<long double> end_time = IsNull(end) ? std::nullopt : ExactTime(data_[end]);
     if (!IsNull(end) && !end_time) return source_.Expected(data_[end].offset, "when the operation ended, as a number");
     // Programs write an end time of 0 or -1 for an operation that never returned.
     if (!end_time || (*end_time < *begin_time && *end_time <= 0)) {
       record->completion.type = Event::Type::kInfo;
-      if (IsSet(output_index_)) Report("output of an operation that has no end time");
+      has_ended_ = false;
+      if (IsSet(output_)) Report("output of an operation that has no end time");
       return absl::OkStatus();
     }
     if (*end_time < *begin_time) return source_.ErrorAt(data_[end].offset, "this operation ends before it begins");
     record->end = *end_time;
-    SetShownTime(data_[end], *end_time, &record->completion);
+    if (!IsInfinity(*end_time)) SetShownTime(data_[end], *end_time, &record->completion);
     return absl::OkStatus();
   }
 
-  // Sets the event's outcome from an error or status field. An error that is not understood leaves the outcome unknown.
-  void ApplyError(uint32_t error, Event* event) {
-    // An empty object counts as an error, because Go marshals errors as {}.
-    if (IsNull(error) || (data_[error].kind != Kind::kMap && !IsSet(error))) return;
-    const std::string word = Normalized(data_[error].text);
-    if (IsOneOf(word, {"ok", "success", "none", "nil", "<nil>", "null", "noerror"})) return;
-    if (kind_ == OperationKind::kRead && IsOneOf(word, {"errnokey", "nokey", "notfound", "keynotfound"})) {
+  void Apply(OutcomeWord word, uint32_t field, Event* event) {
+    if (word == OutcomeWord::kOk) {
+      says_ok_ = true;
+      if (kind_ == K::kDelete && Normalized(data_[field].text) == "found") ReportUnused(Place::kResult, field);
+    } else if (word == OutcomeWord::kFail || (word == OutcomeWord::kAbsent && kind_ == K::kCompareAndSet)) {
+      if (event->type == Event::Type::kOk) event->type = Event::Type::kFail;
+    } else if (word == OutcomeWord::kAbsent && HasFoundFlag()) {
       is_absent_ = true;
-      return;
+    } else {
+      event->type = Event::Type::kInfo;
+      if (word != OutcomeWord::kUnknown)
+        ReportUnused(word == OutcomeWord::kAbsent ? Place::kResult : Place::kError, field);
     }
-    event->type = Event::Type::kInfo;
-    Report("result of an operation with the error " + Quoted(data_[error].text) + ", whose outcome is unknown");
+  }
+
+  OutcomeWord WordOf(uint32_t field) const { return StatusWord(options_.map.OutcomeOf(data_[field])); }
+
+  void ApplyError(uint32_t error, bool has_status, Event* event) {
+    // An empty object counts as an error, because Go marshals errors as {}.
+    if (!IsObject(error) && !IsSet(error)) return;
+    const bool is_mapped = options_.map.OutcomeOf(data_[error]) != data_[error].text;
+    OutcomeWord word = is_mapped ? WordOf(error) : ErrorWord(data_[error].text);
+    if (word == OutcomeWord::kOther && (!IsSet(error) || Is(error, Kind::kBoolean))) word = OutcomeWord::kUnknown;
+    if (has_status && word == OutcomeWord::kOther) {
+      // The error only gives the reason for the status. But it may show that a cas did not fail at its comparison.
+      if (kind_ != K::kCompareAndSet || event->type != Event::Type::kFail) return;
+    }
+    if (word == OutcomeWord::kAbsent && MayFindNothing() && has_ended_) event->type = Event::Type::kOk;
+    Apply(word, error, event);
+    if (event->type == Event::Type::kInfo) {
+      Report("result of an operation with the error " + Quoted(data_[error].text) + ", whose outcome is unknown");
+    }
+  }
+
+  // Returns true if a result such as "ok" is no value. Reports the result if that cannot be told.
+  bool ResultIsStatus() const {
+    if (result_ == kAbsent || WordOf(result_) == OutcomeWord::kOther || AreEqual(result_, argument_)) return false;
+    if (!has_result_) return true;
+    if (IsCustom() || input_ != kAbsent || fields_.IsMapped("output") || Normalized(NameOf(result_)) != "result")
+      return false;
+    if (IsSet(argument_) || WordOf(result_) == OutcomeWord::kAbsent) return true;
+    ReportUnused(Place::kResponse, result_);
+    return false;
   }
 
   absl::Status ParseOutcome(Event* event) {
-    bool failed = false;
-    for (Fields* fields : {&output_, &top_}) {
-      for (const std::string_view name : {"unknown", "timeout", "timedout"}) {
-        const uint32_t flag = fields->Take({name});
-        if (IsSet(flag) && data_[flag].kind != Kind::kBoolean && data_[flag].integer != 1) {
-          return source_.Expected(data_[flag].offset, "true or false");
-        }
-        if (IsSet(flag)) event->type = Event::Type::kInfo;
+    std::vector<uint32_t> statuses = {status_, fields_.Take("outcome", {output_, top_}, {"status", "outcome"})};
+    for (const Fields::Field& field : fields_.Left()) {
+      if (IsOneOf(field.name, {"type", "kind", "state", "result", "code"}) && field.object != input_ &&
+          WordOf(field.key + 1) != OutcomeWord::kOther && !IsIgnoredField(options_, f_, data_[field.key].text)) {
+        statuses.push_back(fields_.Take("", {field.object}, {field.name}));
       }
-      for (const std::string_view name : {"error", "err"}) ApplyError(fields->Take({name}), event);
-      if (const uint32_t status = fields->Take({"status", "outcome"}); !IsNull(status)) {
-        const std::string word = Normalized(data_[status].text);
-        if (IsOneOf(word, {"fail", "failed"})) {
-          failed = true;
-        } else if (IsOneOf(word, {"unknown", "info", "timeout", "error"})) {
-          event->type = Event::Type::kInfo;
-        } else if (!IsOneOf(word, {"ok", "success"})) {
-          return source_.Expected(data_[status].offset, "a status: ok, fail or unknown");
-        }
-      }
-      const uint32_t flag = fields->Take({"ok", "success", "succeeded", "swapped"});
-      if (IsNull(flag)) continue;
-      if (data_[flag].kind != Kind::kBoolean) return source_.Expected(data_[flag].offset, "true or false");
-      success_flag_ = flag;
     }
-    if (failed && event->type == Event::Type::kOk) event->type = Event::Type::kFail;
+    if (ResultIsStatus()) statuses.push_back(std::exchange(result_, kAbsent));
+    for (const uint32_t status : statuses) {
+      if (IsNull(status) || (Is(status, Kind::kBoolean) && status == status_ && WordOf(status) == OutcomeWord::kOther))
+        continue;
+      if (WordOf(status) == OutcomeWord::kOther) {
+        if (IsIgnoredField(options_, f_, NameOf(status))) continue;
+        return source_.Expected(data_[status].offset,
+                                "a status: ok, fail or unknown, or one that is mapped as in --map ok=200,absent=404");
+      }
+      Apply(WordOf(status), status, event);
+    }
+    const Names unknown = {"unknown", "timeout", "timedout", "uncertain", "indeterminate", "ambiguous", "pending"};
+    for (uint32_t flag = 0; (flag = fields_.Take("", {output_, top_}, unknown)) != kAbsent;) {
+      if (IsSet(flag) && data_[flag].integer != 1) return source_.Expected(data_[flag].offset, "true or false");
+      if (IsSet(flag)) event->type = Event::Type::kInfo;
+    }
+    const bool has_status = event->type != Event::Type::kOk;
+    ApplyError(fields_.Take("error", {}, {}), has_status, event);
+    for (uint32_t error = 0; (error = fields_.Take("", {output_, top_}, {"error", "err"})) != kAbsent;)
+      ApplyError(error, has_status, event);
     return absl::OkStatus();
   }
 
-  absl::Status ParseResult(Event* event) {
-    const bool is_object = output_index_ != kAbsent && data_[output_index_].kind == Kind::kMap;
-    uint32_t result = is_object ? output_.Take({"value", "result"}) : output_index_;
-    const uint32_t exists = IsCustom() ? kAbsent : output_.Take({"exists", "found"});
-    if (kind_ == OperationKind::kTransaction) event->branch = output_.Take({"branch"});
-    event->guards = event->otherwise = kAbsent;
-    if (IsCustom() && result == kAbsent && !output_.left().empty()) {
-      result = output_index_;
-      output_is_used_ = true;
+  absl::Status ParseFlags(IntervalRecord* record) {
+    absl::Status status;
+    const auto note = [&](RecordFlag flag, uint32_t value) {
+      if (IsNull(value)) return;
+      if (!Is(value, Kind::kBoolean)) status = source_.Expected(data_[value].offset, "true or false");
+      (IsSet(value) ? record->true_flags : record->false_flags) |= flag;
+    };
+    if (Is(status_, Kind::kBoolean) && WordOf(status_) == OutcomeWord::kOther) note(kOkFlag, status_);
+    for (const uint32_t object : {output_, top_})
+      note(kOkFlag, fields_.Take("", {object}, {"ok", "success", "succeeded"}));
+    const uint32_t swapped = fields_.Take("", {output_, top_}, {"swapped", "casok"});
+    record->is_padded = KindOf(f_) == K::kRead && swapped != kAbsent;
+    if (!context_.is_padded || IsConditional() || KindOf(f_).value_or(K::kCompareAndSet) == K::kCompareAndSet)
+      note(kSwappedFlag, swapped);
+    if (IsConditional() && Is(result_, Kind::kBoolean)) note(kSwappedFlag, std::exchange(result_, kAbsent));
+    if (IsCustom() && !HasFoundFlag()) return status;
+    found_ = fields_.Take("found", {output_, top_}, {"exists", "found", "present"});
+    if (HasFoundFlag()) note(kFoundFlag, found_);
+    return status;
+  }
+
+  absl::Status ParseResult(IntervalRecord* record) {
+    Event& event = record->completion;
+    if (kind_ == K::kTransaction) event.branch = fields_.Take("", {output_, top_}, {"branch"});
+    event.guards = event.otherwise = kAbsent;
+    if (IsCustom()) OfferToModel(output_, &result_, &event);
+    if (has_result_ && kind_ != K::kRange && HasFlatValue() && !fields_.IsMapped("output")) {
+      if (result_ == kAbsent) result_ = argument_;
+      if (MayFindNothing() && IsSet(argument_) && !AreEqual(argument_, result_))
+        ReportUnused(Place::kRecord, argument_);
     }
-    event->value_is_record = output_is_used_;
-    const bool is_conditional = kind_ == OperationKind::kCompareAndSet || kind_ == OperationKind::kAcquire;
-    if (is_conditional && success_flag_ == kAbsent && result != kAbsent && data_[result].kind == Kind::kBoolean) {
-      success_flag_ = std::exchange(result, kAbsent);
+    if (!has_ended_ && MayFindNothing() && IsSet(result_)) ReportUnused(Place::kResult, result_);
+    // A number may be the outcome of a cas that has no flag.
+    if (kind_ == K::kCompareAndSet && Is(result_, Kind::kInteger) && result_ != argument_ && status_ == kAbsent &&
+        event.type == Event::Type::kOk && (record->true_flags | record->false_flags | context_.false_if_missing) == 0) {
+      ReportUnused(Place::kResponse, result_);
     }
-    const bool may_find_nothing = kind_ == OperationKind::kRead || kind_ == OperationKind::kDequeue;
-    if (may_find_nothing && (IsFalse(exists) || (is_absent_ && result == kAbsent))) {
-      result = data_.size();
-      data_.Add(Kind::kNil, event->offset);
-    } else if (may_find_nothing && exists == kAbsent && IsFalse(success_flag_)) {
+    record->is_blank =
+        event.type == Event::Type::kOk && !says_ok_ && !is_absent_ && record->true_flags == 0 && !IsSet(result_);
+    if (record->is_blank &&
+        ((IsInfinity(record->end) && !IsInfinity(record->begin)) || record->end == context_.never)) {
+      event.type = Event::Type::kInfo;
+      record->is_blank = false;
+      Report("empty output of an operation that returns at the greatest time, whose outcome is unknown");
+    }
+    const int omitted = HasFoundFlag() && IsSet(result_) ? 0 : context_.false_if_missing & ~record->true_flags;
+    int is_false = record->false_flags | omitted;
+    if (found_ != kAbsent && !IsConditional() && !context_.ok_is_general) is_false &= ~kOkFlag;
+    if (MayFindNothing() && (is_false & kOkFlag) != 0 && !is_absent_ && (record->true_flags & kFoundFlag) == 0) {
       // A false Go-style `ok` flag may mean a failure or an absent key. ReadOptions::missing_result decides which.
-      result = kAbsent;
-    } else if (IsFalse(success_flag_) && (exists == kAbsent || is_conditional) && event->type == Event::Type::kOk) {
-      event->type = Event::Type::kFail;
+      if (IsSet(result_) && event.type == Event::Type::kOk) ReportUnused(Place::kResult, result_);
+      result_ = kAbsent;
+    } else if (is_absent_ || (is_false & kFoundFlag) != 0) {
+      if (IsSet(result_) && event.type == Event::Type::kOk) ReportUnused(Place::kResponse, result_);
+      result_ = data_.size();
+      data_.Add(Kind::kNil, event.offset);
+    } else if (is_false != 0 && !MayFindNothing() && event.type == Event::Type::kOk) {
+      event.type = Event::Type::kFail;
     }
-    if (has_result_ || kind_ == OperationKind::kAcquire || kind_ == OperationKind::kTransaction) {
-      event->value = result;
-    } else if (IsSet(result) && event->type == Event::Type::kOk) {
-      Report("result of a " + std::string(Name(*kind_)));
-    } else if (IsFalse(result) && event->type == Event::Type::kOk) {
-      return source_.ErrorAt(data_[result].offset, "this result may mean a failure; write \"ok\": false for one");
+    if (has_result_ || kind_ == K::kAcquire || kind_ == K::kTransaction) {
+      event.value = result_;
+      return absl::OkStatus();
     }
-    if (output_is_used_) return absl::OkStatus();
-    output_.Discard({"key", "node", "server", "leader", "latency"});
-    const bool lacks_result = has_result_ ? result == kAbsent : is_conditional && success_flag_ == kAbsent;
-    return AccountFor(output_, "output ", "result", [&](uint32_t value) {
-      return event->type == Event::Type::kOk && (lacks_result || data_[value].kind == Kind::kBoolean);
-    });
+    return AccountForResult(event);
+  }
+
+  // Reports what a function returned although the model gives it no result.
+  absl::Status AccountForResult(const Event& event) const {
+    if (event.type == Event::Type::kInfo || (event.type == Event::Type::kFail && !IsConditional()))
+      return absl::OkStatus();
+    // For these functions, even a zero, a flag or the argument can describe the state. For others it acknowledges.
+    const bool is_telling = kind_ == K::kDelete || kind_ == K::kDeleteRange || kind_ == K::kAdd;
+    if (!is_telling && Is(result_, Kind::kBoolean) && !IsSet(result_) && !AreEqual(result_, event.value)) {
+      return source_.ErrorAt(data_[result_].offset, "this result may mean a failure; write \"ok\": false for one");
+    }
+    const bool is_number = Is(result_, Kind::kInteger) || Is(result_, Kind::kBoolean);
+    const bool is_news = IsSet(result_) && !Is(result_, Kind::kBoolean) && !AreEqual(result_, event.value);
+    const bool is_argument = result_ == argument_ && event.value != kAbsent;
+    for (const uint32_t value : {!is_argument && (is_news || (is_telling && is_number)) ? result_ : kAbsent,
+                                 is_telling || IsSet(found_) ? found_ : kAbsent}) {
+      if (IsNull(value)) continue;
+      Report("result of " + std::string(Name(*kind_)));
+      ReportUnused(Place::kResult, value);
+    }
+    return absl::OkStatus();
+  }
+
+  // Refuses each remaining field that may hold something that the record lacks, and reports the others.
+  absl::Status AccountForRest(const IntervalRecord& record) const {
+    const bool is_ok = record.completion.type == Event::Type::kOk;
+    const bool lacks_result =
+        is_ok && (record.true_flags | record.false_flags) == 0 && (has_result_ ? result_ == kAbsent : IsConditional());
+    for (const Fields::Field& field : fields_.Left()) {
+      const uint32_t value = field.key + 1;
+      const std::string name(NameOf(value));
+      const bool in_input = field.object == input_, in_output = field.object == output_;
+      if (field.name == "key" && (AreEqual(value, key_) || !IsSet(value))) continue;
+      const char* role = nullptr;
+      if (field.object == top_ && !context_.has_end_times && ExactTime(data_[value]) >= record.begin) {
+        role = "end time";
+      } else if (in_input ? IsOneOf(field.name, {"clientid", "requestid", "seq"}) : IsBookkeeping(name)) {
+        continue;
+      } else if (in_input) {
+        if (IsSet(value) && !IsCustom()) role = "key or argument";
+      } else if (in_output) {
+        if (!IsCustom() && (lacks_result || (is_ok && Is(value, Kind::kBoolean)))) role = "result";
+      }
+      const char* where = in_input ? "input " : in_output ? "output " : "";
+      const std::string described = absl::StrCat(where, "field ", Quoted(name));
+      if (role != nullptr && !IsIgnoredField(options_, f_, name)) {
+        return source_.ErrorAt(data_[field.key].offset,
+                               absl::StrCat("unknown ", described, ", which may be the operation's ", role,
+                                            "; name it with --map, or pass --ignore-field=", name));
+      }
+      Report(described);
+      if (in_input ? !IsSet(value) : in_output && record.completion.type == Event::Type::kInfo) continue;
+      // A read that returned a value has its outcome and its result.
+      if (in_output && MayFindNothing() && IsSet(result_) && !Is(value, Kind::kBoolean) && field.name != "key")
+        continue;
+      ReportUnused(in_input ? Place::kRequest : in_output ? Place::kResponse : Place::kRecord, value);
+    }
+    return absl::OkStatus();
   }
 
   const Source& source_;
   const ReadOptions& options_;
   Data& data_;
   EventTaker* const reporter_;
-  Fields top_;
-  const uint32_t input_index_;
-  const uint32_t output_index_;
-  Fields input_;
-  Fields output_;
-  std::optional<OperationKind> kind_;  // This is nullopt for a user-defined or unknown operation.
-  uint32_t success_flag_ = kAbsent;
-  bool has_result_ = false;      // If true, the record's operation returns a value.
-  bool is_absent_ = false;       // If true, the record's error says that the key does not exist.
-  bool lacks_end_ = false;       // If true, the record has no field for its end time.
-  bool output_is_used_ = false;  // If true, the whole output object is the operation's result.
+  const RecordContext& context_;
+  Fields fields_;
+  // These are the indices of the record and of its parts, or kAbsent.
+  uint32_t top_ = 0, begin_, end_, input_, output_, function_, client_, key_, argument_, result_, status_,
+           found_ = kAbsent;
+  std::string_view f_;
+  std::optional<K> kind_;    // This is nullopt for a user-defined or unknown operation.
+  bool has_result_ = false;  // If true, the record's operation returns a value.
+  bool is_absent_ = false;   // If true, the record's status or error says that the key does not exist.
+  bool has_ended_ = true;
+  bool says_ok_ = false;  // If true, the record's status or error says that the operation succeeded.
 };
 
 }  // namespace
@@ -364,14 +534,25 @@ bool IsZeroValue(const Data& data, uint32_t index) {
   return true;
 }
 
-bool LooksLikeIntervalRecord(const Data& data) {
-  Fields fields(data, 0);
-  return TakeBegin(fields) != kAbsent && TakeInput(fields) != kAbsent;
+bool LooksLikeInvocation(const Data& data, uint32_t root, const ReadOptions& options) {
+  const uint32_t type =
+      Fields(data, root, options.map, options.ignored_fields).Take("outcome", {root}, {"type", "event", "kind"});
+  return type != kAbsent && IsOneOf(Normalized(options.map.OutcomeOf(data[type])), {"invoke", "call"});
+}
+
+bool LooksLikeIntervalRecord(const Data& data, uint32_t root, const ReadOptions& options) {
+  if (FieldOf(data, root, "lockstep") != kAbsent || LooksLikeInvocation(data, root, options)) return false;
+  Fields fields(data, root, options.map, options.ignored_fields);
+  return TakeBegin(fields, &root) != kAbsent;
+}
+
+absl::Status WithRecordHint(const absl::Status& error, const Source& source, const ReadOptions& options, Data data) {
+  return RecordParser(source, options, data, nullptr, {}).WithHint(error);
 }
 
 absl::Status ParseIntervalRecord(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter,
-                                 IntervalRecord* record) {
-  return RecordParser(source, options, data, reporter).Parse(record);
+                                 IntervalRecord* record, const RecordContext& context) {
+  return RecordParser(source, options, data, reporter, context).Parse(record);
 }
 
 }  // namespace lockstep::linearizability::format

@@ -1,10 +1,13 @@
 // Interprets one record of the `intervals` format, whose field names differ from program to program.
 //
-// Each field is handled in one of four ways: it is used, skipped as known to be irrelevant, reported as ignored,
-// or refused. An unknown field is refused if the record lacks an argument, a result or an end time, and the
-// field might hold it. FORMATS.md lists the known names.
+// The parts of an operation are in an input and an output object, or in the record itself. FORMATS.md lists their
+// names. A field with another name is refused if it may hold something that the record lacks, and is otherwise
+// reported as unused (unused_fields.h).
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
+
+#include <cstdint>
+#include <optional>
 
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
@@ -14,20 +17,44 @@
 
 namespace lockstep::linearizability::format {
 
+// These bits stand for the flags of a record, each of which has several spellings.
+enum RecordFlag : uint8_t { kOkFlag = 1, kSwappedFlag = 2, kFoundFlag = 4 };
+
+// RecordContext holds what only the whole file reveals about a record.
+struct RecordContext {
+  uint8_t false_if_missing = 0;      // These flags are false if the record omits them.
+  std::optional<long double> never;  // A record that ends at this time with an empty output got no response.
+  uint32_t line = 0;
+  bool has_end_times = true;   // If false, no record has a known field for its end time.
+  bool ok_is_general = false;  // If false, only conditional functions such as cas ever set the flag "ok".
+  bool is_padded = true;       // If true, every function has the flag "swapped", though only a conditional one uses it.
+};
+
 struct IntervalRecord {
   Event invocation;
   Event completion;
   long double begin = 0;
   long double end = 0;  // `end` equals `begin` if the operation never returned.
+  bool has_end = false;
+  bool is_padded = false;  // If true, the record is a read and yet has the flag "swapped".
+  uint8_t true_flags = 0;
+  uint8_t false_flags = 0;
+  bool is_blank = false;  // If true, the record counts as a success, but neither says so nor has a nonzero result.
 };
 
-// Returns true if the object data[0] has an input and a begin time.
-bool LooksLikeIntervalRecord(const Data& data);
+// Returns true if the object data[root] has a type that says "invoke".
+bool LooksLikeInvocation(const Data& data, uint32_t root, const ReadOptions& options);
+
+// Returns true if the object data[root] has a begin time, and is not an event.
+bool LooksLikeIntervalRecord(const Data& data, uint32_t root = 0, const ReadOptions& options = {});
+
+// Adds the fields of the object data[0], and a --map that reads it as a record, to `error`.
+absl::Status WithRecordHint(const absl::Status& error, const Source& source, const ReadOptions& options, Data data);
 
 // Parses the object data[0]. The events point into `data`, to which values may be appended. Ignored fields are reported
 // to `reporter` unless it is null. Errors: InvalidArgument with the position in `source`.
 absl::Status ParseIntervalRecord(const Source& source, const ReadOptions& options, Data& data, EventTaker* reporter,
-                                 IntervalRecord* record);
+                                 IntervalRecord* record, const RecordContext& context = {});
 
 // Returns true if the datum is what Go writes for an unset field: null, false, 0, "", or a collection of such values.
 bool IsZeroValue(const Data& data, uint32_t index);

@@ -16,6 +16,7 @@
 #include "spec/linearizability/format/interval_record.h"
 #include "spec/linearizability/format/json.h"
 #include "spec/linearizability/format/map_formats.h"
+#include "spec/linearizability/format/record_conventions.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -29,6 +30,7 @@ struct Interval {
   uint32_t line = 0;
   uint32_t client = 0;  // Indexes the file's list of clients.
   uint32_t lane = 0;
+  uint32_t function = 0;
 };
 
 template <typename T>
@@ -92,36 +94,45 @@ std::vector<uint32_t> EventsByTime(const std::vector<Interval>& intervals) {
 
 }  // namespace
 
-bool IsInterval(const Source& source, size_t begin) {
+bool IsInterval(const Source& source, size_t begin, const ReadOptions& options) {
   JsonScanner scanner(source.text(), begin);
   Data data;
-  return scanner.Peek() == '{' && scanner.Read(data) && LooksLikeIntervalRecord(data);
+  if (scanner.Peek() != '{' || !scanner.Read(data)) return false;
+  const uint32_t records = WrappedRecords(data, options);
+  if (records == Event::kAbsent) return LooksLikeIntervalRecord(data, 0, options);
+  return data[records].integer != 0 && data[records + 1].kind == Datum::Kind::kMap &&
+         LooksLikeIntervalRecord(data, records + 1, options);
 }
 
 absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options,
-                           bool* has_ties) {
+                           bool* has_ties, HistoryFile* notes) {
+  RecordConventions conventions(options);
   std::vector<Interval> intervals;
   std::vector<Client> clients;
   std::map<std::tuple<bool, uint32_t, std::string>, uint32_t> client_numbers;
   LineCounter lines(source.text());
   Data data;
   IntervalRecord record;
-  const auto parse = [&](size_t offset, EventTaker* reporter) {
+  const auto parse = [&](size_t offset, EventTaker* reporter, const RecordContext& context) {
     data.Clear();
     JsonScanner(source.text(), offset).Read(data);  // ReadJsonObjects has checked the syntax.
-    return ParseIntervalRecord(source, options, data, reporter, &record);
+    const absl::Status parsed = ParseIntervalRecord(source, options, data, reporter, &record, context);
+    return parsed.ok() ? parsed : WithRecordHint(parsed, source, options, data);
   };
-  const absl::Status status = ReadJsonObjects(source, begin, [&](const Data& object) {
+  const absl::Status status = ReadJsonRecords(source, begin, options, taker, [&](const Data& object) {
     const size_t offset = object[0].offset;
-    if (absl::Status parsed = parse(offset, &taker); !parsed.ok()) return parsed;
+    if (absl::Status parsed = parse(offset, nullptr, {}); !parsed.ok()) return parsed;
     const Event& event = record.invocation;
     const auto [client, is_new] = client_numbers.try_emplace(
         {event.process_told, event.process, std::string(event.process_name)}, static_cast<uint32_t>(clients.size()));
     if (is_new) clients.push_back({.is_sequential = event.process_told});
-    intervals.push_back({record.begin, record.end, offset, lines.LineOf(offset), client->second});
+    intervals.push_back(
+        {record.begin, record.end, offset, lines.LineOf(offset), client->second, 0, conventions.Add(record)});
     return absl::OkStatus();
   });
   if (!status.ok()) return status;
+  if (notes != nullptr) conventions.Describe(notes);
+  if (notes != nullptr) notes->has_clients = !client_numbers.contains({false, 0, ""});
 
   std::vector<uint32_t> order(2 * intervals.size());
   if (options.order == EventOrder::kFile) {
@@ -134,14 +145,16 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
   }
   for (const uint32_t index : order) {
     const Interval& interval = intervals[index / 2];
-    if (absl::Status parsed = parse(interval.offset, nullptr); !parsed.ok()) return parsed;
+    const RecordContext context = conventions.ContextOf(interval.function, interval.line);
+    if (absl::Status parsed = parse(interval.offset, index % 2 == 0 ? &taker : nullptr, context); !parsed.ok())
+      return parsed;
     Event& event = index % 2 == 0 ? record.invocation : record.completion;
     event.line = interval.line;
     event.lane = interval.lane;
     // Every event counts as having a process id. If the record has no client id, the id is the number of its lane,
     // which is the sequence of non-overlapping operations that it was assigned to.
     event.process_told = true;
-    if (absl::Status added = taker.Add(data, event); !added.ok()) return added;
+    if (absl::Status added = taker.Add(data, event); !added.ok()) return WithRecordHint(added, source, options, data);
   }
   return absl::OkStatus();
 }

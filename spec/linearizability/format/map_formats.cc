@@ -1,22 +1,38 @@
 #include "spec/linearizability/format/map_formats.h"
 
 #include <string>
+#include <vector>
 
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/interval_record.h"
 #include "spec/linearizability/format/json.h"
 
 namespace lockstep::linearizability::format {
 namespace {
 
-absl::Status AddMap(const Source& source, const Data& data, EventTaker& taker) {
+absl::Status AddMap(const Source& source, const Data& data, EventTaker& taker, const ReadOptions& options) {
   if (data[0].kind == Datum::Kind::kMap && FieldOf(data, 0, "lockstep") != Event::kAbsent) {
     return taker.AddHeader(data, 0);
   }
   Event event;
-  if (absl::Status status = ParseEvent(source, data, 0, &event); !status.ok()) return status;
-  return taker.Add(data, event);
+  absl::Status status = ParseEvent(source, data, 0, options, &event);
+  const bool has_type = status.ok();
+  if (has_type) status = taker.Add(data, event);
+  if (status.ok() || event.unknown_fields.empty()) return status;
+  if (!has_type) return WithRecordHint(status, source, options, data);
+  return WithMapHint(status, data,
+                     {{"client", FieldOf(data, 0, "process")}, {"op", FieldOf(data, 0, "f")}, {"key", event.key},
+                      {event.type == Event::Type::kInvoke ? "input" : "output", event.value}});
+}
+
+// Returns true if data[index] is an array that begins with a record or an event.
+bool HoldsOperations(const Data& data, uint32_t index, const ReadOptions& options) {
+  if (data[index].kind != Datum::Kind::kVector || data[index].integer == 0) return false;
+  return data[index + 1].kind == Datum::Kind::kMap &&
+         (LooksLikeIntervalRecord(data, index + 1, options) || LooksLikeInvocation(data, index + 1, options));
 }
 
 template <typename Scanner>
@@ -27,7 +43,7 @@ absl::Status ReadNext(const Source& source, Scanner& scanner, Data& data) {
 
 }  // namespace
 
-absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker) {
+absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options) {
   EdnScanner scanner(source.text(), begin);
   scanner.SkipBlanks();
   scanner.SkipTag();
@@ -48,15 +64,66 @@ absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker
     }
     if (close != '\0' && scanner.Peek() == close) break;
     if (absl::Status status = ReadNext(source, scanner, data); !status.ok()) return status;
-    if (absl::Status status = AddMap(source, data, taker); !status.ok()) return status;
+    if (absl::Status status = AddMap(source, data, taker, options); !status.ok()) return status;
   }
   scanner.Advance();
   scanner.SkipBlanks();
   return scanner.AtEnd() ? absl::OkStatus() : source.Expected(scanner.offset(), "nothing behind the history");
 }
 
-absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker) {
-  return ReadJsonObjects(source, begin, [&](const Data& data) { return AddMap(source, data, taker); });
+absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options) {
+  return ReadJsonRecords(source, begin, options, taker,
+                         [&](const Data& data) { return AddMap(source, data, taker, options); });
+}
+
+uint32_t WrappedRecords(const Data& data, const ReadOptions& options) {
+  if (LooksLikeInvocation(data, 0, options)) return Event::kAbsent;
+  Fields fields(data, 0, options.map, options.ignored_fields);
+  const uint32_t named = fields.Take("records", {0}, {"operations", "history", "ops", "records", "events"});
+  const bool is_array = named != Event::kAbsent && data[named].kind == Datum::Kind::kVector;
+  if (fields.IsMapped("records")) return is_array ? named : Event::kAbsent;
+  if (is_array && HoldsOperations(data, named, options)) return named;
+  if (FieldOf(data, 0, "process") != Event::kAbsent) return Event::kAbsent;
+  for (const auto& [path, value] : FieldPaths(data, 0)) {
+    if (HoldsOperations(data, value, options)) return value;
+  }
+  return is_array && !LooksLikeIntervalRecord(data, 0, options) ? named : Event::kAbsent;
+}
+
+absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptions& options, EventTaker& taker,
+                             const std::function<absl::Status(const Data&)>& take) {
+  bool may_wrap = true;
+  Data record;
+  return ReadJsonObjects(source, begin, [&](const Data& data) {
+    const uint32_t records = may_wrap ? WrappedRecords(data, options) : Event::kAbsent;
+    may_wrap = records != Event::kAbsent;
+    if (!may_wrap) return take(data);
+    for (std::vector<uint32_t> objects = {0}; !objects.empty();) {
+      const uint32_t object = objects.back();
+      objects.pop_back();
+      for (uint32_t key = object + 1; key < data[object].next; key = data[key + 1].next) {
+        const std::string name(data[key].text);
+        const bool is_ignored = IsIgnoredField(options, "", name);
+        if (data[key + 1].kind == Datum::Kind::kMap && !is_ignored) objects.push_back(key + 1);
+        if (key < records && records < data[key + 1].next) continue;
+        const bool is_initial = Normalized(name).starts_with("init") && data[key + 1].kind != Datum::Kind::kNil;
+        if (!is_ignored && (is_initial || Normalized(name) == "key" || HoldsOperations(data, key + 1, options))) {
+          return source.ErrorAt(data[key].offset,
+                                "the field " + Quoted(name) + " may be part of the history; " +
+                                    (is_initial ? "give its value with --initial, and" : "move it into the records, or") +
+                                    " pass --ignore-field=" + name);
+        }
+        if (object == 0) taker.Ignore("field " + Quoted(name) + " beside the records");
+      }
+    }
+    for (const uint32_t child : data.ChildrenOf(records)) {
+      if (data[child].kind != Datum::Kind::kMap) return source.Expected(data[child].offset, "a record, an object {...}");
+      JsonScanner scanner(source.text(), data[child].offset);
+      if (absl::Status status = ReadNext(source, scanner, record); !status.ok()) return status;
+      if (absl::Status status = take(record); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  });
 }
 
 absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take) {

@@ -17,13 +17,21 @@
 namespace lockstep::linearizability::format {
 
 // Reads from offset `begin` to the end: [{...} ...], ({...} ...) or {...} {...}, with or without tags.
-absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker);
+absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {});
 
 // Hands each object of [{...}, ...] or {...} {...} to `take`, which may refuse it.
 absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take);
 
+// Returns the index of the array of records or events if the object data[0] only wraps it, as {"operations": [...]}
+// does. Otherwise returns Event::kAbsent.
+uint32_t WrappedRecords(const Data& data, const ReadOptions& options);
+
+// Works like ReadJsonObjects, but looks into an object that wraps the records, and reports its other fields to `taker`.
+absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptions& options, EventTaker& taker,
+                             const std::function<absl::Status(const Data&)>& take);
+
 // Reads [{...}, ...] or {...} {...}. A first object with a field "lockstep" is a header.
-absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker);
+absl::Status ReadJsonEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {});
 
 }  // namespace lockstep::linearizability::format
 

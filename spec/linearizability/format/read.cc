@@ -32,12 +32,17 @@ size_t FirstCharacter(std::string_view text, size_t at) {
 absl::StatusOr<HistoryFile> ReadAs(const Source& source, Format format, const ReadOptions& options) {
   Assembler assembler(source, format, options);
   bool has_ties = false;
+  HistoryFile notes;
   const absl::Status status = format == Format::kIntervals ? ReadIntervals(source, SkipByteOrderMark(source.text()),
-                                                                           assembler, options, &has_ties)
+                                                                           assembler, options, &has_ties, &notes)
                                                            : ReadEvents(source, format, assembler, options);
   if (!status.ok()) return status;
   absl::StatusOr<HistoryFile> file = std::move(assembler).Finish();
-  if (file.ok() && has_ties && !options.ties) {
+  if (!file.ok()) return file;
+  file->has_clients = notes.has_clients;
+  file->assumed.insert(file->assumed.end(), notes.assumed.begin(), notes.assumed.end());
+  file->doubts.insert(file->doubts.end(), notes.doubts.begin(), notes.doubts.end());
+  if (has_ties && !options.ties) {
     ReadOptions other = options;
     other.ties = Ties::kClientOrder;
     file->doubts.push_back({"if a client's operations overlap where their times touch", "--ties=overlap",
@@ -98,7 +103,7 @@ void SettleOrder(const ReadOptions& options, HistoryFile* file) {
 
 }  // namespace
 
-absl::StatusOr<Format> DetectFormat(const Source& source) {
+absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& options) {
   const std::string_view text = source.text();
   if (IsProtobufHistory(text)) return Format::kProtobuf;
   const size_t first = FirstCharacter(text, SkipByteOrderMark(text));
@@ -111,9 +116,11 @@ absl::StatusOr<Format> DetectFormat(const Source& source) {
       (opening == '[' && is(second, '{') && is(third, '"') && IsEtcdRecord(source, second))) {
     return Format::kEtcdReport;
   }
-  if (opening == '{' && is(second, '"')) return IsInterval(source, first) ? Format::kIntervals : Format::kNdjson;
+  if (opening == '{' && is(second, '"')) {
+    return IsInterval(source, first, options) ? Format::kIntervals : Format::kNdjson;
+  }
   if (opening == '[' && is(second, '{') && is(third, '"')) {
-    return IsInterval(source, second) ? Format::kIntervals : Format::kJson;
+    return IsInterval(source, second, options) ? Format::kIntervals : Format::kJson;
   }
   if (opening == '{' || opening == '[' || opening == '(' || opening == '#') return Format::kEdn;
   if (const std::optional<Format> lines = JepsenLinesOf(text.substr(first)); lines.has_value()) return *lines;
@@ -125,10 +132,10 @@ absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, 
   const size_t begin = SkipByteOrderMark(source.text());
   switch (format) {
     case Format::kEdn:
-      return ReadEdnEvents(source, begin, taker);
+      return ReadEdnEvents(source, begin, taker, options);
     case Format::kJson:
     case Format::kNdjson:
-      return ReadJsonEvents(source, begin, taker);
+      return ReadJsonEvents(source, begin, taker, options);
     case Format::kJepsenLog:
     case Format::kJepsenText:
       return ReadJepsenLog(source, begin, taker);
@@ -143,7 +150,7 @@ absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, 
 }
 
 absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options) {
-  absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source);
+  absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source, options);
   if (!format.ok()) return format.status();
   absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options);
   if (!options.independent && (!file.ok() || file->looks_independent)) {

@@ -17,7 +17,7 @@
 namespace lockstep::linearizability::format {
 
 // The format of this text. Errors: InvalidArgument where its beginning is none's.
-absl::StatusOr<Format> DetectFormat(const Source& source);
+absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& options = {});
 
 // Hands the text's events to `taker`. Errors: InvalidArgument `file:line:column: expected ..., found ...`; the taker's.
 absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, const ReadOptions& options = {});

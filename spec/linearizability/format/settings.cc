@@ -1,5 +1,6 @@
 #include "spec/linearizability/format/settings.h"
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
@@ -59,6 +60,11 @@ absl::Status SettleInitial(const ReadOptions& options, const Header& header, His
     if (!value.ok()) return value.status();
     semantics->initial_by_key.emplace_back(builder.InternKey(key), *value);
   }
+  // The last value that is given for a key counts.
+  auto& by_key = semantics->initial_by_key;
+  absl::flat_hash_map<Key, Value> last;
+  for (const auto& [key, value] : by_key) last[key] = value;
+  for (auto& [key, value] : by_key) value = last[key];
   return absl::OkStatus();
 }
 

@@ -36,11 +36,14 @@ std::optional<OperationKind> KindOf(std::string_view spelled) {
       {"put", K::kWrite},       {"delete", K::kDelete},   {"range", K::kRange},       {"delete-range", K::kDeleteRange},
       {"acquire", K::kAcquire}, {"release", K::kRelease}, {"renew", K::kRenew},       {"add", K::kAdd},
       {"enqueue", K::kEnqueue}, {"dequeue", K::kDequeue}, {"transfer", K::kTransfer}, {"set", K::kWrite},
+      {"del", K::kDelete},      {"incr", K::kAdd},        {"increment", K::kAdd},     {"enq", K::kEnqueue},
+      {"deq", K::kDequeue},     {"lock", K::kAcquire},    {"unlock", K::kRelease},    {"deleterange", K::kDeleteRange},
+      {"compareandset", K::kCompareAndSet}, {"compareandswap", K::kCompareAndSet},
   };
   for (const auto& [name, kind] : kNames) {
     if (name == spelled) return kind;
   }
-  const std::string function = InSmallLetters(spelled);
+  const std::string function = Normalized(spelled);
   return function == spelled ? std::nullopt : KindOf(function);
 }
 
@@ -206,8 +209,9 @@ bool ValueReader::LooksLikeSteps(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
   if (datum.kind != Kind::kVector || datum.integer == 0) return false;
   const Datum& first = data[index + 1];
-  return first.kind == Kind::kVector && first.integer == 3 && IsWord(data[index + 2]) &&
-         KindOf(data[index + 2].text).has_value();
+  if (first.kind != Kind::kVector || first.integer < 2 || !IsWord(data[index + 2])) return false;
+  const std::optional<OperationKind> kind = KindOf(data[index + 2].text);
+  return first.integer == 2 ? kind == OperationKind::kRead : first.integer == 3 && kind.has_value();
 }
 
 absl::StatusOr<TransactionStep> ValueReader::ToStep(const Data& data, uint32_t index, bool answers) {

@@ -34,7 +34,7 @@ Basis BasisOf(const History& history, const Semantics& semantics) {
 std::string WhyVacuous(const Basis& basis) {
   if (basis.succeeded == 0) return "no operation succeeded";
   if (basis.results == 0 && basis.missing_results != 0) return "no successful read has a recorded result";
-  return "";
+  return basis.results == 0 ? "no operation returned a result that could be wrong" : "";
 }
 
 std::string InWords(const Basis& basis) {

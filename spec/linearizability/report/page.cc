@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/report/page_data.h"
 #include "spec/linearizability/report/page_template.h"
+#include "spec/linearizability/transactions/inference.h"
 
 namespace lockstep::linearizability::report {
 namespace {
@@ -84,6 +85,23 @@ Json WhyAnomalies(const History& history, const PageOptions& options, const Page
   return why;
 }
 
+// Describes the transactions of a cycle step by step, each with its link to the next one.
+Json CycleSteps(const History& history, const transactions::Anomaly& anomaly) {
+  Json rows = Json::array();
+  for (size_t i = 0; i < anomaly.links.size(); ++i) {
+    Json steps = Json::array();
+    TransactionStep single;
+    for (const TransactionStep& step : transactions::StepsOf(history, anomaly.transactions[i], &single)) {
+      const bool reads = step.kind == OperationKind::kRead;
+      steps.push_back(absl::StrCat(std::string(Name(step.kind)), " ", history.key_name(step.key), reads ? " = " : " ",
+                                   history.values().ToString(reads ? step.result : step.argument)));
+    }
+    const transactions::Link& link = anomaly.links[i];
+    rows.push_back({{"steps", steps}, {"label", link.label}, {"from", link.from_step}, {"to", link.to_step}});
+  }
+  return rows;
+}
+
 std::string VerdictText(const CheckResult& result, const PageOptions& options) {
   return options.verdict.empty() ? Describe(result) : options.verdict;
 }
@@ -113,6 +131,7 @@ Json Meta(const format::HistoryFile& file, const CheckResult& result, const Page
   if (!options.anomalies.empty() && options.anomalies.front().is_cycle) {
     for (OperationId id : options.anomalies.front().transactions) meta["cycle"].push_back(IndexOf(data, id));
   }
+  meta["links"] = options.anomalies.empty() ? Json::array() : CycleSteps(history, options.anomalies.front());
   meta["operations"] = data.ids.size();
   meta["firstPosition"] = data.first;
   meta["events"] = data.events;

@@ -253,7 +253,7 @@ function drawCycle(h) {
       pen.lineTo(x1 - 10 * Math.cos(angle + turn), y1 - 10 * Math.sin(angle + turn));
     }
     pen.stroke();
-    pen.fillText(`T${k + 1} → T${next + 1}`, cx, cy);
+    pen.fillText(`T${k + 1} → T${next + 1} ${meta.links[k]?.label ?? ''}`, cx, cy);
   });
 }
 function drawLanes(h) {
@@ -664,6 +664,35 @@ for (const line of meta.why) {
   item.append(button);
   list.append(item);
 }
+// Draws each transaction of the cycle as a column of its steps, with arrows between the steps that depend on each other.
+function drawSteps(links) {
+  const add = (parent, name, attributes, text = '') => {
+    const element = parent.appendChild(document.createElementNS(parent.namespaceURI, name));
+    for (const [attribute, value] of Object.entries(attributes)) element.setAttribute(attribute, value);
+    element.textContent = text;
+    return element;
+  };
+  const WIDE = 220, GAP = 90, ROW = 24, CHARACTERS = 28;
+  const left = (column) => 30 + column * (WIDE + GAP), middle = (step) => 42 + (step + 1) * ROW;
+  byId('steps').innerHTML = '<svg role="img" aria-label="the steps of the cycle"></svg>';
+  const svg = byId('steps').firstChild;
+  svg.setAttribute('width', left(links.length));
+  svg.setAttribute('height', middle(links.reduce((most, link) => Math.max(most, link.steps.length), 0)));
+  links.forEach((link, k) => {
+    [`T${k + 1}, ${who(meta.cycle[k])}`, ...link.steps].forEach((text, row) => {
+      const y = middle(row - 1), linked = row - 1 === link.from || row - 1 === links.at(k - 1).to;
+      add(svg, 'rect', {x: left(k), y: y - ROW / 2, width: WIDE, height: ROW - 2, rx: 3, class: linked ? 'linked' : ''});
+      const shown = text.length > CHARACTERS ? clip(text, CHARACTERS / 2) + text.slice(-CHARACTERS / 2) : text;
+      add(add(svg, 'text', {x: left(k) + 8, y: y + 3, 'font-weight': row ? 400 : 700}, shown), 'title', {}, text);
+    });
+    const closes = k + 1 === links.length;
+    const x0 = left(k) + WIDE, y0 = middle(link.from), x1 = left(closes ? 0 : k + 1), y1 = middle(link.to);
+    const route = closes ? `h20V16H${x1 - 20}V${y1}H${x1}` : `C${x1 - 30} ${y0} ${x0 + 30} ${y1} ${x1} ${y1}`;
+    add(svg, 'path', {d: `M${x0} ${y0}${route}m-8 -4l8 4l-8 4`});
+    add(svg, 'text', {x: (x0 + x1) / 2, y: (closes ? 16 : (y0 + y1) / 2) + 4, class: 'label'}, link.label);
+  });
+}
+if (meta.links.length) drawSteps(meta.links);
 if (meta.assumed.length) {
   const p = document.createElement('p');
   p.className = 'assumed';

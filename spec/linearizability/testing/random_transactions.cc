@@ -123,7 +123,8 @@ class Database {
     if (is_unknown) process.number = next_process_++;
     if (is_unknown && choose_(2) == 0) return;
     ++commits_;
-    for (const auto& [key, values] : written) {
+    for (auto& [key, values] : written) {
+      if (!values.empty() && Chance(shape_.torn_percent)) Garble(key, values);
       for (const uint32_t value : values) keys_[key].versions.push_back({commits_, value});
     }
   }

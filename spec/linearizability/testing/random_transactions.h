@@ -21,12 +21,13 @@ struct TransactionShape {
   uint32_t unknown_percent = 0;         // This share of the transactions has an unknown outcome. Half of them commit.
   uint32_t dirty_percent = 0;           // This share of the transactions commits but reports a failure.
   uint32_t garbled_percent = 0;         // This share of the reads loses, gains or swaps a write.
+  uint32_t torn_percent = 0;  // This share of the commits loses, gains or swaps a write to a key, for all readers.
   // If true, a transaction reads the state as of its invocation, and fails if a key that it writes has changed since.
   bool snapshot_isolation = false;
 };
 
-// Returns a random history. It is strictly serializable unless the shape asks for stale, dirty or garbled results or
-// for snapshot isolation.
+// Returns a random history. It is strictly serializable unless the shape asks for stale, dirty, torn or garbled results
+// or for snapshot isolation.
 std::string MakeTransactions(const TransactionShape& shape, const Choose& choose);
 
 }  // namespace lockstep::linearizability

@@ -266,7 +266,8 @@ absl::StatusOr<LevelSurvey> SurveyLevels(const History& history, const CheckOpti
   LevelSurvey survey;
   for (const Consistency level : kAllLevels) {
     const auto implies_level = [level](Consistency stronger) { return Implies(stronger, level); };
-    if (!implies_level(checked) || std::ranges::any_of(survey.strongest_held, implies_level)) continue;
+    if ((level != checked && Implies(level, checked)) || std::ranges::any_of(survey.strongest_held, implies_level))
+      continue;
     TransactionResult result;
     Meter meter(each.budget, &each.expired);
     if (level == checked) {

@@ -41,7 +41,8 @@ struct LevelSurvey {
   std::vector<Consistency> undecided;
 };
 
-// Checks the levels below `checked`, whose verdict is known, with the dependency graph. They share the budget equally.
+// Checks all levels that are not stronger than `checked`, whose verdict is known, with the dependency graph. They
+// share the budget equally.
 // Requires: CheckTransactions accepts the history. Errors: Internal if the verifier rejects a witness.
 absl::StatusOr<LevelSurvey> SurveyLevels(const History& history, const CheckOptions& options, Consistency checked,
                                          Verdict verdict);

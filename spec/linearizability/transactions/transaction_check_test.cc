@@ -178,18 +178,19 @@ std::string SmallHistory(uint32_t seed, uint32_t transactions) {
   return MakeTransactions({.lists = seed % 2 == 0,
                            .transactions = transactions,
                            .keys = 1 + seed / 8 % 3,
-                           .stale_snapshot_percent = seed % 7 < 5 ? 50u : 0u,
+                           .stale_snapshot_percent = seed % 7 < 4 ? 50u : 0u,
                            .stale_read_percent = seed % 5 == 0 ? 20u : 0u,
                            .unknown_percent = 10,
                            .dirty_percent = 2,
-                           .garbled_percent = seed % 7 < 5 ? 0u : 25u},
+                           .garbled_percent = seed % 7 == 4 ? 25u : 0u,
+                           .torn_percent = seed % 7 > 4 ? 30u : 0u},
                           FromSeed(seed));
 }
 
 TEST(TransactionCheckTest, AgreesWithBruteForceAtEveryLevel) {
   std::map<std::string, int> seen;
   std::map<Consistency, int> strongest;
-  for (uint32_t seed = 0; seed < 6000; ++seed) {
+  for (uint32_t seed = 0; seed < 20000; ++seed) {
     const std::string text = SmallHistory(seed, 3 + seed / 2 % 4);
     const format::HistoryFile file = Read(text);
     const LevelSurvey survey = SurveyLevels(file.history, {.semantics = file.semantics}, kStrictSerializable,

@@ -1,0 +1,185 @@
+#include "spec/linearizability/format/field_map.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/format/value_reader.h"
+
+namespace lockstep::linearizability::format {
+namespace {
+
+std::string_view Translate(const FieldMap::Entries& entries, const Datum& datum) {
+  for (const auto& [meaning, text] : entries) {
+    if (text == Spelling(datum)) return meaning;
+  }
+  return datum.text;
+}
+
+bool IsTimeSuffix(std::string_view suffix) {
+  for (const std::string_view word : {"timestamp", "time", "ts", "at", "unix", "mono"}) {
+    if (suffix.starts_with(word)) suffix.remove_prefix(word.size());
+  }
+  return IsOneOf(suffix, {"", "ns", "us", "ms", "s", "nano", "nanos", "micros", "millis", "tick"});
+}
+
+}  // namespace
+
+std::string Normalized(std::string_view name) {
+  std::string plain = InSmallLetters(name);
+  std::erase_if(plain, [](char c) { return c == '_' || c == '-' || c == ' '; });
+  return plain;
+}
+
+bool IsOneOf(std::string_view word, Names names) { return std::ranges::find(names, word) != names.end(); }
+
+std::string Spelling(const Datum& datum) {
+  return datum.kind == Datum::Kind::kInteger ? std::to_string(datum.integer) : std::string(datum.text);
+}
+
+absl::Status FieldMap::Add(std::string_view entries) {
+  for (const absl::string_view entry : absl::StrSplit(absl::string_view(entries.data(), entries.size()), ',')) {
+    const std::pair<std::string, std::string> pair =
+        absl::StrSplit(absl::StripAsciiWhitespace(entry), absl::MaxSplits('=', 1));
+    const std::string& name = pair.first;
+    Entries* list = nullptr;
+    if (KindOf(name)) list = &functions;
+    if (IsOneOf(name, {"invoke", "ok", "fail", "unknown", "absent"})) list = &outcomes;
+    if (IsOneOf(name, {"client", "call", "return", "op", "key", "input", "output", "outcome", "old", "found", "error",
+                       "records"}))
+      list = &paths;
+    if (list == nullptr || pair.second.empty() || pair.second == "FIELD") {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--map: cannot use ", Quoted(std::string(entry)),
+                       "; give the name of a field after client=, call=, return=, op=, key=, input=, output=, "
+                       "outcome=, old=, found=, error= or records=, or a value after invoke=, ok=, fail=, unknown=, "
+                       "absent= or a function such as read="));
+    }
+    if (std::ranges::count(paths, name, &Entries::value_type::first) != 0) {
+      return absl::InvalidArgumentError(absl::StrCat("--map: ", name, " is given twice; keep one"));
+    }
+    list->push_back(pair);
+  }
+  return absl::OkStatus();
+}
+
+std::string_view FieldMap::OutcomeOf(const Datum& datum) const { return Translate(outcomes, datum); }
+std::string_view FieldMap::FunctionOf(const Datum& datum) const { return Translate(functions, datum); }
+
+Fields::Fields(const Data& data, uint32_t root, const FieldMap& map, const std::vector<std::string>& ignored)
+    : data_(data), ignored_(ignored) {
+  Enter(root);
+  for (const auto& [role, path] : map.paths) {
+    uint32_t at = root, object = root;
+    for (const absl::string_view part : absl::StrSplit(path, '.')) {
+      object = at;
+      Enter(at);
+      const std::string name = Normalized({part.data(), part.size()});
+      const auto field =
+          std::ranges::find_if(fields_, [&](const Field& f) { return f.object == at && f.name == name; });
+      at = field == fields_.end() ? kAbsent : data[field->key].next;
+      if (at != kAbsent) field->is_taken = true;
+    }
+    mapped_.push_back({role, object, at});
+  }
+}
+
+void Fields::Enter(uint32_t object) {
+  if (object == kAbsent || data_[object].kind != Datum::Kind::kMap) return;
+  if (std::ranges::find(fields_, object, &Field::object) != fields_.end()) return;
+  for (uint32_t key = object + 1; key < data_[object].next; key = data_[data_[key].next].next) {
+    fields_.push_back({Normalized(data_[key].text), key, object});
+  }
+}
+
+bool Fields::IsIgnored(const Field& field) const { return std::ranges::count(ignored_, data_[field.key].text) != 0; }
+
+bool Fields::IsMapped(std::string_view role) const { return std::ranges::count(mapped_, role, &Mapped::role) != 0; }
+
+uint32_t Fields::ObjectOf(std::string_view role) const {
+  return std::ranges::find(mapped_, role, &Mapped::role)->object;
+}
+
+uint32_t Fields::Take(std::string_view role, Objects objects, Names names) {
+  for (const uint32_t object : objects) Enter(object);
+  for (const auto& [name, object, value] : mapped_) {
+    if (name == role) return value;
+  }
+  for (const uint32_t object : objects) {
+    Field* best = nullptr;
+    const auto* best_name = names.end();
+    for (Field& field : fields_) {
+      if (field.is_taken || field.object != object) continue;
+      const auto* name = std::find(names.begin(), best_name, field.name);
+      if (name == best_name || (name != names.begin() && IsIgnored(field))) continue;
+      best = &field;
+      best_name = name;
+    }
+    if (best == nullptr) continue;
+    best->is_taken = true;
+    return data_[best->key].next;
+  }
+  return kAbsent;
+}
+
+uint32_t Fields::TakeTime(std::string_view role, uint32_t object, Names names) {
+  const uint32_t mapped = Take(role, {object}, {});
+  if (IsMapped(role)) return mapped;
+  for (const std::string_view name : names) {
+    for (Field& field : fields_) {
+      if (field.is_taken || field.object != object || !field.name.starts_with(name) || IsIgnored(field)) continue;
+      const uint32_t value = data_[field.key].next;
+      if (data_[value].kind == Datum::Kind::kBoolean || data_[value].kind == Datum::Kind::kMap ||
+          !IsTimeSuffix(std::string_view(field.name).substr(name.size())))
+        continue;
+      field.is_taken = true;
+      return value;
+    }
+  }
+  return kAbsent;
+}
+
+std::vector<Fields::Field> Fields::Left() const {
+  std::vector<Field> left;
+  for (const Field& field : fields_) {
+    if (!field.is_taken) left.push_back(field);
+  }
+  return left;
+}
+
+std::vector<std::pair<std::string, uint32_t>> FieldPaths(const Data& data, uint32_t root) {
+  constexpr size_t kPathsMax = 40, kNameBytesMax = 60;
+  std::vector<std::pair<std::string, uint32_t>> paths = {{"", root}};
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const auto [path, object] = paths[i];
+    if (data[object].kind != Datum::Kind::kMap) continue;
+    for (uint32_t key = object + 1; key < data[object].next && paths.size() <= kPathsMax;
+         key = data[data[key].next].next) {
+      paths.emplace_back(absl::StrCat(path, i == 0 ? "" : ".", Spelling(data[key]).substr(0, kNameBytesMax)),
+                         data[key].next);
+    }
+  }
+  paths.erase(paths.begin());
+  return paths;
+}
+
+absl::Status WithMapHint(const absl::Status& error, const Data& data,
+                         const std::vector<std::pair<const char*, uint32_t>>& roles) {
+  const auto paths = FieldPaths(data, 0);
+  if (paths.empty()) return error;
+  std::vector<std::string> entries;
+  for (const auto& [role, value] : roles) {
+    const auto path = std::ranges::find(paths, value, &std::pair<std::string, uint32_t>::second);
+    entries.push_back(absl::StrCat(role, "=", path == paths.end() ? "FIELD" : path->first));
+  }
+  const auto append_path = [](std::string* text, const auto& path) { *text += path.first; };
+  return {error.code(), absl::StrCat(error.message(), "\n  fields seen: ", absl::StrJoin(paths, ", ", append_path),
+                                     "\n  to name them, start from --map ", absl::StrJoin(entries, ","),
+                                     " and fill in or remove each FIELD")};
+}
+
+}  // namespace lockstep::linearizability::format

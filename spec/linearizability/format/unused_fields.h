@@ -1,0 +1,59 @@
+// Decides which unused fields of a file cast doubt on its verdict.
+//
+// Any field may be a key, an outcome or a result, unless there is a reason why it is not: its name is one of a time,
+// a server or a request's id; it has the same value in every operation; or the user has declared it irrelevant.
+#ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
+#define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "spec/linearizability/format/datum.h"
+#include "spec/linearizability/format/history_file.h"
+
+namespace lockstep::linearizability::format {
+
+struct UnusedField {
+  enum class Place : uint8_t {
+    kRequest,
+    kResponse,
+    kRecord,  // The field belongs to a whole operation.
+    kResult,  // The field is known to be a result, which the model cannot check.
+    kError,   // The field is an error whose meaning is unknown.
+  };
+  Place place = Place::kRecord;
+  std::string_view function;
+  std::string_view name;
+  Datum value;
+  bool has_key = false;  // If true, the operation's key is known.
+};
+
+// Returns true if --ignore-field names the field, as NAME or as FUNCTION.NAME.
+bool IsIgnoredField(const ReadOptions& options, std::string_view function, std::string_view name);
+
+// Returns true if the name is one of a time, a server or a request's id.
+bool IsBookkeeping(std::string_view name);
+
+class UnusedFields {
+ public:
+  void Add(const UnusedField& field, uint32_t line);
+  std::vector<Caveat> Caveats(size_t operations) const;
+
+ private:
+  struct Seen {
+    Caveat caveat;
+    std::string first_value;
+    size_t operations = 0;
+    bool is_label = true;  // If true, the field has always had the same value, which does not look like an outcome.
+  };
+  std::map<std::string, Seen> seen_;
+  absl::flat_hash_set<int64_t> ids_;
+};
+
+}  // namespace lockstep::linearizability::format
+
+#endif  // LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
