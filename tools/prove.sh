@@ -12,7 +12,10 @@ work="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}/proof"
 # every action of the proof's model.
 seeds_for_coverage=2000
 walks_for_coverage=200
-planted_seeds=300
+# A planted bug must be refused within the first number of seeds. A known miss is tried only on the second number.
+planted_seeds=2000
+missed_seeds=300
+session_source=runtime/machine/sessions.cc
 
 usage() {
   cat <<EOF
@@ -20,7 +23,8 @@ usage: ./run prove                      check the proof and print its theorems
        ./run prove FILE...              check traces, scenario files, or the recordings of all members of a cluster
        ./run prove --seeds=N            check N fresh seeds of the core stack and of the full stack
                    [--start-seed=S]     ... beginning with seed S
-                   [--stack=NAME]       ... of one stack: core, full, service, or spec (random walks over spec/model)
+                   [--stack=NAME]       ... of one stack: core, full, service, spec (random walks over spec/model),
+                                        or sessions (random logs for SessionMachine)
        ./run prove --planted[=ID,...]   check that the checker alone detects the bugs in tests/proof/planted.txt
 
 Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
@@ -75,7 +79,7 @@ build_proof() {
 
   ocamlopt -w -a -inline 100 -c proved.mli proved.ml
   ocamlopt -w +a-4-9-40-41-42-44-45-70 -warn-error +a -o checker proved.cmx \
-    reader.ml names.ml judge.mli judge.ml cluster.ml translator.ml gaps.ml run.ml main.ml >&2
+    reader.ml names.ml judge.mli judge.ml cluster.ml translator.ml gaps.ml run.ml session_log.ml main.ml >&2
   echo "$stamp" >stamp
   cd "$OLDPWD"
 }
@@ -114,8 +118,9 @@ check_seeds() {
   local count="$1" first="$2" program=seed_steps enough=$seeds_for_coverage stack
   local -a options=(--counts)
   shift 2
-  if [[ $1 == spec ]]; then program=spec_steps enough=$walks_for_coverage; fi
+  if [[ $1 == spec ]]; then program=spec_steps enough=$walks_for_coverage options+=(--spec); fi
   if [[ $count -ge $enough ]]; then options+=(--require-all); fi
+  if [[ $1 == sessions ]]; then options=(); fi
   build_targets "//tests/proof:$program"
   echo "Again: ./run prove --seeds=$count --start-seed=$first$([[ $# -gt 1 ]] || echo " --stack=$1")"
   for stack in "$@"; do
@@ -129,13 +134,23 @@ check_seeds() {
 # Prints the expected result for the planted bug $1, as listed in tests/proof/planted.txt.
 expectation() { sed -n "s/^$1  *//p" "$root/tests/proof/planted.txt"; }
 
-# Runs the simulator $1, and prints the rule and the seed of the first step that the checker rejects. A planted bug may
-# crash the simulator before its last steps are printed; the search then continues with the next seed.
+# Prints the ids of the planted bugs that change a file whose path matches $1.
+bugs_in() { grep -lE "^\+\+\+ b/($1)" "$root"/tests/mutants/patches/*.patch | sed 's|.*/||; s/\.patch$//' | sort -V; }
+
+# Prints the planted bugs of the core and of SessionMachine, except those that planted.txt calls safe.
+safety_bugs() {
+  local id
+  for id in $(bugs_in "core/|$session_source"); do [[ $(expectation "$id") == safe:* ]] || echo "$id"; done
+}
+
+# Runs the simulator $1 on stack $2 for $3 seeds, and prints the rule and the seed of the first step that the checker
+# rejects. A planted bug may crash the simulator before its last steps are printed; the search then continues with the
+# next seed.
 first_refusal() {
   local seed=1 output crash='STOPPED core seed ([0-9]+): the steps end'
-  local refusal='REFUSED core (seed [0-9]+), [^:]*: (guard|observation) ([A-Za-z_]*)'
-  while [[ $seed -le $planted_seeds ]]; do
-    output="$("$1" core "$seed" $((planted_seeds + 1 - seed)) | checker --first-refusal)" || true
+  local refusal='REFUSED [a-z]+ (seed [0-9]+), [^:]*: (guard|observation) ([A-Za-z_]*)'
+  while [[ $seed -le $3 ]]; do
+    output="$("$1" "$2" "$seed" $(($3 + 1 - seed)) | checker --first-refusal)" || true
     if [[ $output =~ $refusal ]]; then echo "${BASH_REMATCH[3]}, ${BASH_REMATCH[1]}" && return; fi
     [[ $output =~ $crash ]] || return 0
     seed=$((BASH_REMATCH[1] + 1))
@@ -143,17 +158,20 @@ first_refusal() {
 }
 
 check_planted() {
-  local id expected verdict refused=0 unexpected=0
+  local id expected stack seeds verdict refused=0 unexpected=0
   local -a targets=()
   for id in "$@"; do targets+=("//tests/mutants:${id}_steps"); done
   build_targets "${targets[@]}"
   for id in "$@"; do
     expected="$(expectation "$id")"
-    verdict="$(first_refusal "$root/bazel-bin/tests/mutants/${id}_steps")"
+    stack=core seeds=$planted_seeds
+    if grep -qx "$id" <(bugs_in "$session_source"); then stack=sessions; fi
+    if [[ $expected == *:* ]]; then seeds=$missed_seeds; fi
+    verdict="$(first_refusal "$root/bazel-bin/tests/mutants/${id}_steps" "$stack" "$seeds")"
     if [[ -n $verdict ]]; then refused=$((refused + 1)); fi
     if [[ -n $verdict && $verdict == "$expected, "* ]]; then
       printf '%-4s refused by %s\n' "$id" "$verdict"
-    elif [[ -z $verdict && $expected == missed:* ]]; then
+    elif [[ -z $verdict && $expected == *:* ]]; then
       printf '%-4s %s\n' "$id" "$expected"
     else
       printf '%-4s UNEXPECTED: %s; planted.txt says: %s\n' "$id" "${verdict:-not refused}" "${expected:-nothing}"
@@ -178,9 +196,9 @@ main() {
         first="${argument#*=}"
         [[ $first =~ ^[0-9]{1,19}$ ]] || die 2 "$argument: expected a number of at most 19 digits"
         ;;
-      --stack=core | --stack=full | --stack=service | --stack=spec) stacks=("${argument#*=}") ;;
-      --stack=*) die 2 "$argument: expected core, full, service or spec" ;;
-      --planted) mapfile -t planted < <(awk '/^[A-Z]/ { print $1 }' "$root/tests/proof/planted.txt") ;;
+      --stack=core | --stack=full | --stack=service | --stack=spec | --stack=sessions) stacks=("${argument#*=}") ;;
+      --stack=*) die 2 "$argument: expected core, full, service, spec or sessions" ;;
+      --planted) mapfile -t planted < <(safety_bugs) ;;
       --planted=?*) IFS=, read -ra planted <<<"${argument#*=}" ;;
       -*) usage >&2 && die 2 "unknown option $argument" ;;
       *)

@@ -2,7 +2,7 @@
 
    The scripts read as sentences. [elects 1 2 [3]] elects node 1 in term 2 with the vote of node 3, and
    [commits_with 1 4 [3]] makes node 1 replicate its log up to index 4 to node 3 and commit it. See lemmas/Scripts.v. *)
-From Lockstep Require Import Scripts.
+From Lockstep Require Import ClientScripts.
 
 Definition three := [1; 2; 3].
 
@@ -128,19 +128,105 @@ Definition counterexample_for (g : guard) : option counterexample :=
   | round_was_seen =>
       Some (Run three (first_commit ++ tells 2 1 (HeartbeatAck 1) ++ first_leader_deposed)
         (does 1 AskRead ++ does 1 (BeginRead 0) ++ first_round 1 [] ++ says 1 (ReadReply 0 1 1)) (StaleRead 2))
+  | _ => None
   end.
 
-Definition AllSafe enabled founders :=
+(** * Leases and clients. See lemmas/ClientScripts.v. *)
+
+(* Node 1 leads term 1 and has committed an empty entry with node 2. *)
+Definition led := timely (elects 1 1 [2] ++ appends 1 0 ++ commits_with 1 1 [2]).
+Definition renews n began := acts n (Timed (Renew 1 began)).
+Definition leased := led ++ timely (first_round 1 [2]) ++ renews 1 0.
+Definition timeout_passes := acts 1 (Timed (Wait 10)).
+Definition deposed_in t := timely (elects 2 t [3] ++ appends 2 0 ++ commits_with 2 2 [3]).
+Definition stale_lease holder other (s : story) :=
+  Some (s ++ acts holder (Invoke 0 (Query 0)) ++ acts holder (ConfirmByLease 0 0), StaleLease holder other).
+
+Definition orders id c := acts 1 (Invoke id (Command c)).
+Definition proposes id c := orders id c ++ acts 1 (Propose id c).
+(* Command c is proposed, committed at index i, and reported as done. *)
+Definition writes id c i := proposes id c ++ timely (commits_with 1 i [2]) ++ acts 1 (Done id c i 1).
+(* A client asks for a read, and node 1 confirms read index i with node 2. *)
+Definition confirms id i :=
+  acts 1 (Invoke id (Query 0)) ++ timely (does 1 (BeginRead id) ++ first_round 1 [2] ++ says 1 (ReadReply id i 1)) ++
+  acts 1 (Confirm id 0 i).
+Definition reads_index_one id :=
+  acts 1 (Invoke id (Query 1)) ++ acts 1 (Confirm id 1 1) ++ acts 1 (Apply 1 1) ++ acts 1 (Return id 1 1).
+Definition anomaly (s : story) := Some (led ++ s, NotLinearizable).
+
+Definition story_for (g : guard) : option (story * harm) :=
+  match g with
+  (* Leases. *)
+  | promise_kept => stale_lease 1 2 (leased ++ deposed_in 2)
+  | answers_what_it_heard =>
+      stale_lease 1 2 (led ++ timeout_passes ++ careless (first_round 1 [2]) ++ renews 1 10 ++ deposed_in 2)
+  | handover_by_leader =>
+      stale_lease 1 2 (leased ++ timely (does 3 (UpdateTerm 2)) ++ acts 3 (Timed HandOver) ++ deposed_in 3)
+  | lease_from_round_start => stale_lease 1 2 (leased ++ timeout_passes ++ renews 1 10 ++ deposed_in 2)
+  | lease_quorum => stale_lease 1 2 (led ++ timeout_passes ++ timely (first_round 1 []) ++ renews 1 10 ++ deposed_in 2)
+  | lease_at_leader =>  (* The former leader has made no promise, so it may elect node 3 within its own lease. *)
+      stale_lease 1 3 (leased ++ careless (replicates 1 1 3) ++
+        timely (elects 3 2 [1] ++ appends 3 0 ++ commits_with 3 2 [1] ++ tells 3 1 (Heartbeat 1 2 0) ++
+                appends 3 0 ++ commits_with 3 3 [2]))
+  | lease_after_own_commit =>
+      stale_lease 2 1 (led ++ timeout_passes ++ timely (elects 2 2 [3] ++ first_round 2 [3]) ++ renews 2 10)
+  | lease_unexpired => stale_lease 1 2 (leased ++ timeout_passes ++ deposed_in 2)
+  | lease_not_handed_over => stale_lease 1 2 (leased ++ acts 1 (Timed HandOver) ++ deposed_in 2)
+
+  (* Commands. *)
+  | command_was_requested => anomaly (timely (appends 1 5) ++ writes 0 8 3)
+  | request_is_waiting => anomaly (orders 0 7 ++ acts 1 (Reject 0 (Command 7)) ++ acts 1 (Propose 0 7) ++ writes 1 8 3)
+  | rejected_has_no_entry => anomaly (proposes 0 7 ++ acts 1 (Reject 0 (Command 7)) ++ writes 1 8 3)
+  | done_own_entry => anomaly (orders 0 7 ++ writes 1 8 2 ++ acts 1 (Done 0 7 2 1))
+  | done_committed =>  (* The request's index is committed, but with an entry of the next term. *)
+      anomaly (proposes 0 7 ++ timeout_passes ++ deposed_in 2 ++
+               timely (commits_with 2 2 [1] ++ tells 2 1 (Heartbeat 1 2 0)) ++ acts 1 (Done 0 7 2 1))
+
+  (* Queries. *)
+  | id_is_new => anomaly (confirms 0 1 ++ writes 1 7 2 ++ reads_index_one 0)
+  | read_was_confirmed => anomaly (writes 0 7 2 ++ reads_index_one 1)
+  | read_index_reached => anomaly (writes 0 7 2 ++ confirms 1 2 ++ acts 1 (Return 1 0 0))
+  | read_from_machine => anomaly (writes 0 7 2 ++ confirms 1 2 ++ acts 1 (Return 1 0 2))
+
+  (* State machines. *)
+  | apply_in_order => Some (led ++ acts 1 (Apply 1 1) ++ acts 1 (Apply 1 1), WronglyApplied 1)
+  | apply_committed => Some (led ++ proposes 0 7 ++ timely (syncs 1) ++ acts 1 (Apply 1 2), WronglyApplied 1)
+  | apply_durable =>
+      Some (led ++ timely (replicates 1 1 3 ++ tells 1 3 (AppendEntries 1 1 [] 1)) ++ acts 3 (Apply 1 1),
+            WronglyApplied 3)
+  | _ => None
+  end.
+
+Definition ModelSafe enabled founders :=
   ElectionSafety enabled founders /\ LogMatching enabled founders /\ LeaderCompleteness enabled founders /\
   StateMachineSafety enabled founders /\ ReadFreshness enabled founders.
 
-Lemma counterexamples_work g : match counterexample_for g with Some c => refutes g c | None => true end = true.
+Definition AllSafe enabled founders := let clocks := true_clocks 10 in
+  ModelSafe enabled founders /\
+  LeaseSafety enabled founders clocks /\ Linearizability enabled founders clocks /\ ApplySafety enabled founders clocks.
+
+Lemma counterexamples_work g :
+  match counterexample_for g, story_for g with
+  | Some c, _ => refutes g c
+  | None, Some (s, h) => story_refutes (Build_configuration three []) g s h
+  | None, None => g == term_durable_before_log
+  end = true.
 Proof. destruct g; vm_compute; reflexivity. Qed.
 
 Theorem guards_are_needed : forall g, g <> term_durable_before_log -> exists founders, ~ AllSafe (without g) founders.
 Proof.
   intros g Hg. pose proof (counterexamples_work g) as Hrefutes.
-  destruct (counterexample_for g) as [c|] eqn:Hc; [|destruct g; easy].
-  exists (Build_configuration (members c) []). apply refutes_sound in Hrefutes.
-  unfold AllSafe. destruct (breaks c); cbn [property_of] in Hrefutes; tauto.
+  destruct (counterexample_for g) as [c|]; [|destruct (story_for g) as [[s h]|]].
+  - exists (Build_configuration (members c) []). apply refutes_sound in Hrefutes. intros [Hsafe _].
+    unfold ModelSafe in Hsafe. destruct (breaks c); cbn [property_of] in Hrefutes; tauto.
+  - apply andb_prop in Hrefutes as [Hharm _]. destruct (narrate _ _ _ s) eqn:Hrun; [|discriminate].
+    eexists. intros [_ Hsafe]. exact (harm_refutes _ _ _ _ _ Hrun Hharm Hsafe).
+  - destruct Hg. exact (proj1 (Basics.equal_true _ _) Hrefutes).
 Qed.
+
+(* The definition of linearizability excludes a stale read and a lost write. [journal] replies with all its commands. *)
+Theorem anomalies_are_not_linearizable :
+  let written := [Returned 0 (Command 7) [(1, 7)]; Invoked 0 (Command 7)] in
+  ~ Linearizable journal (Returned 1 (Query 0) [] :: Invoked 1 (Query 0) :: written) /\
+  ~ Linearizable journal (Returned 1 (Command 8) [(2, 8)] :: Invoked 1 (Command 8) :: written).
+Proof. split; now apply anomaly_refutes. Qed.

@@ -137,7 +137,13 @@ Inductive guard :=
 | request_shows_log | vote_was_cast | entries_from_log | commit_is_known | commit_was_acked
 | ack_verified | ack_durable | round_was_seen
 | was_queued | term_durable_before_send | vote_durable_before_send | term_durable_before_log | snapshot_is_committed
-| read_was_asked | read_after_own_commit | read_was_begun | read_quorum.
+| read_was_asked | read_after_own_commit | read_was_begun | read_quorum
+(* These guards belong to Leases.v. *)
+| promise_kept | answers_what_it_heard | handover_by_leader | lease_from_round_start | lease_quorum
+| lease_at_leader | lease_after_own_commit | lease_unexpired | lease_not_handed_over
+(* These guards belong to Clients.v. *)
+| id_is_new | command_was_requested | request_is_waiting | done_own_entry | done_committed | rejected_has_no_entry
+| read_was_confirmed | read_index_reached | read_from_machine | apply_in_order | apply_committed | apply_durable.
 
 Inductive result (A : Type) := Ok (value : A) | Refused (g : guard).
 Arguments Ok {A}. Arguments Refused {A}.

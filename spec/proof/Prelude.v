@@ -40,6 +40,8 @@ Infix "==" := equal (at level 70).
 #[export] Instance list_comparable {A} `{Comparable A} : Comparable (list A) := list_eq_dec compare_values.
 #[export] Instance option_comparable {A} `{Comparable A} : Comparable (option A).
 Proof. intros a b. decide equality. Defined.
+#[export] Instance pair_comparable {A B} `{Comparable A} `{Comparable B} : Comparable (A * B).
+Proof. intros a b. decide equality. Defined.
 
 Ltac derive_comparable := intros a b; decide equality; apply compare_values.
 

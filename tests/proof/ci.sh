@@ -44,7 +44,19 @@ check_changed_steps() {
   bazel-bin/tests/proof/file_steps traces/scenarios/read-at-a-follower.scenario | sed -E "$1" | .build/proof/checker
 }
 
-check 'the proof' expect 0 '^8 theorems proved' ./run prove
+# Does the same with the steps of 30 seeds.
+check_changed_seeds() { bazel-bin/tests/proof/seed_steps core 1 30 | sed -E "$1" | .build/proof/checker; }
+
+# Edits the untrusted translator with the sed program $1, and runs the resulting checker on the planted bug D1, which
+# acknowledges entries before they are written.
+check_changed_translator() {
+  local steps="$PWD/bazel-bin/tests/mutants/D1_steps" copy
+  copy="$(mktemp -dp "$directory")"
+  cp .build/proof/*.{ml,mli} "$copy" && cd "$copy" && sed -Ei "$1" translator.ml &&
+    ocamldep -sort ./*.mli ./*.ml | xargs ocamlopt -w -a -o checker && "$steps" core 1 5 | ./checker
+}
+
+check 'the proof' expect 0 '^15 theorems proved' ./run prove
 check 'a skipped proof fails' expect 1 'must not assume' prove_text 'Lemma unused : False. Admitted.'
 check 'a wrong proof fails' expect 1 'Coq rejects' prove_text 'Theorem wrong : 1 = 2. Proof. reflexivity. Qed.'
 check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' prove_text \
@@ -52,9 +64,11 @@ check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' pr
 
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace
-check 'fresh seeds' ./run prove --seeds=100
+check 'seeds' ./run prove --seeds=100 --start-seed=1
+check 'recordings of a real cluster' ./run prove tests/recording/kept/outages?.recording
+check 'random logs of sessions' ./run prove --seeds=200 --stack=sessions --start-seed=1
 check 'walks over the specification' ./run prove --seeds=200 --stack=spec --start-seed=1
-check 'planted bugs' ./run prove --planted=C1,D2,M1,R2,V8
+check 'planted bugs' ./run prove --planted=C1,C13,D1,D2,D8,E1,M1,Q1,R2,R6,R23,V8
 check 'a preset log is outside the assumptions' expect 2 '^OUTSIDE ' ./run prove traces/scenarios/figure-7.scenario
 check 'a file of another kind is an error' expect 2 '^prove: README.md' ./run prove README.md
 
@@ -62,6 +76,17 @@ check 'a vote before its write is refused' expect 1 'step [0-9]+ of node 1: guar
   check_changed_steps 's/^s [1-9][0-9]* /s 0 /'
 check 'a write that never completes is refused' expect 1 'guard ack_durable' \
   check_changed_steps '/^l /s/^l [0-9]+/l 999/'
+check 'a write that omits an entry is refused' expect 1 'disk: the writes' \
+  check_changed_seeds '/^m /,/^\./s/^(l [0-9]+) 2 [0-9]+ [0-9]+ [0-9]+ 0 /\1 1 /'
+check 'a write of another entry is refused' expect 1 'observation Disk' \
+  check_changed_seeds '/^m /,/^\./s/^(l [0-9]+ 1 [0-9]+ [0-9]+) [1-9][0-9]* /\1 999999 /'
+check 'applying an uncommitted entry is refused' expect 1 'guard apply_committed' check_changed_steps 's/^a 1 1$/a 1 2/'
+check 'an applied index without its entries is refused' expect 1 'observation Applied' check_changed_steps '/^a /d'
+check 'a second outcome is refused' expect 1 'observation Outcome' check_changed_steps '/^o /p'
+check 'a translator cannot complete writes early' expect 1 'disk: the writes' \
+  check_changed_translator 's/^ +issue_entries c n life id entries$/&; write_done c n life id/'
+check 'a translator cannot hide a message' expect 1 'observation Sent' \
+  check_changed_translator 's/^ +\| Sends \(after_write/| Sends (_, { payload = Body (Ack _) }) -> () &/'
 check 'steps that end early are not accepted' expect 1 '^STOPPED ' check_changed_steps '/^E/d'
 check 'malformed steps are an error' expect 2 'line [0-9]+ of the steps' check_changed_steps 's/^d /d x/'
 

@@ -4,10 +4,11 @@
 //     seed_steps STACK FIRST_SEED COUNT
 //
 // The simulator's own checks of properties, refinement, linearizability and liveness are off, so that a planted bug is
-// caught by the proof's checker alone.
+// caught by the proof's checker alone. The stack `sessions` is SessionMachine alone; see session_steps.h.
 #include <cstdint>
 #include <cstdio>
 #include <optional>
+#include <string_view>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -15,20 +16,26 @@
 #include "sim/faults.h"
 #include "sim/run.h"
 #include "sim/swarm.h"
+#include "tests/proof/session_steps.h"
 #include "tests/proof/step_writer.h"
 
 int main(int argc, char** argv) {
   namespace sim = lockstep::sim;
   const std::optional<sim::Stack> stack = argc == 4 ? sim::StackNamed(argv[1]) : std::nullopt;
+  const bool is_known = stack.has_value() || (argc == 4 && std::string_view(argv[1]) == "sessions");
   uint64_t first = 0;
   uint64_t count = 0;
-  if (!stack.has_value() || !absl::SimpleAtoi(argv[2], &first) || !absl::SimpleAtoi(argv[3], &count)) {
-    std::fputs("usage: seed_steps core|full|service FIRST_SEED COUNT\n", stderr);
+  if (!is_known || !absl::SimpleAtoi(argv[2], &first) || !absl::SimpleAtoi(argv[3], &count)) {
+    std::fputs("usage: seed_steps core|full|service|sessions FIRST_SEED COUNT\n", stderr);
     return 2;
   }
   const sim::Checks checks = {.properties = false, .refinement = false, .history = false, .liveness = false};
   for (uint64_t done = 0; done < count; ++done) {
     const uint64_t seed = first + done;
+    if (!stack.has_value()) {
+      if (std::fputs(lockstep::proof::SessionSteps(seed).c_str(), stdout) == EOF) return 2;
+      continue;
+    }
     lockstep::proof::StepWriter writer(stdout, absl::StrCat(argv[1], " seed ", seed));
     sim::Choices choices = sim::Choices::Seeded(seed);
     const sim::RunResult result = sim::Run(sim::DrawScenario(seed, {.stack = *stack}), choices, &writer, checks);

@@ -94,7 +94,7 @@ class Walk {
   }
 
   void Act(model::Local& local) {
-    std::vector<model::LocalStep> steps = model::Transitions(bounds_, local, next_read_, /*only_settle=*/false);
+    std::vector<model::LocalStep> steps = model::Transitions(bounds_, local, next_request_, /*only_settle=*/false);
     uint32_t total = 12;  // The step is a weighted random choice, in which doing nothing has weight 12.
     for (const model::LocalStep& step : steps) total += WeightOf(step.action);
     uint32_t draw = choices_.Below(total);
@@ -110,7 +110,8 @@ class Walk {
   // Returns the Raft core's input event for `step`. The checker ignores all kinds of input not handled here.
   Event EventOf(model::Local& local, model::LocalStep& step) {
     const std::string_view action = step.action;
-    if (step.reads) return input::Read{next_read_++};
+    if (step.reads) return input::Read{next_request_++};
+    if (action == "Propose") return input::Propose{{{next_request_++, static_cast<uint32_t>(std::stoul(step.detail))}}};
     if (action == "SnapshotInstalled") return input::SnapshotInstalled{{}, step.detail.empty()};
     if (action != "WriteDone" && action != "WriteFailed") return input::HeartbeatTimeout{};
     model::Pending& write = local.writes[std::stoul(step.detail) - 1];
@@ -148,6 +149,9 @@ class Walk {
     }
     for (size_t at = released; at < step.result.sent.size(); ++at)
       effects.Add(effect::Send{ToCore(step.result.sent[at])});
+    if (std::string_view(step.action) == "Applied") {
+      effects.Add(effect::Apply{before.node.applied_index + 1, state.applied_index});
+    }
     for (const model::ConfirmedRead& read : step.result.answered) effects.Add(effect::Outcome{read.request});
     if (before.node.configuration() != step.after.node.configuration()) {
       effects.Add(effect::ConfigurationChanged{state.log.configuration()});
@@ -164,7 +168,7 @@ class Walk {
   size_t released_ = 0;  // Counts the messages that waited for the disk write that this step completes.
   uint64_t steps_ = 0;
   WriteId writes_ = 0;
-  uint32_t next_read_ = 1;
+  uint32_t next_request_ = 1;
 };
 
 }  // namespace

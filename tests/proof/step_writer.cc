@@ -13,7 +13,7 @@ constexpr size_t kFlushBytes = 1 << 15;
 
 // These message kinds are numbered as in spec/proof/checker/reader.ml.
 enum Kind : uint64_t {
-  // kOther covers pre-votes, rejections, snapshot progress and TimeoutNow. In the proof's model, their only
+  // kOther covers pre-votes, rejections and snapshot progress. In the proof's model, their only
   // possible effect is to raise the receiver's term.
   kOther,
   kRequestVote,
@@ -25,10 +25,14 @@ enum Kind : uint64_t {
   kHeartbeatAck,
   kReadRequest,
   kReadReply,
+  kTimeoutNow,
 };
 
 // Shortens an identifier, which may be a random 64-bit number, to 59 bits so that it fits in the checker's integers.
 uint64_t Shorten(uint64_t id) { return (id ^ id >> 59) & ((uint64_t{1} << 59) - 1); }
+
+// Returns the end of a lease, or 0 for none. The checker has no negative numbers, so earlier ends become 1.
+uint64_t LeaseEnd(int64_t micros) { return micros < 0 ? 1 : micros; }
 
 }  // namespace
 
@@ -36,10 +40,21 @@ StepWriter::StepWriter(std::FILE* out, std::string_view name, bool may_have_gaps
   PutText(may_have_gaps ? 'P' : 'R', name);
 }
 
+void StepWriter::OnStart(const sim::StartEvent& event) {
+  PutTime(event.time_micros, event.state);
+  Start(event.state);
+}
+
+void StepWriter::OnStep(const sim::StepEvent& event) {
+  PutTime(event.time_micros, event.state);
+  Step(event.step, event.input, event.effects, event.state);
+}
+
 void StepWriter::Start(const State& state) {
   PutLine('B');
   PutStart(state);
   commit_indexes_[state.id] = state.commit_index;
+  Flush();  // A node that starts in a wrong state may crash the simulator in its next step.
 }
 
 void StepWriter::Step(uint64_t number, const Input& input, const EffectSink& effects, const State& state) {
@@ -64,6 +79,10 @@ void StepWriter::Step(uint64_t number, const Input& input, const EffectSink& eff
     PutEntries(state.log, first, last);
   }
   before = state.commit_index;
+  const LeaderState& leading = state.leading;
+  if (leading.lease_until_micros != 0 && !leading.lease_revoked && state.commit_index >= leading.term_start_index) {
+    PutLine('h', LeaseEnd(leading.lease_until_micros));
+  }
   PutLine('.');
   if (buffer_.size() >= kFlushBytes) Flush();
 }
@@ -84,6 +103,10 @@ void StepWriter::PutText(char tag, std::string_view text) {
   for (const char c : text) buffer_ += static_cast<unsigned char>(c) < ' ' ? '?' : c;
   buffer_ += '\n';
   Flush();
+}
+
+void StepWriter::PutTime(int64_t micros, const State& state) {
+  if (state.options.lease_micros > 0) PutLine('T', micros, state.options.lease_micros);
 }
 
 void StepWriter::Put(uint64_t number) {
@@ -141,7 +164,7 @@ void StepWriter::Put(const Message& message) {
   } else if (const auto* reply = std::get_if<ReadReply>(&body); reply != nullptr && reply->accepted) {
     put(kReadReply, Shorten(reply->start), reply->position, reply->read_index);
   } else {
-    put(kOther);
+    put(std::holds_alternative<TimeoutNow>(body) ? kTimeoutNow : kOther);
   }
 }
 
@@ -192,6 +215,16 @@ void StepWriter::PutInput(const Event& event) {
     PutLine('i', installed->ok);
   } else if (const auto* read = std::get_if<input::Read>(&event)) {
     PutLine('q', Shorten(read->request_id));
+  } else if (const auto* propose = std::get_if<input::Propose>(&event)) {
+    PutLine('p', propose->proposals.size());
+    for (const input::Proposal& proposal : propose->proposals) {
+      Put(Shorten(proposal.request_id));
+      Put(proposal.bytes);
+    }
+  } else if (const auto* change = std::get_if<input::ProposeConfiguration>(&event)) {
+    PutLine('u', Shorten(change->request_id));
+  } else if (const auto* transfer = std::get_if<input::TransferLeadership>(&event)) {
+    PutLine('u', Shorten(transfer->request_id));
   }
 }
 
@@ -204,13 +237,17 @@ void StepWriter::PutEffect(const Effect& effect) {
     PutLine('l', append->write_id, append->entries.size());
     Index index = append->first;
     for (const EntryMeta& entry : append->entries) PutEntry(index++, entry, append->configurations);
+  } else if (const auto* truncate = std::get_if<effect::TruncateLog>(&effect)) {
+    PutLine('t', truncate->write_id, truncate->last);
+  } else if (const auto* apply = std::get_if<effect::Apply>(&effect)) {
+    PutLine('a', apply->first, apply->last);
   } else if (const auto* install = std::get_if<effect::InstallSnapshot>(&effect)) {
     PutLine('n', install->last_included);
   } else if (const auto* changed = std::get_if<effect::ConfigurationChanged>(&effect)) {
     PutLine('c', changed->configuration.configuration);
   } else if (const auto* outcome = std::get_if<effect::Outcome>(&effect)) {
-    PutLine('o', Shorten(outcome->request_id), outcome->kind == effect::OutcomeKind::kDone,
-            outcome->lease_until_micros != 0);
+    PutLine('o', Shorten(outcome->request_id), static_cast<uint64_t>(outcome->kind), outcome->index, outcome->term,
+            LeaseEnd(outcome->lease_until_micros));
   }
 }
 

@@ -25,8 +25,8 @@ class StepWriter final : public sim::Observer {
   // Begins a run called `name` on `out`. If `may_have_gaps` is true, Gap() may be called.
   StepWriter(std::FILE* out, std::string_view name, bool may_have_gaps = false);
 
-  void OnStart(const sim::StartEvent& event) override { Start(event.state); }
-  void OnStep(const sim::StepEvent& event) override { Step(event.step, event.input, event.effects, event.state); }
+  void OnStart(const sim::StartEvent& event) override;
+  void OnStep(const sim::StepEvent& event) override;
 
   // Reports that a node has started or restarted in `state`.
   void Start(const State& state);
@@ -46,6 +46,7 @@ class StepWriter final : public sim::Observer {
 
  private:
   void PutText(char tag, std::string_view text);
+  void PutTime(int64_t micros, const State& state);
   void Put(uint64_t number);
   void Put(NodeId node);
   void Put(LogPosition position);

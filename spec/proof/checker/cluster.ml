@@ -3,8 +3,8 @@
    Nothing here is trusted: a wrong action is refused by the model, or leads to a state that an observation refuses. *)
 open Proved
 
-(* [last_item] is the write's last entry in the model's queue. *)
-type log_write = { write_id : int; last_item : (int * entry) option; mutable is_done : bool }
+(* [last_item] is the write's last entry in the model's queue. For a truncation, it is the entry that caused it. *)
+type log_write = { write_id : int; last_item : (int * entry) option; truncates : bool; mutable is_done : bool }
 
 type read = { asked : int; mutable confirmation : message option; mutable unchecked : bool }
 
@@ -14,6 +14,7 @@ type life = {
   mutable log_writes : log_write list; (* Oldest first. *)
   mutable held : (int * ballot * message) list; (* Messages that wait for the write of a ballot, newest first. *)
   mutable doubtful : (ballot * message) list; (* Messages whose write was void and yet reported as done. *)
+  mutable proposals : (int * int) list; (* These are the ids and commands that the current step may append. *)
   mutable offered : message option; (* The latest snapshot that the node was offered. *)
   mutable waiting : (read * bool) list; (* Reads at a leader that have no round yet; true for its own. *)
   mutable confirming : (read * int * int) list; (* A leader's own reads, with their read index and round. *)
@@ -23,6 +24,7 @@ type life = {
 type t = {
   judge : Judge.t;
   founders : configuration;
+  clocks : timing;
   lives : (int, life) Hashtbl.t;
   leaders : (int, int) Hashtbl.t; (* By term. *)
   snapshots : (int * int, message) Hashtbl.t; (* By term and index. *)
@@ -33,23 +35,24 @@ type t = {
   mutable on_leadership_end : int -> unit;
 }
 
-let create founders =
+let create judge founders duration =
   let table () = Hashtbl.create 16 in
-  { judge = Judge.create founders; founders; lives = table (); leaders = table (); snapshots = table ();
+  { judge; founders; clocks = true_clocks duration; lives = table (); leaders = table (); snapshots = table ();
     snapshots_sent = table (); probes = table (); forwarded = table (); on_transmit = ignore;
     on_leadership_end = ignore }
 
 let begin_life c n =
   Hashtbl.replace c.lives n
     { ballot_writes = []; log_writes = []; held = []; doubtful = []; offered = None; waiting = []; confirming = [];
-      rounds = Hashtbl.create 16 }
+      proposals = []; rounds = Hashtbl.create 16 }
 
 let life c n =
   if not (Hashtbl.mem c.lives n) then begin_life c n;
   Hashtbl.find c.lives n
 
 let node c n = Judge.node c.judge n
-let act c n action = Judge.check c.judge (Act (n, action))
+let propose c n action = Judge.propose c.judge n action
+let act c n action = propose c n (Timed (Raft action))
 let leads c n = (node c n).role = Leader
 let holds_position log (i, t) = holds log i t
 let position log = (last_index log, last_term log)
@@ -77,11 +80,12 @@ let write_ballots_up_to c n ballot =
   if List.mem ballot (node c n).ballot_queue then
     while (node c n).disk_ballot <> ballot do act c n WriteBallot done
 
-(* Writes queued entries up to and including [item], which is compared by identity. *)
-let write_entries_up_to c n item =
+(* Writes queued entries up to and including [item], which is compared by identity. If [torn] is true, only the
+   truncation of [item] happens. *)
+let write_entries_up_to c n ~torn item =
   let rec loop () =
     let oldest = List.hd (node c n).log_queue in
-    act c n (WriteEntry false);
+    act c n (WriteEntry (torn && oldest == item));
     if oldest != item then loop ()
   in
   if List.memq item (node c n).log_queue then loop ()
@@ -137,7 +141,16 @@ let become_leader c n =
   act c n BecomeLeader;
   Hashtbl.replace c.leaders x.term n
 
-let append c n entry = act c n (Append (entry.command, entry.change))
+let append c n entry =
+  let life = life c n and command = entry.command - 1 in
+  match life.proposals with
+  | _ when command >= 0 && not (disk_of (Judge.state c.judge) n).is_recorded ->
+      let id = Judge.reads_asked c.judge in
+      List.iter (propose c n) [ Invoke (id, Command command); Propose (id, command); Abandon id ]
+  | (id, proposed) :: rest when proposed = command ->
+      life.proposals <- rest;
+      propose c n (Propose (id, command))
+  | _ -> act c n (Append (entry.command, entry.change))
 
 let snapshots_remembered = 8
 
@@ -170,8 +183,8 @@ let writes_before_crash x seen =
   in
   Option.map List.rev (search x.disk_log x.log_queue [])
 
-(* Lets as many of the queued writes reach the disk as the restarted node has found there, and crashes the node. *)
-let restart c n seen =
+(* Lets as many of the queued writes reach the disk as the restarted node has found there. *)
+let prepare_restart c n seen =
   end_leadership c n;
   write_ballots_up_to c n { ballot_term = seen.seen_term; ballot_vote = seen.seen_vote };
   transmit_doubtful c n;
@@ -180,5 +193,4 @@ let restart c n seen =
   | Some (_, snapshot), _ when last_index snapshot = seen.seen_commit -> act c n FinishInstall
   | _, Some writes -> List.iter (act c n) writes
   | _, None -> ());
-  act c n (Crash seen.seen_commit);
   begin_life c n

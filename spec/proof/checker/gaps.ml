@@ -270,7 +270,7 @@ let explain g packet =
         Option.iter
           (fun read -> if read.confirmation = None then read.unchecked <- true)
           (Hashtbl.find_opt g.c.forwarded (packet.dest, key))
-    | Read_request _ | Other -> ()
+    | Read_request _ | Timeout_now | Other -> ()
 
 let begin_gap g n restart =
   Hashtbl.remove g.recorded n;

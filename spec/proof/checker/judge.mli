@@ -5,8 +5,15 @@ type t
 (* Raised when the model refuses an event. [rule] names the guard or the observation, and [details] has the values. *)
 exception Refusal of { rule : string; details : string list }
 
-val create : Proved.configuration -> t
-val check : t -> Proved.event -> unit
+(* Only the holder of a witness can report observations. The translator gets none. *)
+type witness
+
+(* [create founders duration] begins a run whose leases last for [duration]. *)
+val create : Proved.configuration -> int -> t * witness
+val observe : witness -> Proved.event -> unit
+val propose : t -> int -> Proved.client_action -> unit
+val state : t -> Proved.checked
+val protocol : t -> Proved.timed
 val node : t -> int -> Proved.node
 val reads_asked : t -> int
 

@@ -4,14 +4,16 @@
    refused or was stopped by another check; 2 if nothing could be checked. *)
 open Printf
 
-let usage = "usage: checker [--counts] [--require-all] [--first-refusal] < STEPS"
+let usage = "usage: checker [--counts] [--require-all] [--spec] [--first-refusal] < STEPS"
 let show_counts = ref false
 let require_all = ref false
+let is_spec = ref false
 let first_refusal = ref false
 
 let options =
   [ ("--counts", Arg.Set show_counts, " Print how often each action and observation occurred");
     ("--require-all", Arg.Set require_all, " Fail if one of these counts is zero");
+    ("--spec", Arg.Set is_spec, " Require only what the specification can do");
     ("--first-refusal", Arg.Set first_refusal, " Stop at the first refusal") ]
 
 let accepted = ref 0
@@ -33,11 +35,14 @@ let report name = function
       printf "OUTSIDE %s: %s\n%!" name reason
 
 let rec check_runs () =
+  let finish name verdict =
+    report name verdict;
+    if not (!first_refusal && !refused > 0) then check_runs ()
+  in
   match Reader.next () with
   | Reader.End_of_stream -> ()
-  | Reader.Run { name; may_have_gaps } ->
-      report name (Run.check ~may_have_gaps);
-      if not (!first_refusal && !refused > 0) then check_runs ()
+  | Reader.Run { name; may_have_gaps } -> finish name (Run.check ~may_have_gaps)
+  | Reader.Session_log name -> finish name (Session_log.check ())
   | _ -> Reader.fail "a record is outside any run"
 
 let print_counts () =
@@ -54,12 +59,14 @@ let () =
      eprintf "prove: %s\n" what;
      exit 2);
   if !show_counts then print_counts ();
-  (* A torn write shows only if it loses a truncated suffix, which happens about once in thousands of seeds. *)
-  let is_missing kind name = !require_all && Judge.counts.(kind) = 0 && name <> "WriteEntry torn" in
+  let is_missing kind name =
+    !require_all && Judge.counts.(kind) = 0 && not (!is_spec && List.mem name Names.core_kinds)
+  in
   let missing = List.filteri is_missing (Array.to_list Names.kinds) in
   if missing <> [] then printf "NEVER REACHED: %s\n" (String.concat ", " missing);
-  let { Run.steps; gaps; lease_reads; reads_in_gaps } = Run.totals in
-  if lease_reads > 0 then printf "Not checked: %d reads that a lease confirmed.\n" lease_reads;
+  let { Run.steps; gaps; lease_reads; late_reads; reads_in_gaps } = Run.totals in
+  if lease_reads > 0 then printf "Not checked: %d lease reads, because recordings share no clock.\n" lease_reads;
+  if late_reads > 0 then printf "Not checked: %d reads whose lease had ended, which a host must discard.\n" late_reads;
   if gaps > 0 then
     printf "Recordings end without their last steps %d times; not checked: %d reads that those steps confirmed.\n" gaps
       reads_in_gaps;

@@ -38,6 +38,27 @@ let guard = function
   | Read_after_own_commit -> "read_after_own_commit: a leader commits in its term before it picks a read index"
   | Read_was_begun -> "read_was_begun: a read needs a read index and a heartbeat round that began after its request"
   | Read_quorum -> "read_quorum: a quorum must have answered the read's heartbeat round"
+  | Promise_kept -> "promise_kept: a node does not vote within a lease of hearing its leader or restarting"
+  | Answers_what_it_heard -> "answers_what_it_heard: a follower answers only what restarted its election timer"
+  | Handover_by_leader -> "handover_by_leader: only a leader tells another node to campaign"
+  | Lease_from_round_start -> "lease_from_round_start: a lease counts from the start of its heartbeat round"
+  | Lease_quorum -> "lease_quorum: a quorum must have answered the lease's heartbeat round"
+  | Lease_at_leader -> "lease_at_leader: only a leader holds a lease"
+  | Lease_after_own_commit -> "lease_after_own_commit: a leader commits in its term before it uses a lease"
+  | Lease_unexpired -> "lease_unexpired: a quorum must have answered a round that began less than a lease ago"
+  | Lease_not_handed_over -> "lease_not_handed_over: a leader that has handed over has no lease in that term"
+  | Id_is_new -> "id_is_new: every request has an id of its own"
+  | Command_was_requested -> "command_was_requested: a leader appends only commands that were proposed to it"
+  | Request_is_waiting -> "request_is_waiting: the request must be open at this node, and have no entry"
+  | Done_own_entry -> "done_own_entry: an outcome names the entry that was appended for its request"
+  | Done_committed -> "done_committed: a command is done only once its entry is committed"
+  | Rejected_has_no_entry -> "rejected_has_no_entry: a command that has been appended is never rejected"
+  | Read_was_confirmed -> "read_was_confirmed: a read is served at or after an index that a leader confirmed"
+  | Read_index_reached -> "read_index_reached: a read is served only at or after its confirmed index"
+  | Read_from_machine -> "read_from_machine: a read is served only from entries that were applied"
+  | Apply_in_order -> "apply_in_order: entries are applied once each, in order"
+  | Apply_committed -> "apply_committed: only committed entries are applied"
+  | Apply_durable -> "apply_durable: a node applies only what is on its own disk"
 
 let body_kind = function
   | RequestVote _ -> 0 | Vote _ -> 1 | AppendEntries _ -> 2 | InstallSnapshot _ -> 3 | Ack _ -> 4 | Heartbeat _ -> 5
@@ -46,22 +67,28 @@ let body_kind = function
 let body_kinds =
   [ "RequestVote"; "Vote"; "AppendEntries"; "InstallSnapshot"; "Ack"; "Heartbeat"; "HeartbeatAck"; "ReadReply" ]
 
+(* The specification has no leases and no outcomes of commands, so its walks cannot reach these kinds. *)
+let core_kinds =
+  [ "Wait"; "Hear"; "Renew"; "HandOver"; "HoldsLease"; "ConfirmByLease"; "Done"; "Reject"; "Abandon" ]
+
 (* The kinds of events that are counted. [kind] returns an index into this array. *)
 let kinds =
   Array.of_list
-    ([ "UpdateTerm"; "Campaign"; "BecomeLeader"; "StepDown"; "Append command"; "Append configuration";
-       "Append joint configuration"; "Commit"; "BeginRound"; "AskRead"; "BeginRead"; "Transmit"; "BeginInstall";
+    ([ "UpdateTerm"; "Campaign"; "BecomeLeader"; "StepDown"; "Append empty entry"; "Append configuration";
+       "Append joint configuration"; "Commit"; "BeginRound"; "Invoke"; "BeginRead"; "Transmit"; "BeginInstall";
        "FinishInstall"; "AbortInstall"; "WriteBallot"; "WriteEntry"; "WriteEntry torn"; "Crash"; "Status";
-       "UsesConfig"; "Committed"; "ReadReturned" ]
+       "UsesConfig"; "Committed"; "Return" ]
     @ List.map (( ^ ) "Send ") body_kinds
     @ List.map (( ^ ) "Receive ") body_kinds
+    @ [ "Propose"; "Confirm"; "Apply"; "Applied"; "Disk"; "Sent"; "SentSnapshot" ]
+    @ core_kinds
     @ [ "Receive that truncates"; "Crash that loses writes" ])
 
 let truncation = Array.length kinds - 2
 let lost_write = Array.length kinds - 1
 
-let kind = function
-  | Act (_, action) -> (
+let action_kind = function
+  | Timed (Raft action) -> (
       match action with
       | UpdateTerm _ -> 0 | Campaign -> 1 | BecomeLeader -> 2 | StepDown -> 3 | Append (_, None) -> 4
       | Append (_, Some { outgoing = []; _ }) -> 5 | Append _ -> 6 | Commit _ -> 7 | BeginRound -> 8 | AskRead -> 9
@@ -69,7 +96,14 @@ let kind = function
       | WriteBallot -> 15 | WriteEntry false -> 16 | WriteEntry true -> 17 | Crash _ -> 18
       | Send body -> 23 + body_kind body
       | Receive message -> 31 + body_kind message.content)
-  | ReadAsked _ -> 9 | Status _ -> 19 | UsesConfig _ -> 20 | Committed _ -> 21 | ReadReturned _ -> 22
+  | Invoke _ -> 9 | Return _ -> 22 | Propose _ -> 39 | Confirm _ -> 40 | Apply _ -> 41 | Timed (Wait _) -> 46
+  | Timed (Hear _) -> 47 | Timed (Renew _) -> 48 | Timed HandOver -> 49 | ConfirmByLease _ -> 51 | Done _ -> 52
+  | Reject _ -> 53 | Abandon _ -> 54
+
+let kind = function
+  | Act (_, action) | Did (_, action) -> action_kind action
+  | Status _ -> 19 | UsesConfig _ -> 20 | Committed _ -> 21 | Applied _ -> 42 | Disk _ -> 43 | Sent _ -> 44
+  | SentSnapshot _ -> 45 | HoldsLease _ -> 50
 
 let position log = sprintf "%d:%d" (last_index log) (last_term log)
 
@@ -95,17 +129,27 @@ let configuration c =
   let set nodes = "(" ^ String.concat " " (List.map Reader.node_name nodes) ^ ")" in
   if c.outgoing = [] then set c.voters else set c.voters ^ "&&" ^ set c.outgoing
 
+let action = function
+  | Timed (Raft (UpdateTerm t)) -> sprintf "UpdateTerm %d" t
+  | Timed (Raft (Commit i)) -> sprintf "Commit %d" i
+  | Timed (Raft (Crash i)) -> sprintf "Crash with a snapshot at %d" i
+  | Timed (Raft (Append (_, Some c))) -> "Append configuration " ^ configuration c
+  | Timed (Raft (Send b)) -> sprintf "Send (%s)" (body b)
+  | Timed (Raft (Transmit m)) -> "Transmit " ^ message m
+  | Timed (Raft (Receive m)) -> "Receive " ^ message m
+  | Apply (first, last) -> sprintf "Apply %d to %d" first last
+  | Done (id, _, i, t) -> sprintf "Done: request %d has entry %d:%d" id i t
+  | Confirm (id, _, i) | Return (id, _, i) -> sprintf "Return: read %d is served at index %d" id i
+  | other -> kinds.(action_kind other)
+
 let event e =
   match e with
-  | Act (_, UpdateTerm t) -> sprintf "UpdateTerm %d" t
-  | Act (_, Commit i) -> sprintf "Commit %d" i
-  | Act (_, Crash i) -> sprintf "Crash with a snapshot at %d" i
-  | Act (_, Append (_, Some c)) -> "Append configuration " ^ configuration c
-  | Act (_, Send b) -> sprintf "Send (%s)" (body b)
-  | Act (_, Transmit m) -> "Transmit " ^ message m
-  | Act (_, Receive m) -> "Receive " ^ message m
+  | Act (_, a) | Did (_, a) -> action a
   | Status (_, s) -> "Status " ^ status s
   | UsesConfig (_, c) -> "UsesConfig " ^ configuration c
   | Committed (_, entries) -> "Committed up to " ^ position entries
-  | ReadReturned (id, applied) -> sprintf "ReadReturned: read %d is served at index %d" id applied
+  | Disk (_, SavesEntries (id, kept, entries)) -> sprintf "Disk: write %d, after %d up to %s" id kept (position entries)
+  | Applied (_, i) -> sprintf "Applied %d" i
+  | Sent m -> "Sent " ^ message m
+  | HoldsLease (_, until) -> sprintf "HoldsLease until %d" until
   | _ -> kinds.(kind e)

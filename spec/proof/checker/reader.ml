@@ -17,6 +17,7 @@ type status = {
 
 type payload =
   | Other
+  | Timeout_now
   | Body of body
   | Snapshot of position
   | Read_request of (int * int)
@@ -31,15 +32,22 @@ type input =
   | Write_failed of int
   | Installed of bool
   | Read of int
+  | Proposals of (int * int) list (* Each proposal is a request id and a size. *)
+  | Other_request of int (* The request is a membership change or a transfer. *)
+
+type outcome = Succeeded | Was_rejected | Unknown
 
 type effect =
   | Sends of int * packet (* The write that the message waits for, or 0. *)
   | Saves_ballot of int * ballot
   | Appends of int * entries
+  | Truncates of int * int
+  | Applies of int * int
+  | Has_lease of int
   | Installs of position
   | Uses of configuration
   | Commits of entries
-  | Finishes of { request : int; succeeded : bool; by_lease : bool }
+  | Finishes of { request : int; outcome : outcome; at : position; lease_end : int }
 
 type start = { state : status; start_config : configuration; tail : entries }
 type step = { number : int; after : status; input : input; effects : effect list }
@@ -47,6 +55,8 @@ type ending = Complete | Stopped of string | Outside of string
 
 type record =
   | Run of { name : string; may_have_gaps : bool }
+  | Session_log of string
+  | Time of { micros : int; lease_micros : int }
   | Start of start
   | Step of step
   | Gap of int * start option
@@ -154,6 +164,7 @@ let packet () =
     | 7 -> Body (HeartbeatAck (number ()))
     | 8 -> Read_request (pair ())
     | 9 -> let key = pair () in Read_reply (key, number ())
+    | 10 -> Timeout_now
     | kind -> fail (Printf.sprintf "%d is not a kind of message" kind)
   in
   { source; dest; packet_term; payload }
@@ -189,18 +200,26 @@ let step () =
     | 'f' -> lines (Write_failed (number ())) effects
     | 'i' -> lines (Installed (flag ())) effects
     | 'q' -> lines (Read (number ())) effects
+    | 'p' -> lines (Proposals (List.rev (reversed_list pair))) effects
+    | 'u' -> lines (Other_request (number ())) effects
     | 's' -> let write = number () in effect (Sends (write, packet ()))
     | 'v' ->
         let write, ballot_term = pair () in
         effect (Saves_ballot (write, { ballot_term; ballot_vote = optional_node () }))
     | 'l' -> let write = number () in effect (Appends (write, reversed_list entry))
+    | 't' -> let write, last = pair () in effect (Truncates (write, last))
+    | 'a' -> let first, last = pair () in effect (Applies (first, last))
+    | 'h' -> effect (Has_lease (number ()))
     | 'n' -> effect (Installs (pair ()))
     | 'c' -> effect (Uses (configuration ()))
     | 'C' -> effect (Commits (reversed_list entry))
     | 'o' ->
         let request = number () in
-        let succeeded = flag () in
-        effect (Finishes { request; succeeded; by_lease = flag () })
+        let outcome =
+          match number () with 0 -> Succeeded | 1 -> Was_rejected | 2 -> Unknown | _ -> fail "unknown kind of outcome"
+        in
+        let at = pair () in
+        effect (Finishes { request; outcome; at; lease_end = number () })
     | c -> fail (Printf.sprintf "%C does not begin a line of a step" c)
   in
   lines No_input []
@@ -208,6 +227,8 @@ let step () =
 let parse () =
   match tag () with
   | ('R' | 'P') as c -> Run { name = text (); may_have_gaps = c = 'P' }
+  | 'M' -> Session_log (text ())
+  | 'T' -> let micros, lease_micros = pair () in Time { micros; lease_micros }
   | 'B' -> Start (start ())
   | 'S' -> Step (step ())
   | 'G' -> let n = node () in Gap (n, if flag () then Some (start ()) else None)

@@ -14,10 +14,10 @@ let complete_ballots c n life id =
 (* A log write counts only once all earlier ones are done, because the failure of one of those would void it. *)
 let rec complete_entries c n life =
   match life.log_writes with
-  | { is_done = true; write_id; last_item } :: later ->
+  | { is_done = true; write_id; last_item; truncates } :: later ->
       life.log_writes <- later;
       complete_ballots c n life write_id;
-      Option.iter (write_entries_up_to c n) last_item;
+      Option.iter (write_entries_up_to c n ~torn:truncates) last_item;
       complete_entries c n life
   | _ -> ()
 
@@ -41,10 +41,12 @@ let write_failed life id =
   life.log_writes <- List.filter (fun write -> write.write_id < id) life.log_writes;
   life.held <- List.filter (fun (write, _, _) -> write <> id) life.held
 
-let issue_entries c n life write_id entries =
-  let keep_last found ((_, e) as item) = if (e.index, e.entry_term) = position entries then Some item else found in
+let issue c n life write_id ~truncates ends_with =
+  let keep_last found ((_, e) as item) = if ends_with e then Some item else found in
   let last_item = List.fold_left keep_last None (node c n).log_queue in
-  life.log_writes <- life.log_writes @ [ { write_id; last_item; is_done = false } ]
+  life.log_writes <- life.log_writes @ [ { write_id; last_item; truncates; is_done = false } ]
+
+let issue_entries c n life id entries = issue c n life id ~truncates:false (fun e -> position [ e ] = position entries)
 
 (* ---- Snapshots ---- *)
 
@@ -116,12 +118,50 @@ let confirm_own_reads c n life =
     List.iter (fun (read, index, round) -> confirm c n read index round) ready
   end
 
-(* Proposes the confirmation of a read that the core has served without one, so that the refusal names a guard. *)
+(* A read that the core has served is confirmed even if the model has no reply, so that a refusal names a guard. *)
 let insist_on_read c n read applied =
-  if read.confirmation = None && leads c n then
+  if read.confirmation = None && leads c n then begin
     match List.find_opt (fun (other, _, _) -> other == read) (life c n).confirming with
     | Some (_, index, round) -> confirm c n read index round
     | None -> confirm c n read applied (node c n).round
+  end;
+  propose c n (Confirm (read.asked, 0, applied))
+
+(* ---- Leases ---- *)
+
+let hear c n packet =
+  let hear_message m = propose c n (Timed (Hear m)) and t = packet.packet_term in
+  let hear_leader m =
+    hear_message m;
+    (* A snapshot of an earlier term may be acknowledged in this one; see [probe]. *)
+    match (node c n).installing with
+    | Some (term, snapshot) when term < t ->
+        probe c packet.source (position snapshot);
+        Option.iter hear_message (Hashtbl.find_opt c.probes (t, last_index snapshot))
+    | _ -> ()
+  in
+  match packet.payload with
+  | Body ((AppendEntries _ | Heartbeat _) as content) ->
+      hear_leader { sender = packet.source; message_term = t; content }
+  | Snapshot (i, _) -> Option.iter hear_leader (Hashtbl.find_opt c.snapshots (t, i))
+  | _ -> ()
+
+(* The leader renews its lease with the latest round that a quorum has answered. *)
+let renew_lease c n =
+  if c.clocks.lease > 0 then begin
+    answer_own_round c n;
+    let x = node c n and timers = timers_of (Judge.protocol c.judge) n in
+    let rec search = function
+      | (round, began) :: earlier when Some began > timers.lease_start ->
+          if quorum_reached x x.answered round then propose c n (Timed (Renew (round, began))) else search earlier
+      | _ -> ()
+    in
+    search timers.round_times
+  end
+
+let confirm_by_lease c n read =
+  if holds_lease all_guards c.clocks (Judge.protocol c.judge) n = Ok () then
+    propose c n (ConfirmByLease (read.asked, 0))
 
 (* ---- Messages ---- *)
 
@@ -155,7 +195,7 @@ let receive c n life (after : Reader.status) packet =
       match Hashtbl.find_opt c.forwarded (n, key) with
       | Some { confirmation = Some reply; _ } when reply.message_term = x.term -> act c n (Receive reply)
       | _ -> ())
-  | Other -> ()
+  | Timeout_now | Other -> ()
 
 let send_packet c n life asked after_write packet =
   match packet.payload with
@@ -170,6 +210,7 @@ let send_packet c n life asked after_write packet =
         (fun read ->
           confirm c n read index (Option.value ~default:(node c n).round (Hashtbl.find_opt life.rounds read.asked)))
         (Hashtbl.find_opt c.forwarded (packet.dest, key))
+  | Timeout_now -> if c.clocks.lease > 0 then propose c n (Timed HandOver)
   | Other -> ()
 
 (* ---- One step ---- *)
@@ -186,10 +227,11 @@ let lead c n life { after; effects; _ } =
   in
   begin_rounds c n life (List.fold_left last_round after.leader_round effects)
 
-(* [asked] is the read that the step's input requests, if it does. *)
-let step c ({ after; input; effects; _ } as step) asked =
+(* [asked] is the read that the step's input requests, if it does, and [proposals] are its commands. *)
+let step c ({ after; input; effects; _ } as step) asked proposals =
   let n = after.id and seen = after.seen in
   let life = life c n in
+  life.proposals <- proposals;
   (match input with
   | Write_done id -> write_done c n life id
   | Write_failed id -> write_failed life id
@@ -200,12 +242,14 @@ let step c ({ after; input; effects; _ } as step) asked =
     else update_term c n seen.seen_term;
   (match input with
   | Received packet when packet.packet_term = seen.seen_term && packet.dest = n && not after.halted ->
+      if c.clocks.lease > 0 then hear c n packet;
       receive c n life after packet
   | _ -> ());
   if seen.seen_leader && not (leads c n) then become_leader c n;
   if leads c n then begin
     Option.iter (fun read -> life.waiting <- (read, true) :: life.waiting) asked;
-    lead c n life step
+    lead c n life step;
+    renew_lease c n
   end
   else if seen.seen_commit > (node c n).commit then match_offer c n life;
   List.iter
@@ -215,11 +259,16 @@ let step c ({ after; input; effects; _ } as step) asked =
           if leads c n then
             List.iter (fun e -> if e.index > last_index (node c n).log then append c n e) (List.rev entries);
           issue_entries c n life id entries
+      | Truncates (id, last) -> issue c n life id ~truncates:true (fun e -> e.index = last + 1)
       | Sends (after_write, packet) -> send_packet c n life asked after_write packet
       | Installs _ -> begin_install c n life
-      | Uses _ | Commits _ | Finishes _ -> ())
+      | Uses _ | Commits _ | Applies _ | Has_lease _ | Finishes _ -> ())
     effects;
-  if leads c n then confirm_own_reads c n life;
+  if leads c n then begin
+    confirm_own_reads c n life;
+    renew_lease c n;
+    Option.iter (confirm_by_lease c n) asked
+  end;
   if (node c n).role <> Follower && not (seen.seen_leader || after.is_candidate) then begin
     end_leadership c n;
     act c n StepDown

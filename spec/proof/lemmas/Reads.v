@@ -7,6 +7,22 @@ Notation reachable := (reachable all_guards founders).
 Notation leads_to := (leads_to all_guards founders).
 Notation node_step := (node_step all_guards founders).
 
+(* Let l be a log that the leader of term t has had, with all commits up to that term. The first leader after term t is
+   elected by a configuration that overlaps that of l. *)
+Lemma next_leader_overlaps H N G M t l u rival start :
+  invariant founders H N -> invariant founders G M -> extends H G -> l << leader_log G t -> complete G (S t) l ->
+  t < u -> (forall w, w < u -> t < w -> elected H w = None) -> elected H u = Some (rival, start) ->
+  overlap (config_of founders start) (config_of founders l).
+Proof.
+  intros I J X Hl Hcomplete Hu Hfirst Helected. destruct (all_elections _ _ _ I _ _ _ Helected) as [Hkept Holder _ _ _].
+  destruct (in_leader_log _ _ _ _ _ I Hkept) as [Hstart _], (in_leader_log _ _ _ _ _ J Hl) as [Hvalid Hterm].
+  assert (Hnot_later : last_term start < S t).
+  { destruct (le_lt_dec (last_term start) t); [lia|].
+    destruct (valid_has_leader _ _ _ Hstart) as (? & ? & Hearlier & _); [lia|]. now rewrite Hfirst in Hearlier. }
+  apply (configurations_overlap founders G); eauto using valid_extends, complete_knows.
+  apply (complete_knows founders G u); [assumption | lia |]. eapply leader_complete; [exact J | apply X, Helected].
+Qed.
+
 (* If a quorum of the leader's present configuration had not left term t in an earlier state, then that state had no
    leader of a later term. Otherwise the earliest such leader's voters would overlap that quorum. *)
 Lemma no_later_leader H N G M n t Q :
@@ -16,15 +32,10 @@ Lemma no_later_leader H N G M n t Q :
 Proof.
   intros I J X Hleads HQ Hfloors u. induction u as [u IH] using lt_wf_ind. intros Hu.
   destruct (elected H u) as [[rival start]|] eqn:Helected; [exfalso | reflexivity].
-  destruct (all_elections _ _ _ I _ _ _ Helected) as [Hkept Holder _ _ (Voters & Hvoters & Hvoted)].
-  destruct (in_leader_log _ _ _ _ _ I Hkept) as [Hstart _], (all_terms _ _ _ J t) as [Hvalid Hterm _].
-  assert (Hnot_later : last_term start <= t).
-  { destruct (le_lt_dec (last_term start) t); [assumption|].
-    destruct (valid_has_leader _ _ _ Hstart) as (? & ? & Hearlier & _); [lia|]. now rewrite IH in Hearlier. }
-  destruct (configurations_overlap founders G start (leader_log G t)) with (P := Voters) (Q := Q) as (j & Hvoter & Hj);
-    eauto using valid_extends.
-  - intros p m Hcommit Hp _. pose proof (prefix_term _ _ _ _ Hstart Hp). eapply commit_in_leader_log; eauto. lia.
-  - apply (complete_knows founders G u); [assumption | lia |]. eapply leader_complete; [exact J | apply X, Helected].
+  destruct (all_elections _ _ _ I _ _ _ Helected) as [_ _ _ _ (Voters & Hvoters & Hvoted)].
+  destruct (next_leader_overlaps H N G M t (leader_log G t) u rival start) with (P := Voters) (Q := Q)
+    as (j & Hvoter & Hj); auto.
+  - intros p m Hcommit Hp. eapply commit_in_leader_log; eauto. lia.
   - destruct (Hvoted j Hvoter) as [? _]. specialize (Hfloors j Hj). lia.
 Qed.
 

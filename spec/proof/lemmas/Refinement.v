@@ -193,20 +193,25 @@ Qed.
 
 (** * Actions of a leader *)
 
-(* The abstract protocol can take a step that corresponds to the node's step to y. *)
-Definition matched_by (y : node) :=
-  exists G ak' vs', abstract_step founders H N n G (abstract y ak' vs') /\ node_ok G net n y ak' vs' /\
-                    (role y = Leader -> leader_ok founders G n y).
+(* The history G has no new entry, except the one that action a appends. *)
+Definition only_appends (a : action) G := forall e, created G e ->
+  created H e \/ exists cmd c, a = Append cmd c /\ e = Build_entry (last_index (log x) + 1) (term x) cmd c.
 
-Lemma after_leader_step G y :
+(* The abstract protocol can take a step that corresponds to the node's step to y. *)
+Definition matched_by (a : action) (y : node) :=
+  exists G ak' vs', abstract_step founders H N n G (abstract y ak' vs') /\ node_ok G net n y ak' vs' /\
+                    (role y = Leader -> leader_ok founders G n y) /\ votes_sent founders G net /\ only_appends a G.
+
+Lemma after_leader_step a G y :
   leader_step founders H N n (term x) G ->
   (invariant founders G N -> sound founders G net n x ak vs -> follows G net n x ak vs y) ->
-  (role y = Leader -> leader_ok founders G n y) -> matched_by y.
+  (role y = Leader -> leader_ok founders G n y) -> only_appends a G -> matched_by a y.
 Proof.
-  intros Hstep Hfollows Hleader. pose proof (leader_step_preserves _ _ _ _ _ _ I Hstep) as J.
+  intros Hstep Hfollows Hleader Hnew. pose proof (leader_step_preserves _ _ _ _ _ _ I Hstep) as J.
   pose proof (leader_step_extends _ _ _ _ _ _ Hstep) as X. destruct related_sound as [Hok Hreplica].
   destruct (Hfollows J) as (ak' & vs' & Hlocal & Hok').
   { split; [eapply node_extends | eapply replica_extends]; eauto using incl_refl. }
+  assert (votes_sent founders G net) by (destruct Hstep; exact (all_votes_sent _ _ _ _ R)).
   exists G, ak', vs'. split; [|auto]. eapply Proceed; [eassumption|]. now rewrite (all_abstract _ _ _ _ R n).
 Qed.
 
@@ -225,7 +230,7 @@ Proof.
     unfold awaits in Hdurable. node_fields. repeat split; auto. lia.
 Qed.
 
-Lemma become_leader_matched y : node_step s n x BecomeLeader = Ok y -> matched_by y.
+Lemma become_leader_matched y : node_step s n x BecomeLeader = Ok y -> matched_by BecomeLeader y.
 Proof.
   intros Hstep. passed Hstep Hrole. passed Hstep Hquorum. finished Hstep. to_props.
   destruct related_sound as [Hok _]. pose proof (all_abstract _ _ _ _ R n) as Hn.
@@ -238,7 +243,7 @@ Proof.
     destruct (quorum_inhabited _ _ Hquorum) as [j Hj%contains_true]. split; [now apply (granted_vote j)|].
     split; [assumption|]. eexists. split; [exact Hquorum|]. intros k Hk%contains_true. now apply granted_vote. }
   destruct (electable_term_is_free _ _ _ _ I Helectable) as [Hfree _]. rewrite Hterm in Hfree.
-  exists (with_leader H n (term x) (log x)), ak, vs. split; [|split].
+  exists (with_leader H n (term x) (log x)), ak, vs. split; [|split; [|split; [|split]]].
   - replicas. apply Elect; [|assumption]. rewrite Hn at 1. replicas. now rewrite Hrole.
   - apply (node_extends H _ net); eauto using incl_refl, with_leader_extends.
     changed_clauses Hok. intros t k [? _]%Hinstall. congruence.
@@ -247,6 +252,10 @@ Proof.
     + pose proof (round_sound _ _ _ _ _ _ Hok). destruct (leaderless _ _ _ (all_terms _ _ _ I _) Hfree). lia.
     + intros p m (leader & start & Helected)%(commit_has_leader _ _ _ I) Hp. congruence.
     + intros p Hp _ Hown. pose proof (prefix_term _ _ _ _ Hvalid Hp). lia.
+  - intros t j start. abstract_fields. compare_key t (term x); [|apply R]. intros [= <- <-].
+    eexists. split; [exact Hquorum|]. intros j Hj%contains_true. now apply Hok.
+  - intros e [t He]. left. revert He. abstract_fields. compare_key t (term x); [|now exists t].
+    intros He. eexists. exact (prefix_in _ _ _ (valid_in_leader_log _ _ _ Hvalid) He).
 Qed.
 
 Lemma committed_log_prefix :
@@ -263,7 +272,8 @@ Proof.
   split; [assumption | now apply (commit_is_own _ _ _ _ Hleader)].
 Qed.
 
-Lemma append_matched cmd new_config y : node_step s n x (Append cmd new_config) = Ok y -> matched_by y.
+Lemma append_matched cmd new_config y :
+  node_step s n x (Append cmd new_config) = Ok y -> matched_by (Append cmd new_config) y.
 Proof.
   intros Hstep. passed Hstep Hrole. to_props. pose proof (log_indexed _ _ _ _ _ _ _ related_sound) as Hindexed.
   destruct (all_leaders _ _ _ _ R n Hrole) as [Hleads Hlog Hconfig Hlast_round Hknows Hown].
@@ -294,9 +304,10 @@ Proof.
     rewrite Hput, Hextended. now exists (e :: log x).
   - intros _. constructor; node_fields; abstract_fields; rewrite ?Hput, ?assign_same; auto; [congruence|].
     intros p [->|]%prefix_of_cons; [cbn [length]; lia | auto].
+  - intros e' [t He]. revert He. unfold created. abstract_fields. compare_key t (term x); [intros [<-|]|]; eauto.
 Qed.
 
-Lemma commit_matched i y : node_step s n x (Commit i) = Ok y -> matched_by y.
+Lemma commit_matched i y : node_step s n x (Commit i) = Ok y -> matched_by (Commit i) y.
 Proof.
   intros Hstep. passed Hstep Hrole. passed Hstep Hholds. passed Hstep Hquorum. finished Hstep. to_props.
   pose proof (log_indexed _ _ _ _ _ _ _ related_sound) as Hindexed.
@@ -320,9 +331,10 @@ Proof.
     + intros q Hq. apply Nat.max_case; intros Hq_length Hq_term.
       * destruct (Hown q) as [m ?]; auto. exists m. now right.
       * exists (leader_log H (term x)). left. unfold p. now rewrite <- Hq_length, up_to_length.
+  - now left.
 Qed.
 
-Lemma begin_round_matched y : node_step s n x BeginRound = Ok y -> matched_by y.
+Lemma begin_round_matched y : node_step s n x BeginRound = Ok y -> matched_by BeginRound y.
 Proof.
   intros Hstep. passed Hstep Hrole. finished Hstep. to_props.
   destruct (all_leaders _ _ _ _ R n Hrole) as [Hleads Hlog Hconfig Hlast_round Hknows Hown]. eapply after_leader_step.
@@ -330,14 +342,15 @@ Proof.
   - intros _ [Hok _]. exists ak, vs. split; [apply Stay|]. changed_clauses Hok. abstract_fields. rewrite assign_same.
     lia.
   - intros _. constructor; node_fields; abstract_fields; rewrite ?assign_same; auto.
+  - now left.
 Qed.
 
-Lemma node_step_matched a y : node_step s n x a = Ok y -> matched_by y.
+Lemma node_step_matched a y : node_step s n x a = Ok y -> matched_by a y.
 Proof.
   intros Hstep. destruct (changes_history a) eqn:Hkind.
   - destruct a; try discriminate Hkind;
       eauto using become_leader_matched, append_matched, commit_matched, begin_round_matched.
-  - apply (after_leader_step H); eauto using Idle, quiet_action_follows, quiet_action_keeps_leader.
+  - apply (after_leader_step a H); eauto using Idle, quiet_action_follows, quiet_action_keeps_leader. now left.
 Qed.
 
 (* A step of node n leaves the terms of other leaders alone. *)
@@ -379,13 +392,15 @@ Proof.
 Qed.
 
 Theorem step_refines s H N n a z :
-  related s H N -> step s n a = Ok z -> exists G y, abstract_step founders H N n G y /\ related z G (assign N n y).
+  related s H N -> step s n a = Ok z ->
+  exists G y, abstract_step founders H N n G y /\ only_appends s H n a G /\ related z G (assign N n y).
 Proof.
   intros R (y & Hstep & Hget & Hgrows & Hnew & _)%step_inversion.
-  destruct (node_step_matched s H N n R a y Hstep) as (G & ak & vs & Habstract & Hok & Hleader).
+  destruct (node_step_matched s H N n R a y Hstep) as (G & ak & vs & Habstract & Hok & Hleader & Hvotes & Happends).
   destruct (abstract_step_preserves _ _ _ _ _ _ (abstract_invariant _ _ _ _ R) Habstract) as (J & X & _).
-  exists G, (abstract y ak vs). split; [assumption|].
-  constructor; [assumption | ..]; intros j; rewrite Hget; destruct (Nat.eqb_spec n j) as [<-|Hother];
+  exists G, (abstract y ak vs). do 2 (split; [assumption|]). constructor; [assumption | ..].
+  4: { intros t j start (Q & ? & ?)%Hvotes. eauto. }
+  all: intros j; rewrite Hget; destruct (Nat.eqb_spec n j) as [<-|Hother];
     rewrite ?assign_same, ?assign_other by auto; auto.
   - apply R.
   - eapply node_extends; eauto. intros m [| ->]%Hnew _; [auto|]. apply transmitted in Hstep as [-> ?]. auto.
@@ -396,7 +411,7 @@ Qed.
 
 Lemma initial_related : related initial empty_history (fun _ => empty_replica).
 Proof.
-  constructor; [apply initial_invariant | reflexivity | | discriminate].
+  constructor; [apply initial_invariant | reflexivity | | discriminate..].
   intros n. constructor; cbn; auto using empty_backed, prefix_with_zero; try easy.
   - now intros b c [<-|[<-|[]]].
   - apply prefix_with_zero. now left.
@@ -405,17 +420,18 @@ Qed.
 (* The abstract state (G, M) comes after (H, N). *)
 Definition later H (N : nat -> replica) G M := extends H G /\ forall j, evolves (N j) (M j).
 
-Lemma later_step s H N n a z : related s H N -> step s n a = Ok z -> exists G M, related z G M /\ later H N G M.
+Lemma later_step s H N n a z :
+  related s H N -> step s n a = Ok z -> exists G M, related z G M /\ only_appends s H n a G /\ later H N G M.
 Proof.
-  intros R Hstep. destruct (step_refines _ _ _ _ _ _ R Hstep) as (G & y & Habstract & R').
+  intros R Hstep. destruct (step_refines _ _ _ _ _ _ R Hstep) as (G & y & Habstract & Happends & R').
   destruct (abstract_step_preserves _ _ _ _ _ _ (abstract_invariant _ _ _ _ R) Habstract) as (_ & X & Hevolves).
-  exists G, (assign N n y). split; [|split]; auto using evolves_assign.
+  exists G, (assign N n y). unfold later. auto using evolves_assign.
 Qed.
 
 Lemma run_refines s H N z : related s H N -> leads_to s z -> exists G M, related z G M /\ later H N G M.
 Proof.
   intros R. induction 1 as [|y n a z _ (G & M & Ry & X & Hevolves) Hstep]; [exists H, N; unfold later; auto|].
-  destruct (later_step _ _ _ _ _ _ Ry Hstep) as (F & L & Rz & X' & Hevolves').
+  destruct (later_step _ _ _ _ _ _ Ry Hstep) as (F & L & Rz & _ & X' & Hevolves').
   exists F, L. unfold later. eauto using extends_trans, evolves_trans.
 Qed.
 

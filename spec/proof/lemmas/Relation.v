@@ -129,11 +129,20 @@ Record leader_ok founders (H : history) (n : nat) (x : node) := {
   commit_is_own : forall p, p << log x -> length p = commit x -> last_term p = term x ->
     exists m, In (p, m) (commits H) }.
 
+(* The votes that elected each leader are in the network. *)
+Definition votes_sent founders (H : history) (net : list message) :=
+  forall t n start, elected H t = Some (n, start) ->
+  exists Q, quorum (config_of founders start) Q = true /\ forall j, Q j = true -> In (Build_message j t (Vote n)) net.
+
+(* Some leader has appended the entry e. *)
+Definition created (H : history) (e : entry) := exists t, In e (leader_log H t).
+
 Record related founders (s : state) (H : history) (N : nat -> replica) := {
   abstract_invariant : invariant founders H N;
   all_abstract : forall n, N n = abstract (get s n) (acks (N n)) (votes (N n));
   all_nodes : forall n, node_ok H (network s) n (get s n) (acks (N n)) (votes (N n));
-  all_leaders : forall n, role (get s n) = Leader -> leader_ok founders H n (get s n) }.
+  all_leaders : forall n, role (get s n) = Leader -> leader_ok founders H n (get s n);
+  all_votes_sent : votes_sent founders H (network s) }.
 
 (** * Monotonicity *)
 

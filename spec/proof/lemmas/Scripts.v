@@ -72,9 +72,9 @@ Inductive violation :=
 | TwoLeaders (i j : nat) | LogsDiffer (i j k t : nat) | LeaderLacksCommit (i j : nat) | CommitsDiffer (i j : nat)
 | StaleRead (i : nat).
 
-Definition is_prefix (a b : entries) := skipn (length b - length a) b == a.
+Definition is_prefix {A} `{Comparable A} (a b : list A) := skipn (length b - length a) b == a.
 
-Lemma not_prefix a b : is_prefix a b = false -> ~ a << b.
+Lemma not_prefix {A} `{Comparable A} (a b : list A) : is_prefix a b = false -> ~ a << b.
 Proof.
   unfold is_prefix. intros Hdiffers [newer ->]. to_props. apply Hdiffers.
   now rewrite app_length, Nat.add_sub, skipn_app, skipn_all, Nat.sub_diag.
@@ -113,7 +113,7 @@ Proof.
   intros Hs Hz Hshows Hproperty. destruct v as [i j|i j k t|i j|i j|i]; cbn [shows property_of] in *; to_props.
   - assert (i = j) by now apply (Hproperty s z). contradiction.
   - assert (up_to k (log (get s i)) = up_to k (log (get z j))) by now apply (Hproperty s z i j k t). contradiction.
-  - eapply not_prefix; eauto.
+  - eapply (@not_prefix entry); eauto.
   - destruct (Hproperty s z i j Hs Hz) as [Hprefix|Hprefix]; revert Hprefix; now apply not_prefix.
   - apply existsb_exists in Hshows as (m & Hm & Hstale).
     destruct (content m) as [| | | | | | |id read_index r] eqn:Hcontent; try discriminate. to_props.
