@@ -64,7 +64,7 @@ check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' pr
 
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace
-check 'seeds' ./run prove --seeds=100 --start-seed=1
+check 'fresh seeds' ./run prove --seeds=100
 check 'recordings of a real cluster' ./run prove tests/recording/kept/outages?.recording
 check 'random logs of sessions' ./run prove --seeds=200 --stack=sessions --start-seed=1
 check 'walks over the specification' ./run prove --seeds=200 --stack=spec --start-seed=1
