@@ -221,6 +221,11 @@ void DrawServices(Choices& choices, Scenario& scenario) {
   }
   scenario.safety_micros = choices.Between(2'000'000, 6'000'000);
   scenario.think_time_max_micros = choices.Between(20'000, 120'000);
+  // Some runs are short and busy instead, so that calls overlap and follow each other within a message's delay.
+  if (choices.Below(3) == 2) {
+    scenario.safety_micros /= 3;
+    scenario.think_time_max_micros /= 20;
+  }
   scenario.request_timeout_micros = std::max<int64_t>(scenario.request_timeout_micros, 100'000);
   scenario.liveness_bound_micros += 12'000'000;
   static constexpr uint64_t kUnsent[] = {1, 300, 4 << 20, 4 << 20};

@@ -121,6 +121,9 @@ void CarelessClients::Check(const Call& call, const runtime::RpcStatus& status) 
     if (!call.responses.empty()) Fail("PermissionsEnforced", call, "it succeeds");
     if (Is(status, kvsm::Error::kPermissionDenied)) context_.Reach(Goal::kGeneratedCallDenied);
   }
+  if (status.ok() && call.method.name() == "LeaseKeepAlive" && call.responses.size() != call.requests.size()) {
+    Fail("WellFormedResponses", call, absl::StrCat("the stream ends well after ", call.responses.size(), " responses"));
+  }
   for (const auto& response : call.responses) CheckPart(call, *response);
 }
 

@@ -34,8 +34,9 @@ struct Context : StackContext {
   // its own, so any Raft message between it and that group violates GroupIsolation.
   std::deque<GroupRecord> stranger_records;
   std::map<std::pair<GroupId, uint32_t>, GroupRecord*> strangers;  // The key is the group's id and the server.
-  ServerSet damaged = 0;  // These servers run on files that an operator has mishandled, and will put back.
-  ServerSet once_damaged = 0;
+  ServerSet damaged = 0;          // These servers run on files that an operator has mishandled, and will put back.
+  ServerSet once_damaged = 0;     // These servers have done so at some time.
+  bool is_calm = false;           // The faults and their effects have ended.
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
   // If false, replicas' steps are no longer checked. It becomes false once a process has been restarted on an outdated
   // copy of its disk, because that breaks the assumptions of Raft.

@@ -47,8 +47,10 @@ client::ObjectCaller::Source ObjectRequests::MakeSource(const std::shared_ptr<Op
     if (behaviour == 31) return filled(absl::InternalError("the source has failed"));
     const size_t count = bytes.copy(buffer.data(), buffer.size(), *offset);
     *offset += count;
-    if (behaviour < 24) return filled(count);
-    const int64_t delay = behaviour == 30 ? context_.tuning.objects.upload_timeout_micros * 3 / 2 : 100;
+    if (behaviour < 24 && !context_.is_calm) return filled(count);
+    // Without faults the source is slow but steady, so its upload must not expire, however long it takes.
+    const int64_t timeout = context_.tuning.objects.upload_timeout_micros;
+    const int64_t delay = context_.is_calm ? timeout / 4 : behaviour == 30 ? timeout * 3 / 2 : 100;
     operation->timer().Set(delay, [filled = std::move(filled), count] { filled(count); });
   };
 }
@@ -75,6 +77,9 @@ void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& re
     if (result.object.length > context_.tuning.object_client.chunk_bytes) context_.Reach(Goal::kUploadCommitted);
   }
   if (absl::IsDataLoss(result.status)) context_.Fail("ObjectIntact", group, kNoNode, result.status.ToString());
+  if (context_.is_calm && absl::IsAborted(result.status) && world_.checks.liveness) {
+    context_.Fail("Liveness", group, kNoNode, "without faults, a steady upload fails: " + result.status.ToString());
+  }
   if (absl::IsAborted(result.status)) context_.Reach(Goal::kUploadExpired);
   if (absl::IsCancelled(result.status) && !deletes) context_.Reach(Goal::kUploadAbandoned);
   if (absl::IsResourceExhausted(result.status) && context_.has_fault(Fault::kDiskFull)) {

@@ -122,7 +122,10 @@ bool Operator::DestroyGroup() {
       for (auto& [id, replica] : group.replicas) replica.is_removed = replica.is_removed || id.number == server;
     });
   }
-  procedure->Do([this] { context_.Reach(Goal::kGroupDestroyed); });
+  procedure->Do([this, procedure] {
+    context_.Reach(Goal::kGroupDestroyed);
+    for (uint64_t count = world_.choices.Below(2 * hosts_.size()); count > 0; --count) ReuseDestroyedId(*procedure);
+  });
   return true;
 }
 

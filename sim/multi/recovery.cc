@@ -157,11 +157,13 @@ bool Recovery::ServeWithoutServer() {
 
 bool Recovery::ServeUnderLoad() {
   const uint64_t unknown = world_.counters.operations_unknown;
+  context_.is_calm = true;
   workload_.StartPatiently();
   steps_.Sleep(kLoadTimeouts * context_.election_micros());
   steps_.Do([this] { workload_.Stop(); });
   Await("all replicas catch up with the load", [this] { return FindUnsettled(); });
   if (!Finish("Liveness")) return false;
+  context_.is_calm = false;
   if (world_.counters.operations_unknown != unknown && world_.checks.liveness) {
     world_.Fail("OutcomeKnown", kNoNode, "without faults, the outcome of a write is unknown");
   }

@@ -14,8 +14,8 @@ namespace lockstep::sim {
 template <typename Request>
 Request GeneratedClients::Draw(uint32_t number) {
   Vocabulary vocabulary{.revision = calls_.revision(number),
-                        .keys = {"x0", "x1", "x2", "x", "xc50"},
-                        .range_ends = {"y", "x1", "x2", "xc7"},
+                        .keys = {"x0", "x1", "x2", "x", "x1", "x", "xc50"},
+                        .range_ends = {"y", "y", "x1", "x2", "xc7", std::string(1, '\0')},
                         .names = {kGuestsRole},
                         .ids = {-2}};
   for (const auto& [id, life] : judge_.ledger().leases()) {

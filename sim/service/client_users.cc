@@ -77,8 +77,8 @@ void UserClients::ChangeUsers(uint32_t number) {
         etcdserverpb::AuthRoleGrantPermissionRequest grant;
         grant.set_name(kGuestsRole);
         const uint64_t type = choices.Below(6);
-        grant.mutable_perm()->set_permtype(type == 0  ? authpb::Permission::WRITE
-                                           : type < 3 ? authpb::Permission::READ
+        grant.mutable_perm()->set_permtype(type < 2   ? authpb::Permission::WRITE
+                                           : type < 4 ? authpb::Permission::READ
                                                       : authpb::Permission::READWRITE);
         grant.mutable_perm()->set_key(key);
         grant.mutable_perm()->set_range_end(end);
@@ -98,7 +98,7 @@ void UserClients::ChangeUsers(uint32_t number) {
   calls_.Call(number, server, method, request, calls_.TimeoutMicros(),
               [this, number, server, step = users_made_](const CallOutcome& outcome) {
                 const bool is_done = outcome.end == CallEnd::kOk || outcome.end == CallEnd::kError;
-                if (is_done && step == users_made_ && step < 6) ++users_made_;
+                if (is_done && step == users_made_ && step < kSetupSteps) ++users_made_;
                 if (is_done && step == 5) judge_.Reached(ServiceGoal::kUsersEnabled);
                 calls_.Close(number, outcome, server);
               });

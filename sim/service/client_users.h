@@ -27,6 +27,7 @@ class UserClients {
       : world_(world), connections_(connections), judge_(judge), calls_(calls), watches_(world.scenario.clients) {}
 
   void ChangeUsers(uint32_t number);
+  bool is_set_up() const { return users_made_ == kSetupSteps; }
   void VisitAsGuest(uint32_t number);
   // Logs in as the guest user if the client has no auth token. Otherwise, puts a key using that token.
   void WriteAsGuest(uint32_t number);
@@ -34,6 +35,8 @@ class UserClients {
   void Stop(uint32_t number);
 
  private:
+  static constexpr size_t kSetupSteps = 6;
+
   struct Login {
     std::string token;
     size_t position = 0;  // The log had this many commands when the token arrived.

@@ -44,9 +44,9 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
       {20, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/false); }},
       {0, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/true); }, 0,
-       [](const Habits& habits) { return habits.has_users ? 40U : 0U; }},
+       [](const Habits& habits) { return habits.has_users ? 60U : 0U; }},
       {0, [](C& c, uint32_t n) { c.generated_.ChangePermission(n); }, 0,
-       [](const Habits& habits) { return habits.has_users ? 10U : 0U; }},
+       [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
   };
   return acts;
 }
@@ -74,6 +74,10 @@ void ServiceClients::Begin() {
     const uint32_t drawn = kind == 0 ? 0 : act.usual * static_cast<uint32_t>(kind);
     weights_.push_back(drawn + act.least + (act.wanted == nullptr ? 0 : act.wanted(habits_)));
   }
+  for (uint64_t favourites = world_.choices.Below(4); favourites > 0; --favourites) {
+    uint32_t& weight = weights_[world_.choices.Below(weights_.size())];
+    if (weight != 0) weight += 60;
+  }
   for (uint32_t i = 0; i < world_.scenario.clients; ++i) {
     QueuedEvent event;
     event.kind = EventKind::kInvoke;
@@ -87,6 +91,7 @@ void ServiceClients::Invoke(uint32_t number) {
   if (calls_.wants_room() && (calls_.is_healed() || world_.choices.Below(6) == 0)) return space_.MakeRoom(number);
   // Once healed, a write must succeed: so it is writes that are tried.
   if (calls_.is_healed()) return keys_.Put(number, false);
+  if (habits_.has_users && !users_.is_set_up() && world_.choices.Below(2) != 0) return users_.ChangeUsers(number);
   uint32_t sum = 0;
   for (const uint32_t weight : weights_) sum += weight;
   uint64_t draw = world_.choices.Below(sum);

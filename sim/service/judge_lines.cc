@@ -56,21 +56,26 @@ void Judge::FoundLeader(const Asked& asked, const std::string& name, const etcds
 void Judge::ObservedLeader(const std::string& name, const mvccpb::KeyValue& leader, int64_t& from) {
   Reached(ServiceGoal::kObserved);
   const std::string prefix = name + "/";
+  // After its first leader, an observer hears of every change of the leader, once, unless a compaction intervenes.
+  const auto known =
+      from > std::max<int64_t>(0, ledger_.compact_revision()) ? ledger_.FirstCreated(prefix, from) : std::nullopt;
   // Only changes below the prefix make another one first.
   for (int64_t at = std::max<int64_t>(from, 1);;) {
     const auto first = ledger_.FirstCreated(prefix, at);
-    if (first.has_value() && first->key == leader.key() && first->mod == leader.mod_revision() &&
+    const bool is_news = first.has_value() && first != known;
+    if (is_news && first->key == leader.key() && first->mod == leader.mod_revision() &&
         first->value == leader.value()) {
       from = at;
       return;
     }
+    if (is_news && known.has_value()) break;
     size_t next = ledger_.ChangesFrom(at + 1);
     while (next < ledger_.changes().size() && !ledger_.changes()[next].key.starts_with(prefix)) ++next;
     if (next == ledger_.changes().size()) break;
     at = ledger_.changes()[next].mod;
   }
   Fail("LogOrderProp", absl::StrCat("an observer of ", name, " heard of ", leader.ShortDebugString(),
-                                    ", who has not led since revision ", from));
+                                    ", who is not the next leader after revision ", from));
 }
 
 void Judge::Proclaimed(const Asked& asked, const Held& held, const std::string& value, int64_t revision) {

@@ -26,7 +26,7 @@ class FieldDrawer {
   void Fill(google::protobuf::Message& message, int depth) {
     const google::protobuf::Descriptor& type = *message.GetDescriptor();
     // A message with many options is seldom valid, so most have few.
-    const uint64_t odds = OneOf<uint64_t>({8, 3, 2});
+    const uint64_t odds = type.field_count() <= 3 ? 2 : OneOf<uint64_t>({8, 3, 2});
     for (int i = 0; i < type.field_count(); ++i) {
       const FieldDescriptor& field = *type.field(i);
       if (field.message_type() != nullptr && depth == kDepthMax) continue;

@@ -19,7 +19,8 @@ RandomClient::RandomClient(Context& context, uint32_t number, RequestGenerator& 
 
 void RandomClient::Think() {
   // Some bursts of requests follow each other closely, so that several batches of one session's writes are in flight.
-  const int64_t micros_max = context_.OneIn(3) ? context_.world.scenario.network_delay_max_micros : think_micros_max_;
+  const bool hurries = burst_max_ == 1 ? !context_.OneIn(6) : context_.OneIn(3);
+  const int64_t micros_max = hurries ? context_.world.scenario.network_delay_max_micros : think_micros_max_;
   timer_.Set(context_.world.choices.Between(100, 100 + micros_max), [this] {
     Think();
     if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax) Act();

@@ -1,6 +1,9 @@
 #include "sim/zookeeper/request_generator.h"
 
+#include <algorithm>
+#include <array>
 #include <iterator>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -13,25 +16,45 @@ using znodes::OpCode;
 using znodes::Operation;
 
 constexpr znodes::Id kAnyone{"world", "anyone"};
+// These are the relative frequencies of the cases in Draw.
+constexpr auto kWeights = std::to_array<uint64_t>({11, 11, 2, 3, 1, 3, 1, 1});
 
 }  // namespace
 
 std::vector<znodes::Acl> OpenAcl() { return {{znodes::kPermitAll, kAnyone}}; }
+
+RequestGenerator::RequestGenerator(Context& context)
+    : context_(context),
+      choices_(context.world.choices),
+      favourite_(choices_.Below(kWeights.size())),
+      acl_odds_(context.Pick({5, 2})) {}
 
 std::string_view RequestGenerator::Keep(std::string text) { return strings_.emplace_back(std::move(text)); }
 
 znodes::Request RequestGenerator::Draw(const znodes::model::Model& tree) {
   tree_ = &tree;
   strings_.clear();
-  const uint64_t kind = choices_.Below(32);
-  if (kind < 11) return {DrawRead()};
-  if (kind < 22) return {DrawWrite()};
-  if (kind < 24) return {DrawWatchChange()};
-  if (kind < 26) return DrawMulti(OpCode::kMulti);
-  if (kind < 27) return DrawMulti(OpCode::kMultiRead);
-  if (kind < 30) return {{.op = OpCode::kSync, .path = "/a"}};
-  if (kind < 31) return {{.op = OpCode::kSetAcl, .path = DrawPath(), .acl = DrawAcl(), .version = DrawVersion()}};
-  return {{.op = context_.Pick({OpCode::kPing, OpCode::kWhoAmI})}};
+  uint64_t kind = 0;
+  for (uint64_t draw = choices_.Below(std::reduce(kWeights.begin(), kWeights.end())); draw >= kWeights[kind];)
+    draw -= kWeights[kind++];
+  switch (context_.OneIn(3) ? favourite_ : kind) {
+    case 0:
+      return {DrawRead()};
+    case 1:
+      return {DrawWrite()};
+    case 2:
+      return {DrawWatchChange()};
+    case 3:
+      return DrawMulti(OpCode::kMulti);
+    case 4:
+      return DrawMulti(OpCode::kMultiRead);
+    case 5:
+      return {{.op = OpCode::kSync, .path = "/a"}};
+    case 6:
+      return {{.op = OpCode::kSetAcl, .path = DrawPath(), .acl = DrawAcl(), .version = DrawVersion()}};
+    default:
+      return {{.op = context_.Pick({OpCode::kPing, OpCode::kWhoAmI})}};
+  }
 }
 
 znodes::Request RequestGenerator::DrawMulti(OpCode op) {
@@ -43,7 +66,14 @@ znodes::Request RequestGenerator::DrawMulti(OpCode op) {
     } else if (context_.OneIn(6)) {
       multi.steps.push_back({.op = OpCode::kCheck, .path = DrawPath(), .version = DrawVersion()});
     } else {
-      multi.steps.push_back(DrawWrite());
+      // Most steps suit the tree, because a multi ends at its first error.
+      Operation step = DrawWrite();
+      const auto suits = [&] {
+        const bool is_touched = std::ranges::count(multi.steps, step.path, &Operation::path) != 0;
+        return is_touched || tree_->nodes().contains(std::string(step.path)) == step.acl.empty();
+      };
+      for (int attempt = 0; attempt < 3 && !suits(); ++attempt) step = DrawWrite();
+      multi.steps.push_back(std::move(step));
     }
   }
   return multi;
@@ -93,14 +123,26 @@ Operation RequestGenerator::DrawWatchChange() {
   return {.op = op, .path = context_.Pick({"/a", "/a", "/b", "/a/x", "/"}), .mode = mode};
 }
 
+// Half of the paths are the previous one, its parent or its child, so that an operation depends on the one before it.
 std::string_view RequestGenerator::DrawPath() {
+  const size_t slash = last_path_.rfind('/');
+  const uint64_t relation = last_path_.starts_with("/a") || last_path_.starts_with("/b") ? choices_.Below(4) : 0;
+  if (relation < 2) {
+    last_path_ = DrawAnyPath();
+  } else if (relation == 3) {
+    last_path_ = slash == 0 ? last_path_ + "/x" : last_path_.substr(0, slash);
+  }
+  return Keep(last_path_);
+}
+
+std::string RequestGenerator::DrawAnyPath() {
   if (context_.OneIn(3)) {
     const auto& nodes = tree_->nodes();
     const std::string& path = std::next(nodes.begin(), static_cast<int64_t>(choices_.Below(nodes.size())))->first;
-    if (path != "/" && !path.starts_with("/zookeeper") && !path.starts_with(kLockPath)) return Keep(path);
+    if (path != "/" && !path.starts_with("/zookeeper") && !path.starts_with(kLockPath)) return path;
   }
   if (context_.OneIn(64)) return context_.Pick({"a", "/a//x", "/a/.", "/zookeeper"});
-  return context_.Pick({"/a", "/a", "/a", "/b", "/b", "/a/x", "/a/x", "/a/y", "/b/x", "/a/x/z"});
+  return context_.Pick({"/a", "/a", "/a", "/b", "/b", "/a/x", "/a/x", "/a/y", "/b/x", "/a/x/z", "/ab", "/a/xy"});
 }
 
 std::optional<std::string_view> RequestGenerator::DrawData() {
@@ -109,7 +151,7 @@ std::optional<std::string_view> RequestGenerator::DrawData() {
 }
 
 std::vector<znodes::Acl> RequestGenerator::DrawAcl() {
-  if (!context_.OneIn(5)) return OpenAcl();
+  if (!context_.OneIn(acl_odds_)) return OpenAcl();
   std::vector<znodes::Acl> acl;
   for (uint64_t count = 1 + choices_.Below(3); count > 0; --count) {
     const int32_t permissions =

@@ -24,7 +24,7 @@ std::vector<znodes::Acl> OpenAcl();
 class RequestGenerator {
  public:
   // `context` outlives this object.
-  explicit RequestGenerator(Context& context) : context_(context), choices_(context.world.choices) {}
+  explicit RequestGenerator(Context& context);
 
   // Draws a request, taking some paths from `tree`. The strings of the result are valid until the next call.
   znodes::Request Draw(const znodes::model::Model& tree);
@@ -36,6 +36,7 @@ class RequestGenerator {
   znodes::Operation DrawWatchChange();
   znodes::Request DrawMulti(znodes::OpCode op);
   std::string_view DrawPath();
+  std::string DrawAnyPath();
   std::optional<std::string_view> DrawData();
   std::vector<znodes::Acl> DrawAcl();
   int32_t DrawVersion();
@@ -43,6 +44,9 @@ class RequestGenerator {
 
   Context& context_;
   Choices& choices_;
+  const uint64_t favourite_;  // A run draws this kind of request far more often than the others.
+  const uint64_t acl_odds_;
+  std::string last_path_ = "/a";
   std::deque<std::string> strings_;
   const znodes::model::Model* tree_ = nullptr;
   uint64_t values_ = 0;
