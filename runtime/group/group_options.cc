@@ -14,6 +14,9 @@ absl::Status CheckTimeouts(const GroupOptions& options) {
   if (options.driver.election_timeout_micros < 2 * options.driver.heartbeat_micros) {
     return Invalid("`driver.election_timeout_micros` must be at least two heartbeat intervals");
   }
+  if (options.driver.core.lease_micros >= options.driver.election_timeout_micros) {
+    return Invalid("`driver.core.lease_micros` must be shorter than the election timeout, or lease reads can be stale");
+  }
   if (options.driver.election_spread_percent < 1 || options.driver.election_spread_percent > 1000) {
     return Invalid("`driver.election_spread_percent` is not within 1 to 1000");
   }

@@ -460,6 +460,7 @@ TEST(NodeOptionsTest, WhatNoNodeCanRunWithIsRefused) {
   refused([](NodeOptions& o) { o.driver.heartbeat_micros = 0; }, "heartbeat");
   refused([](NodeOptions& o) { o.driver.election_timeout_micros = 60'000; }, "election_timeout");
   refused([](NodeOptions& o) { o.driver.election_spread_percent = 0; }, "election_spread_percent");
+  refused([](NodeOptions& o) { o.driver.core.lease_micros = o.driver.election_timeout_micros; }, "lease_micros");
   refused([](NodeOptions& o) { o.founding = Configuration{}; }, "`founding`");
   refused([](NodeOptions& o) { o.listen_address = "127.0.0.1:97600"; }, "`listen_address`");
   refused([](NodeOptions& o) { o.announced_address = "host:0"; }, "`announced_address`");
