@@ -187,6 +187,8 @@ class Group final : public Consensus {
   // The next two methods query and restrict the peers' application versions during a rolling upgrade; see Peers.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return transport_->ApplicationVersionOf(peer); }
   void RequireApplicationVersion(uint32_t minimum) { transport_->RequireApplicationVersion(minimum); }
+  // Calls Peers::FilterMessages. Requires: the group has started, and does not share its transport.
+  void FilterMessages(std::function<bool(const Envelope&)> may_send) { peers_->FilterMessages(std::move(may_send)); }
   // The next two methods let the application exchange its own unreplicated messages with peers; see Peers.
   void SetNoteReceiver(Peers::ReceiveNote receive) {
     transport_->SetNoteReceiver(options_.group, Topic::kApplication, std::move(receive));

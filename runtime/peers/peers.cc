@@ -266,6 +266,7 @@ void Peers::Send(Envelope envelope) {
   const NodeId dest = envelope.message.dest;
   const auto at = peers_.find(dest);
   if (at == peers_.end()) return LoseContact(dest);
+  if (may_send_ != nullptr && !may_send_(envelope)) return;
   if (NoticesTo(dest, *at->second).Hold(envelope)) return;
   const Channel channel =
       std::holds_alternative<InstallSnapshot>(envelope.message.body) ? Channel::kSnapshots : Channel::kMessages;

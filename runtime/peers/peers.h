@@ -138,6 +138,8 @@ class Peers final : public GroupTransport {
   // Closes and refuses all connections with peers whose application version is below `minimum`. Must not be called from
   // a callback of this object.
   void RequireApplicationVersion(uint32_t minimum) override;
+  // Drops the Raft messages for which `may_send` returns false. Null lets all pass.
+  void FilterMessages(std::function<bool(const Envelope&)> may_send) { may_send_ = std::move(may_send); }
 
   void Send(Envelope envelope) override;
 
@@ -189,6 +191,7 @@ class Peers final : public GroupTransport {
   std::map<uint64_t, std::unique_ptr<Incoming>> incoming_;  // By a number of their own.
   uint64_t next_incoming_ = 1;
   uint32_t application_version_min_ = 0;
+  std::function<bool(const Envelope&)> may_send_;
 };
 
 }  // namespace lockstep::runtime

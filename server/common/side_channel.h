@@ -3,12 +3,15 @@
 #define LOCKSTEP_SERVER_COMMON_SIDE_CHANNEL_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
 #include "core/types.h"
 
 namespace lockstep::runtime {
+
+struct Envelope;
 
 // Messages may be lost, delayed or reordered, but are never duplicated.
 class SideChannel {
@@ -19,6 +22,8 @@ class SideChannel {
   virtual std::optional<uint32_t> VersionOf(NodeId /*peer*/) const { return std::nullopt; }
   // Blocks all traffic, including Raft messages, to and from peers that do not support cluster version `version`.
   virtual void RequireVersion(uint32_t /*version*/) {}
+  // Drops the Raft messages for which `may_send` returns false. Null lets all pass.
+  virtual void FilterMessages(const std::function<bool(const Envelope&)>& /*may_send*/) {}
 };
 
 }  // namespace lockstep::runtime

@@ -98,6 +98,9 @@ class Daemon final : private SideChannel {
   void RequireVersion(uint32_t version) override {
     if (node_ != nullptr) node_->RequireApplicationVersion(version);
   }
+  void FilterMessages(const std::function<bool(const Envelope&)>& may_send) override {
+    if (node_ != nullptr) node_->FilterMessages(may_send);
+  }
 
   MemberEnvironment& env_;
   const std::unique_ptr<MemberData> data_;

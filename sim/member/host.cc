@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/state.h"
 #include "server/member/daemon.h"
@@ -56,6 +57,7 @@ Host::~Host() { Retire(); }
 void Host::Retire() {
   cluster_ = nullptr;
   damage_.reset();
+  unopened_tables_.clear();
   if (process_ != nullptr) Crash();
   CancelStart();
   ++generation_;
@@ -176,6 +178,7 @@ void Host::OnStarted() {
   if (damage_.has_value()) {
     if (must_refuse_damage_) return Fail("ForeignCopyRefused", "the member has started" + after);
     context_.Reach(Goal::kDamageTolerated);
+    if (damage_->path().ends_with(".sst")) unopened_tables_.push_back(*std::move(damage_));
     damage_.reset();
   }
   if (expectation_ == Expectation::kRefusal) return;
@@ -233,6 +236,8 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
+  } else if (!unopened_tables_.empty() && (absl::IsDataLoss(why) || absl::StrContains(why.message(), "Corruption"))) {
+    has_refused_table_ = true;
   } else if (!process_->IsInjectedIoError(why)) {
     Fail("UnexpectedExit", why.ToString());
   }
@@ -298,6 +303,9 @@ bool Host::OnEnded(bool has_crashed) {
     if (damage_->fault() != Fault::kLostFile) Erase(*disk_, damage_->path());
     damage_->Undo(*disk_);
     damage_.reset();
+  }
+  if (std::exchange(has_refused_table_, false)) {
+    for (const Damage& table : std::exchange(unopened_tables_, {})) table.Undo(*disk_);
   }
   return !has_exited_as_expected_;
 }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "core/state.h"
@@ -149,6 +150,9 @@ class Host final : public Supervisor {
   RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
+  // RocksDB checks a table file when it first opens it, so a member may refuse these after its start.
+  std::vector<Damage> unopened_tables_;
+  bool has_refused_table_ = false;
   bool must_refuse_damage_ = false;
   int failed_starts_ = 0;  // Counts the starts that have failed since `damage_` was applied.
   Expectation expectation_ = Expectation::kNone;

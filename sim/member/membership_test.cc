@@ -10,6 +10,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
+#include "kvsm/cluster_version.h"
 #include "kvsm/machine.h"
 #include "server/member/daemon.h"
 #include "server/member/member_file.h"
@@ -92,6 +93,25 @@ bool HasStoredAddress(const Host& host, uint32_t member) {
 }
 
 size_t CountVoters(const Host& host) { return host.state()->configuration().voters.size(); }
+
+// The first member cannot commit after its restart, so it never learns the cluster version from its log.
+TEST(MembershipTest, ARestartedLeaderSendsAnOlderReleaseNothingThatItWouldSkip) {
+  QuietCluster cluster(1);
+  Host& first = cluster.host(1);
+  Host& second = cluster.host(2);
+  ASSERT_TRUE(cluster.RunUntil([&] { return first.store()->cluster_version() == kvsm::kClusterVersionMax; }));
+  const Index raised_at = first.state()->log.last_index();
+  cluster.AddVoter(2);
+  ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(first) == 2; }));
+  second.Install(*first.cluster(), {.initial_cluster = {1, 2}, .joins = true, .is_old_release = true});
+  ASSERT_TRUE(cluster.RunUntil([&] { return second.state() != nullptr; }));
+  first.Shutdown();
+  EXPECT_FALSE(
+      cluster.RunUntil([&] { return second.state() != nullptr && second.state()->log.last_index() >= raised_at; }));
+  second.command_line().is_old_release = false;
+  second.Crash();
+  EXPECT_TRUE(cluster.RunUntil([&] { return second.is_ready(); }));
+}
 
 // A single member adds a second voter. If the first member restarted with the new configuration but without the new
 // voter's address, that voter could never join.

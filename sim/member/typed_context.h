@@ -55,7 +55,8 @@ struct TypedContext {
     return [=, this](kv::Result<T> result) {
       if (is_dead()) return;
       Require(!std::exchange(*has_ended, true), "DeadlineKept", std::string(what) + " has ended twice");
-      Require(!absl::IsInternal(result.status()) && !absl::IsDataLoss(result.status()), "WellFormedResponses",
+      const bool is_corrupt = absl::IsDataLoss(result.status()) && !context.clients_raise_alarms;
+      Require(!absl::IsInternal(result.status()) && !is_corrupt, "WellFormedResponses",
               std::string(what) + " fails with " + result.status().ToString());
       if (done != nullptr) done(std::move(result));
     };

@@ -104,7 +104,7 @@ absl::Status SimulatedProcess::FailWrite(const std::string& path) {
 bool SimulatedProcess::IsInjectedIoError(const absl::Status& status) const {
   if (absl::StrContains(status.message(), "Input/output error")) return has_had_failed_write_;
   return has_had_damaged_read_ && (absl::IsDataLoss(status) || absl::StrContains(status.message(), "Corruption") ||
-                                   absl::StrContains(status.message(), "wrong checksum"));
+                                   absl::StrContains(status.message(), "IO error"));
 }
 
 absl::Status SimulatedProcess::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {

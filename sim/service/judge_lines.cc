@@ -84,7 +84,10 @@ void Judge::Proclaimed(const Asked& asked, const Held& held, const std::string& 
   for (size_t i = ledger_.ChangesFrom(revision); i < ledger_.changes().size(); ++i) {
     const Ledger::Change& change = ledger_.changes()[i];
     if (change.mod != revision) break;
-    if (change.key == held.key && change.value == value && change.create == held.created) return;
+    if (change.key == held.key && change.value == value && change.create == held.created &&
+        change.lease == held.lease) {
+      return;
+    }
   }
   Fail("LogOrderProp", absl::StrCat("a proclamation of ", held.key, " was answered at revision ", revision,
                                     ", which changes something else"));

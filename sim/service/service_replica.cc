@@ -151,6 +151,7 @@ void ServiceReplica::Attach(runtime::Driver& driver, runtime::Peers& peers) {
 // What uses something ends before it: the calls first.
 void ServiceReplica::Detach() {
   peers_->SetNoteReceiver(0, nullptr);
+  peers_->FilterMessages(nullptr);
   peers_ = nullptr;
   for (auto& [name, open] : std::exchange(calls_, {})) {
     open.call->SetNotify(nullptr);

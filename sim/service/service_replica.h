@@ -77,6 +77,9 @@ class ServiceReplica final : public Replica,
   void Send(NodeId peer, std::string bytes) override;
   std::optional<uint32_t> VersionOf(NodeId peer) const override;
   void RequireVersion(uint32_t version) override;
+  void FilterMessages(const std::function<bool(const runtime::Envelope&)>& may_send) override {
+    if (peers_ != nullptr) peers_->FilterMessages(may_send);
+  }
   // runtime::ServiceObserver
   void OnStatesDiffer(const std::string& description) override;
   void OnHasUsers() override;

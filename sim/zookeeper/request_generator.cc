@@ -94,7 +94,8 @@ Operation RequestGenerator::DrawCreate() {
   // Most nodes at the top level can have children, so that the tree gets some depth.
   const bool is_parent = create.path.rfind('/') == 0 && !context_.OneIn(4);
   const CreateMode mode =
-      is_parent ? context_.Pick({CreateMode::kPersistent, CreateMode::kPersistent, CreateMode::kContainer})
+      is_parent ? context_.Pick({CreateMode::kPersistent, CreateMode::kPersistent, CreateMode::kContainer,
+                                 CreateMode::kPersistentWithTtl})
                 : context_.Pick({CreateMode::kPersistent, CreateMode::kEphemeral, CreateMode::kEphemeral,
                                  CreateMode::kPersistentSequential, CreateMode::kEphemeralSequential,
                                  CreateMode::kEphemeralSequential, CreateMode::kContainer,

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
+#include "runtime/payload.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -22,6 +23,23 @@ RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
   return {RpcCode::kFailedPrecondition,
           absl::StrCat("lockstep: this request needs cluster version ", needed, ", but the cluster is at version ",
                        current, ": upgrade and start every member, or remove those that are gone")};
+}
+
+// Returns the lowest cluster version that a peer must support to apply what `envelope` carries. The sender's state,
+// which is at least as new as its snapshot, has `state_version`.
+uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version) {
+  if (std::holds_alternative<InstallSnapshot>(envelope.message.body)) return state_version;
+  uint32_t needed = kvsm::kClusterVersionFirst;
+  for (const Payload& payload : envelope.payloads) {
+    const auto command = kvsm::DecodeCommand(payload.bytes.view());
+    if (!command.has_value()) continue;
+    needed = std::max(needed, kvsm::RequiredVersion(command->kind));
+    kvsm::proto::SetClusterVersion set;
+    if (command->kind == kvsm::CommandKind::kSetClusterVersion && set.ParseFromString(std::string(command->body))) {
+      needed = std::max(needed, set.version());
+    }
+  }
+  return needed;
 }
 
 }  // namespace
@@ -48,6 +66,16 @@ void ClusterVersions::Register(RpcMethods& methods) {
               }));
 }
 
+// A member can be elected before it has replayed its log, and so before it knows which peers to refuse. Until then, it
+// sends no peer what that peer would skip.
+void ClusterVersions::Attach() {
+  context_.channel->FilterMessages([this](const Envelope& envelope) {
+    const uint32_t supported = context_.channel->VersionOf(envelope.message.dest).value_or(kvsm::kClusterVersionFirst);
+    return supported >= kvsm::kClusterVersionMax || envelope.payloads.empty() ||
+           supported >= VersionNeededFor(envelope, context_.keys().cluster_version());
+  });
+}
+
 void ClusterVersions::Update() {
   if (ShouldRaise() && !raise_.is_set()) raise_.Set(0, [this] { TryToRaise(); });
   // A member that is still replaying its log may reach a cluster version that a later entry lowers again. It must not
@@ -57,6 +85,7 @@ void ClusterVersions::Update() {
   if (std::exchange(announced_, current) == current) return;
   announce_.Set(0, [this] {
     context_.channel->RequireVersion(announced_.first);
+    context_.channel->FilterMessages(nullptr);
     context_.observer.OnClusterVersion(announced_.first, announced_.second);
   });
 }

@@ -25,6 +25,8 @@ class ClusterVersions {
   explicit ClusterVersions(ServiceContext& context);
   void Register(RpcMethods& methods);
 
+  // Called once the Raft node exists, before it can lead.
+  void Attach();
   // Called when the state machine, the Raft role or FreshReads::caught_up may have changed. It makes no synchronous
   // call into the Raft node.
   void Update();

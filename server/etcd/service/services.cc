@@ -167,6 +167,7 @@ void Services::Register(RpcMethods& methods) {
 
 void Services::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
   parts_->context.Attach(consensus, channel, start);
+  parts_->versions.Attach();
   parts_->cluster.Publish();
 }
 
