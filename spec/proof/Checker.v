@@ -57,6 +57,10 @@ Definition same_log (a b : entries) := a == b.
 Definition disk_agrees (x : node) (d : disk) :=
   negb (is_recorded d) || contains (stored_ballots d) (disk_ballot x) && same_log (disk_log x) (stored_log d).
 
+(* A write of ballot b must not take back the term or the vote of an earlier write. *)
+Definition preserves (b earlier : ballot) :=
+  (ballot_term earlier <? ballot_term b) || (earlier == Build_ballot (ballot_term b) None) || (earlier == b).
+
 Definition is_snapshot (n t i last : nat) (m : message) :=
   match content m with
   | InstallSnapshot k => (sender m, message_term m, last_index k, last_term k) == (n, t, i, last)
@@ -71,7 +75,12 @@ Definition agrees (s : checked) (e : event) :=
   let p := protocol (model s) in
   match e with
   | Act n a => may_propose (disk_of s n) a
-  | Disk n (SavesEntries _ _ new) => is_subsequence (rev' new) (map snd (log_queue (x n)))
+  | Disk n (SavesBallot _ b) =>
+      contains (disk_ballot (x n) :: ballot_queue (x n)) b
+      && forallb (preserves b) (map snd (ballot_saves (disk_of s n)) ++ stored_ballots (disk_of s n))
+  | Disk n (SavesEntries _ kept new) =>
+      let queued := map snd (log_queue (x n)) in
+      existsb (fun e => index e =? kept + 1) queued && is_subsequence (rev' new) queued
   | Did _ _ | Disk _ _ => true
   | Status n seen =>
       (status_of (x n) == seen) && forallb (fun each => disk_agrees (snd each) (disk_of s (fst each))) (nodes (raft p))

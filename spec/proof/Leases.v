@@ -69,7 +69,10 @@ Definition holds_lease (s : timed) (n : nat) : result unit :=
     match lease_start (timers_of s n) with Some t => negb (has_elapsed s n t (lease clocks)) | None => false end;
   Ok tt.
 
-(* A handover in term w permits votes in term w + 1, and releases the promises that were made up to term w. *)
+(* A handover in term w permits votes in term w + 1, and releases the promises that were made up to term w.
+   For example, a node hears the leader of term 5 at time 100, and the timeout is 10. It may vote in any term u from
+   time 110 on. If that leader hands over, it may vote at once in term 6 or later. If it then hears the leader of
+   term 6, the handover still permits a vote in term 6, but a vote in term 7 must wait for the new promise to end. *)
 Definition may_vote (s : timed) (n u : nat) :=
   let t := timers_of s n in
   (promise_term t =? 0) || has_elapsed s n (promise_time t) (timeout clocks)

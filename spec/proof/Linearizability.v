@@ -22,7 +22,8 @@ Definition Linearizable {Reply} (m : machine Reply) (history : list (client_even
   (* No request has two turns, a rejected one has none, and the indexes of commands increase. *)
   NoDup (map turn_id turns) /\ (forall t, In t turns -> ~ In (Rejected (turn_id t)) history) /\
   StronglySorted gt (map fst (commands_of turns)) /\
-  (* Each reply is the one of the request's turn, and all turns up to that one were invoked before the reply. *)
+  (* Each reply is the one of the request's turn, and all turns up to that one were invoked before the reply,
+     so if A returns before B is invoked, A comes first. *)
   forall id op reply before, Returned id op reply :: before << history ->
     exists i earlier, let so_far := Turn id op i :: earlier in
       so_far << turns /\ reply = m (commands_of so_far) op /\

@@ -77,13 +77,16 @@ Definition LeaseSafety := forall s z i j, reached s -> runs_to s z -> has_lease 
   (role (node_of s j) = Leader -> term (node_of s j) <= term (node_of z i)) /\
   (has_lease z j -> i = j).
 
-(* Commands, ReadIndex reads and lease reads are linearizable, whatever the state machine. *)
+(* Commands, ReadIndex reads and lease reads are linearizable, whatever the state machine. [history_of] assumes that the
+   driver returns the reply that the state machine computes at the index in [Done] or [Return]. *)
 Definition Linearizability := forall Reply (m : machine Reply) s, reached s -> Linearizable m (history_of m s).
 
 (* A state machine has applied a prefix of the committed log, and that prefix is on its node's disk. *)
 Definition ApplySafety := forall s n, reached s ->
   applied_by s n << committed_log (node_of s n) /\ applied_by s n << disk_log (node_of s n).
 
+(* This holds for each request. A retry is a new request; see [SessionSafety]. The statement does not exclude that two
+   requests share an entry. *)
 Definition ExactlyOnce := forall s id, reached s -> let c := served s in
   (* A request has at most one entry, and a rejected request has none. *)
   (forall e e', In (id, e) (owners c) -> In (id, e') (owners c) -> e = e') /\
@@ -99,7 +102,7 @@ Definition SessionSafety := forall setup decode s session k, reached s ->
   let run l := run_sessions setup decode (commands_in l) in
   let executions l := results setup (calls (fst (run l))) (session, k) in
   exists result,
-    (* Each node's inner machine has executed the command either never or once. *)
+    (* Each node's inner machine has executed the command never or once: the list is empty, or exactly [result]. *)
     (forall n, executions (applied_by s n) << [result]) /\
     (* Every successful reply is the result of that execution. *)
     forall id c l first_wanted inner_command r, In (Returned id (Command c) l) (told (served s)) ->
@@ -113,7 +116,8 @@ Theorem layers_follow_model : forall founders clocks s z,
   runs_to all_guards founders clocks s z -> leads_to all_guards founders (raft (protocol s)) (raft (protocol z)).
 Proof. exact Outcomes.run_projects. Qed.
 
-(* A cluster without leases is [true_clocks 0]. No guard then depends on time, so nothing is assumed about clocks. *)
+(* A cluster without leases is [true_clocks 0]. No guard then depends on time, so nothing is assumed about clocks.
+   With leases, these theorems assume bounded drift even for a run that contains no lease read. *)
 Theorem lease_safety : forall founders clocks, drift_is_bounded clocks -> LeaseSafety all_guards founders clocks.
 Proof. exact Outcomes.lease_is_safe. Qed.
 
@@ -155,7 +159,10 @@ Definition IsLinearizable (trace : list event) (final : system) :=
   forall Reply (m : machine Reply), Linearizable m (history_of m final).
 
 (* When a leader is seen to have committed in its term, and after every later step, the completed writes of a quorum
-   hold its committed log. A node is exempt while its recording has a gap. *)
+   hold its committed log. A node is exempt while its recording has a gap.
+   Node i is the leader, and x is its state in the model after the events [before]. [at_commit] is a prefix of its log
+   that includes the commit, and Q is a quorum of that prefix's configuration. [Status k other] is the same or any later
+   observation, [since] holds the events in between, and d is the disk of a member j of Q at that point. *)
 Definition IsDurable founders duration (trace : list event) := forall before i seen after,
   trace = before ++ Status i seen :: after -> seen_leader seen = true -> seen_commit_term seen = seen_term seen ->
   exists s at_commit Q, let x := node_of (model s) i in
@@ -164,6 +171,8 @@ Definition IsDurable founders duration (trace : list event) := forall before i s
     forall since k other rest j, Status i seen :: after = since ++ Status k other :: rest -> Q j = true ->
       let d := observed_disk j (before ++ since) in is_recorded d = true -> committed_log x << stored_log d.
 
+(* The checker also tests [HoldsLease], [Sent] and the other cases of [agrees], but this theorem concludes nothing about
+   them. A trace contains no sessions. *)
 Theorem accepted_trace_is_safe : forall founders duration trace final,
   check founders duration unchecked trace = Accepted final ->
   IsRun founders (true_clocks duration) trace (model final) /\ IsSafe trace /\

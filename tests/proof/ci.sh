@@ -56,6 +56,16 @@ check_changed_translator() {
     ocamldep -sort ./*.mli ./*.ml | xargs ocamlopt -w -a -o checker && "$steps" core 1 5 | ./checker
 }
 
+# Prints the records of the block named $1 in cases.txt.
+case_steps() { sed -n "/^$1|/,/^\$/s/^  //p" tests/proof/cases.txt | sed 's/; /\n/g'; }
+
+# Runs the checker on that block.
+check_case() {
+  local steps
+  steps="$(case_steps "$1")"
+  timeout 60 .build/proof/checker <<<"${steps/ELECTED/$(case_steps ELECTED)}"
+}
+
 check 'the proof' expect 0 '^15 theorems proved' ./run prove
 check 'a skipped proof fails' expect 1 'must not assume' prove_text 'Lemma unused : False. Admitted.'
 check 'a wrong proof fails' expect 1 'Coq rejects' prove_text 'Theorem wrong : 1 = 2. Proof. reflexivity. Qed.'
@@ -89,6 +99,9 @@ check 'a translator cannot hide a message' expect 1 'observation Sent' \
   check_changed_translator 's/^ +\| Sends \(after_write/| Sends (_, { payload = Body (Ack _) }) -> () &/'
 check 'steps that end early are not accepted' expect 1 '^STOPPED ' check_changed_steps '/^E/d'
 check 'malformed steps are an error' expect 2 'line [0-9]+ of the steps' check_changed_steps 's/^d /d x/'
+while IFS='|' read -r name status pattern; do
+  check "$name" expect "$status" "$pattern" check_case "$name"
+done < <(grep '^[a-z]' tests/proof/cases.txt)
 
 echo "$passed passed, $failed failed"
 [[ $failed -eq 0 ]]

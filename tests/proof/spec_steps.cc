@@ -112,6 +112,7 @@ class Walk {
     const std::string_view action = step.action;
     if (step.reads) return input::Read{next_request_++};
     if (action == "Propose") return input::Propose{{{next_request_++, static_cast<uint32_t>(std::stoul(step.detail))}}};
+    if (action == "ProposeConfiguration") return input::ProposeConfiguration{next_request_++};
     if (action == "SnapshotInstalled") return input::SnapshotInstalled{{}, step.detail.empty()};
     if (action != "WriteDone" && action != "WriteFailed") return input::HeartbeatTimeout{};
     model::Pending& write = local.writes[std::stoul(step.detail) - 1];
@@ -152,7 +153,9 @@ class Walk {
     if (std::string_view(step.action) == "Applied") {
       effects.Add(effect::Apply{before.node.applied_index + 1, state.applied_index});
     }
-    for (const model::ConfirmedRead& read : step.result.answered) effects.Add(effect::Outcome{read.request});
+    for (const model::ConfirmedRead& read : step.result.answered) {
+      effects.Add(effect::Outcome{.request_id = read.request, .index = read.index});
+    }
     if (before.node.configuration() != step.after.node.configuration()) {
       effects.Add(effect::ConfigurationChanged{state.log.configuration()});
     }

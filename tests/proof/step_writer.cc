@@ -61,19 +61,11 @@ void StepWriter::Step(uint64_t number, const Input& input, const EffectSink& eff
   PutLine('S', number);
   PutStatus(state);
   PutInput(input.event);
+  for (const Effect& effect : effects) PutEffect(effect);
 
-  // If this step reports a proposal as successful, its entry counts as committed, even if the commit index is lower.
-  Index committed = state.commit_index;
-  for (const Effect& effect : effects) {
-    PutEffect(effect);
-    const auto* outcome = std::get_if<effect::Outcome>(&effect);
-    if (outcome != nullptr && outcome->kind == effect::OutcomeKind::kDone && outcome->term != 0) {
-      committed = std::max(committed, outcome->index);
-    }
-  }
   Index& before = commit_indexes_[state.id];
   const Index first = std::max(before, state.log.base_index()) + 1;
-  const Index last = std::min(committed, state.log.last_index());
+  const Index last = std::min(state.commit_index, state.log.last_index());
   if (first <= last) {
     PutLine('C');
     PutEntries(state.log, first, last);
@@ -224,7 +216,7 @@ void StepWriter::PutInput(const Event& event) {
   } else if (const auto* change = std::get_if<input::ProposeConfiguration>(&event)) {
     PutLine('u', Shorten(change->request_id));
   } else if (const auto* transfer = std::get_if<input::TransferLeadership>(&event)) {
-    PutLine('u', Shorten(transfer->request_id));
+    PutLine('x', Shorten(transfer->request_id));
   }
 }
 

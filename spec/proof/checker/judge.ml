@@ -1,12 +1,12 @@
 open Proved
 
-type t = { founders : configuration; duration : int; mutable state : checked }
+type t = { founders : configuration; duration : int; mutable state : checked; mutable proposed : int }
 type witness = t
 
 exception Refusal of { rule : string; details : string list }
 
 let create founders duration =
-  let judge = { founders; duration; state = unchecked } in
+  let judge = { founders; duration; state = unchecked; proposed = 0 } in
   (judge, judge)
 
 let state judge = judge.state
@@ -46,7 +46,12 @@ let refuse judge event rule =
   in
   raise (Refusal { rule; details = ("event: " ^ Names.event event) :: model :: disk })
 
+(* This limit on consecutive actions stops the translator from counting up to an absurd number in the input. *)
+let proposed_max = 2_000_000
+
 let observe judge event =
+  judge.proposed <- (match event with Act _ -> judge.proposed + 1 | _ -> 0);
+  if judge.proposed > proposed_max then Reader.fail "a step up to this line needs too many actions of the model";
   match check_event judge.founders judge.duration judge.state event with
   | Accepted state ->
       count_event judge.state.model state.model event;

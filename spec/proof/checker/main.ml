@@ -65,8 +65,8 @@ let () =
   let missing = List.filteri is_missing (Array.to_list Names.kinds) in
   if missing <> [] then printf "NEVER REACHED: %s\n" (String.concat ", " missing);
   let { Run.steps; gaps; lease_reads; late_reads; reads_in_gaps } = Run.totals in
-  if lease_reads > 0 then printf "Not checked: %d lease reads, because recordings share no clock.\n" lease_reads;
-  if late_reads > 0 then printf "Not checked: %d reads whose lease had ended, which a host must discard.\n" late_reads;
+  if lease_reads > 0 then printf "Partly checked: %d lease reads, because recordings share no clock.\n" lease_reads;
+  if late_reads > 0 then printf "Partly checked: %d reads after their lease, which a host must discard.\n" late_reads;
   if gaps > 0 then
     printf "Recordings end without their last steps %d times; not checked: %d reads that those steps confirmed.\n" gaps
       reads_in_gaps;

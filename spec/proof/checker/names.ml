@@ -118,10 +118,10 @@ let body = function
   | ReadReply (id, i, r) -> sprintf "ReadReply to read %d, index %d, round %d" id i r
 
 let message m = sprintf "(%s) from %s in term %d" (body m.content) (Reader.node_name m.sender) m.message_term
+let vote = Option.fold ~none:"none" ~some:Reader.node_name
 
 let status s =
-  sprintf "term %d, vote %s, %s, log %d:%d, commit %d:%d" s.seen_term
-    (Option.fold ~none:"none" ~some:Reader.node_name s.seen_vote)
+  sprintf "term %d, vote %s, %s, log %d:%d, commit %d:%d" s.seen_term (vote s.seen_vote)
     (if s.seen_leader then "leader" else "not leader")
     s.seen_last_index s.seen_last_term s.seen_commit s.seen_commit_term
 
@@ -149,6 +149,8 @@ let event e =
   | UsesConfig (_, c) -> "UsesConfig " ^ configuration c
   | Committed (_, entries) -> "Committed up to " ^ position entries
   | Disk (_, SavesEntries (id, kept, entries)) -> sprintf "Disk: write %d, after %d up to %s" id kept (position entries)
+  | Disk (_, SavesBallot (id, { ballot_term; ballot_vote })) ->
+      sprintf "Disk: write %d, term %d, vote %s" id ballot_term (vote ballot_vote)
   | Applied (_, i) -> sprintf "Applied %d" i
   | Sent m -> "Sent " ^ message m
   | HoldsLease (_, until) -> sprintf "HoldsLease until %d" until

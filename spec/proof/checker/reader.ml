@@ -33,7 +33,8 @@ type input =
   | Installed of bool
   | Read of int
   | Proposals of (int * int) list (* Each proposal is a request id and a size. *)
-  | Other_request of int (* The request is a membership change or a transfer. *)
+  | Change of int
+  | Transfer of int
 
 type outcome = Succeeded | Was_rejected | Unknown
 
@@ -65,10 +66,11 @@ type record =
 
 (* ---- Characters and numbers ---- *)
 
-let buffer = Bytes.create 65536
-let filled = ref 0
+(* The buffer begins with a line break, so that the first line is like every other. *)
+let buffer = Bytes.make 65536 '\n'
+let filled = ref 1
 let offset = ref 0
-let line = ref 1
+let line = ref 0
 let fail what = raise (Malformed (Printf.sprintf "line %d of the steps: %s" !line what))
 let end_of_input = '\000'
 
@@ -193,15 +195,17 @@ let step () =
   let after = status () in
   let rec lines input effects =
     let effect e = lines input (e :: effects) in
+    let given i = if input = No_input then lines i effects else fail "a step has two inputs" in
     match tag () with
     | '.' -> { number = step_number; after; input; effects = List.rev effects }
-    | 'm' -> lines (Received (packet ())) effects
-    | 'd' -> lines (Write_done (number ())) effects
-    | 'f' -> lines (Write_failed (number ())) effects
-    | 'i' -> lines (Installed (flag ())) effects
-    | 'q' -> lines (Read (number ())) effects
-    | 'p' -> lines (Proposals (List.rev (reversed_list pair))) effects
-    | 'u' -> lines (Other_request (number ())) effects
+    | 'm' -> given (Received (packet ()))
+    | 'd' -> given (Write_done (number ()))
+    | 'f' -> given (Write_failed (number ()))
+    | 'i' -> given (Installed (flag ()))
+    | 'q' -> given (Read (number ()))
+    | 'p' -> given (Proposals (List.rev (reversed_list pair)))
+    | 'u' -> given (Change (number ()))
+    | 'x' -> given (Transfer (number ()))
     | 's' -> let write = number () in effect (Sends (write, packet ()))
     | 'v' ->
         let write, ballot_term = pair () in

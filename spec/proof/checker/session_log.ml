@@ -28,19 +28,20 @@ let check () =
   if tag () <> 'L' then fail "the limits of the sessions are missing";
   let sessions_max, open_max = pair () in
   let setup = { inner = hash; sessions_max; open_max; ttl_max = number () } in
-  let rec loop state verdict =
+  let rec loop previous state verdict =
     match tag () with
-    | '.' -> verdict
+    | '.' -> if previous = 0 then fail "a log has no commands" else verdict
     | kind ->
         let index, millis = pair () in
+        if index <= previous then fail "the indexes of a log do not increase";
         let state, reply = session_step setup state index millis (command kind) in
         let seen = pair () in
         Run.totals.steps <- Run.totals.steps + 1;
-        if seen = encode reply || verdict <> Run.Accepted_run then loop state verdict
+        if seen = encode reply || verdict <> Run.Accepted_run then loop index state verdict
         else
           let show who (code, value) = Printf.sprintf "%s: verdict %d, value %d" who code value in
           let details = [ show "reply" seen; show "model" (encode reply) ] in
           let rule = "observation SessionReply: the model disagrees" in
-          loop state (Run.Refused_run { where = Printf.sprintf "index %d" index; rule; details })
+          loop index state (Run.Refused_run { where = Printf.sprintf "index %d" index; rule; details })
   in
-  loop no_sessions Run.Accepted_run
+  loop 0 no_sessions Run.Accepted_run

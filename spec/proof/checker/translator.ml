@@ -119,13 +119,13 @@ let confirm_own_reads c n life =
   end
 
 (* A read that the core has served is confirmed even if the model has no reply, so that a refusal names a guard. *)
-let insist_on_read c n read applied =
+let insist_on_read c n read reported =
   if read.confirmation = None && leads c n then begin
     match List.find_opt (fun (other, _, _) -> other == read) (life c n).confirming with
     | Some (_, index, round) -> confirm c n read index round
-    | None -> confirm c n read applied (node c n).round
+    | None -> confirm c n read reported (node c n).round
   end;
-  propose c n (Confirm (read.asked, 0, applied))
+  propose c n (Confirm (read.asked, 0, reported))
 
 (* ---- Leases ---- *)
 
