@@ -154,13 +154,16 @@ void Host::ChangeFiles() {
   }
 }
 
-// Another store's directory of packs may hold the only copy of its objects. Only the removal of a replica, which an
+// Packs with another owner's label may be the only copy of its objects. Only the removal of a replica, which an
 // operator has asked for, deletes that replica's directory whatever it holds.
 void Host::CheckForeignPacksKept() {
-  if (damage_->fault() != Fault::kForeignCopy) return;
+  const bool is_of_replica = damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/"));
+  if (damage_->fault() != Fault::kForeignCopy || (has_removed_ && is_of_replica)) return;
   for (const std::string& file : damage_->misplaced()) {
-    if (!file.ends_with(".pack") || file == damage_->path() || disk_->Exists(file)) continue;
-    if (has_removed_ && damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/")))
+    const auto is_label = [label = file.substr(0, file.rfind('/')) + "/owner-"](const std::string& other) {
+      return other.starts_with(label);
+    };
+    if (!file.ends_with(".pack") || disk_->Exists(file) || std::ranges::none_of(damage_->misplaced(), is_label))
       continue;
     world_.Fail("NothingDestroyed", id(),
                 absl::StrCat("after ", damage_->description(), ", the process has deleted ", file));
@@ -220,8 +223,9 @@ runtime::GroupSetHooks Host::MakeHooks() {
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
     events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
-      if (damage_.has_value())
-        damage_->Adopt(DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group.id, replica));
+      for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
+        if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
+      }
       program.checker.OnStep(group, replica, input, effects);
       const bool serves_beside_failure = !program.thrown.empty() && !program.thrown.contains(group.id) &&
                                          std::holds_alternative<input::WriteDone>(input.event);

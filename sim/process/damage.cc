@@ -34,12 +34,12 @@ Damage Damage::Truncate(StackContext& context, const std::string& path, runtime:
   return {Fault::kTruncatedFile, path, disk, source};
 }
 
-void Damage::Adopt(const std::string& directory) {
-  std::erase_if(misplaced_, [&directory](const std::string& file) { return Overlap(file, directory); });
-}
-
 void Damage::Undo(runtime::MemoryDisk& disk) const {
-  for (const std::string& file : misplaced_) Erase(disk, file);
+  for (const std::string& file : misplaced_) {
+    if (std::ranges::none_of(adopted_, [&file](const std::string& directory) { return Overlap(file, directory); })) {
+      Erase(disk, file);
+    }
+  }
   Copy(original_, disk, path_);
 }
 

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_PROCESS_DAMAGE_H_
 #define LOCKSTEP_SIM_PROCESS_DAMAGE_H_
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ class Damage {
   static Damage Truncate(StackContext& context, const std::string& path, runtime::MemoryDisk& disk);
 
   // Declares that a process has accepted the files in `directory` and may build on them, so Undo takes none away there.
-  void Adopt(const std::string& directory);
+  void Adopt(const std::string& directory) { adopted_.insert(directory); }
   // Takes the misplaced files away, and puts the original ones back. Files that a process has added since stay.
   void Undo(runtime::MemoryDisk& disk) const;
 
@@ -38,6 +39,7 @@ class Damage {
   Fault fault_;
   std::string path_;
   std::vector<std::string> misplaced_;
+  std::set<std::string> adopted_;
   runtime::MemoryDisk original_;
 };
 
