@@ -177,6 +177,8 @@ replace 3 "$first"
 await_ready 3
 enable_auth
 expect 'an authenticated write' OK ctl 1 put key1 new
+# The read is linearizable, so m3 has reached that write before it is replaced.
+await 'm3 has skipped it' 'before the upgrade' etcdctl --endpoints="${client_url[3]}" get key1
 for number in 3 1 2; do replace "$number" "$current"; done
 await 'the diverged member is named' 'memberID:3 alarm:CORRUPT' ctl 1 alarm list
 await 'and serves nothing' 'corrupt cluster' etcdctl --endpoints="${client_url[3]}" get key1 --consistency=s
