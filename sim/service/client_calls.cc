@@ -42,6 +42,11 @@ CallOutcome OutcomeOf(const runtime::RpcStatus& status, std::string response) {
     case Error::kPermissionDenied:
       outcome.end = CallEnd::kError;
       break;
+    case Error::kEmptyKey:
+    case Error::kDuplicateKey:
+    case Error::kInvalidSortOption:
+    case Error::kValueProvided:
+    case Error::kLeaseProvided:
     case Error::kRequestTooLarge:
     case Error::kTooManyRequests:
     case Error::kNoLeader:
