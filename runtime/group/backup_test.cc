@@ -205,6 +205,8 @@ TEST_F(MixedFilesTest, AnOlderSnapshotIsKeptWhileTheNewestIsDamaged) {
   const std::string content = disks_[1].Content(path);
   Use();
   disks_[1].Damage(find(), 1000, 1);
+  // A state machine with its own thread reads the snapshot only after the start.
+  options_.driver.machine_thread = true;
   ExpectRefusedAndKept(path, content);
 }
 

@@ -131,16 +131,20 @@ TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
   clock_.Advance(3 * kSecond);
   const MemoryDisk older = disks_[4].Durable();
   Join(4, 5);
-  LosePower(4);
-  LosePower(5);
-  disks_[4] = older.Clone();
-  Start(4);
-  clock_.Advance(3 * kSecond);
-  for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
-  Start(5);
-  clock_.Advance(kSecond);
-  ExpectStopped(4, "older copy");
-  EXPECT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  // Without its roster, a copy has no record of its runs, and only its log at the start shows that it is older.
+  for (const bool has_roster : {true, false}) {
+    LosePower(4);
+    LosePower(5);
+    disks_[4] = older.Clone();
+    if (!has_roster) disks_[4].SetContent("testimonies", "damaged");
+    Start(4);
+    clock_.Advance(3 * kSecond);
+    for (int i = 0; i < 20; ++i) ASSERT_EQ(Put(4), absl::OkStatus());
+    Start(5);
+    clock_.Advance(kSecond);
+    ExpectStopped(4, "older copy");
+    EXPECT_EQ(ProcessOf(5).stopped, absl::OkStatus());
+  }
 }
 
 TEST_F(IdentityTest, RestartsDoNotHideAnOlderCopyAndTheNewestFilesStillStart) {

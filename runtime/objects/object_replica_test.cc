@@ -438,11 +438,11 @@ TEST_F(UnboundBulkDataTest, AnOlderLogDeletesNoNewerChunk) {
   processes_.clear();
   const ProcessDisks newest = UnboundCopy(disks_[1]);
   disks_[1] = {older.log, newest.data};
-  for (int start = 0; start < 2; ++start) {
+  for (int start = 0; start < 3; ++start) {
     Start(1);
     Settle();
+    processes_.clear();
   }
-  processes_.clear();
   disks_[1] = {newest.log, UnboundCopy(disks_[1]).data};
   Start(1);
   ASSERT_EQ(At(1).CheckRunning(kGroup), absl::OkStatus());
