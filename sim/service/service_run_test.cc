@@ -117,5 +117,20 @@ TEST(ServiceRunTest, ASwarmRunsWithoutAViolationAndDoesWhatItIsFor) {
   }
 }
 
+// One entry at a time on slow disks cannot keep up with these clients, which give up and send again.
+TEST(ServiceOverloadTest, WritesSucceedAgainAfterACollapse) {
+  Scenario scenario{.full_stack = true, .services = true, .liveness_bound_micros = 27'000'000};
+  scenario.options.append_entries_max = 1;
+  scenario.options.inflight_messages_max = 1;
+  scenario.disk_delay_min_micros = scenario.disk_delay_max_micros = 10'000;
+  scenario.clients = 60;
+  scenario.request_timeout_micros = 150'000;
+  scenario.safety_micros = 2'000'000;
+  Choices choices = Choices::Seeded(1);
+  const RunResult result = sim::Run(scenario, choices);
+  EXPECT_FALSE(result.violation.has_value()) << result.violation->evidence;
+  EXPECT_GT(result.counters.operations_unknown, 64u);
+}
+
 }  // namespace
 }  // namespace lockstep::sim
