@@ -38,9 +38,12 @@ std::string SizeOf(const std::string& path) {
 
 }  // namespace
 
+std::string TracePath(const std::string& folder, uint64_t seed) {
+  return (std::filesystem::path(folder) / absl::StrCat("seed-", seed, ".trace")).lexically_normal();
+}
+
 RecordedFailure RecordTrace(const sim::CampaignFailure& failure, const std::string& folder, const Program& program) {
-  const std::string path =
-      (std::filesystem::path(folder) / absl::StrCat("seed-", failure.seed, ".trace")).lexically_normal();
+  const std::string path = TracePath(folder, failure.seed);
   LastLines last;
   const absl::StatusOr<sim::RunResult> run =
       sim::RecordRun(failure.scenario, sim::Choices::Seeded(failure.seed), program.recorder, path,

@@ -22,6 +22,9 @@ struct RecordedFailure {
   bool is_repeatable = true;            // This is false if the recorded run differed from the first one.
 };
 
+// Returns the path of the trace of `seed` in `folder`.
+std::string TracePath(const std::string& folder, uint64_t seed);
+
 // Runs `failure` again, and writes its trace to `folder`.
 RecordedFailure RecordTrace(const sim::CampaignFailure& failure, const std::string& folder, const Program& program);
 

@@ -26,6 +26,7 @@
 #include "cli/campaign_report.h"
 #include "cli/campaign_shard.h"
 #include "cli/campaign_summary.h"
+#include "cli/failure.h"
 #include "cli/hang_guard.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
@@ -39,6 +40,8 @@ namespace {
 
 constexpr uint64_t kSeedsByDefault = 1'000;
 constexpr uint64_t kCoreSeedsByDefault = 20'000;
+
+constexpr uint64_t kSavedSeedsMax = 100;
 
 struct Arguments {
   uint64_t seeds = 0;
@@ -58,6 +61,7 @@ struct Arguments {
   CampaignOutput reports;
   bool keep_going = false;
   bool disk_engine = false;
+  bool saves_passes = false;
   bool list_faults = false;
 };
 
@@ -166,6 +170,24 @@ bool Save(const Arguments& arguments, const ShardResult& result) {
   return status.ok();
 }
 
+// Runs the seeds of a campaign that has passed again, and writes their traces. Returns false, after a message, if that fails.
+bool SaveTraces(const Program& program, const Arguments& arguments, const std::vector<sim::Fault>& faults,
+                const ShardResult& result) {
+  const sim::SwarmOptions swarm = sim::SwarmOf(
+      {.stack = arguments.stack, .nodes = arguments.nodes, .faults = faults, .disk_engine = arguments.disk_engine});
+  for (uint64_t i = 0; i < result.tally.seeds; ++i) {
+    const uint64_t seed = SeedsOfShard(result.plan, arguments.shard_index).first + i;
+    const std::string path = TracePath(arguments.output, seed);
+    const auto run = sim::RecordRun(sim::DrawScenario(seed, swarm), sim::Choices::Seeded(seed), program.recorder, path);
+    if (!run.ok()) {
+      std::fprintf(stderr, "fuzz: %s\n", std::string(run.status().message()).c_str());
+      return false;
+    }
+    std::fprintf(stderr, "Trace: %s\n", path.c_str());
+  }
+  return true;
+}
+
 int Fuzz(const Program& program, const Arguments& arguments, const std::vector<sim::Fault>& faults) {
   const bool is_resumable = !arguments.result.empty();
   if (is_resumable) {
@@ -198,13 +220,15 @@ int Fuzz(const Program& program, const Arguments& arguments, const std::vector<s
   line.Clear();
   const bool is_saved = Save(arguments, result);
   if (is_resumable && is_saved) std::fprintf(stderr, "Result: %s\n", arguments.result.c_str());
+  const bool has_traces =
+      !arguments.saves_passes || !result.tally.failures.empty() || SaveTraces(program, arguments, faults, result);
   CampaignSummary summary = SummaryOf(result);
   summary.is_resumable = is_resumable;
   const bool is_written = arguments.reports.Write("fuzz", summary);
   // A scheduler must run the shard again in these two cases, whatever it has found so far.
   if (!is_saved) return 2;
   if (is_resumable && !result.IsFinished()) return 3;
-  return !result.tally.failures.empty() ? 1 : is_written ? 0 : 2;
+  return !result.tally.failures.empty() ? 1 : is_written && has_traces ? 0 : 2;
 }
 
 }  // namespace
@@ -250,6 +274,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
                  "The first seed (default: random, and printed; with --shard, 1)");
   app.add_flag("--keep-going", arguments.keep_going,
                "Do not stop at a violation; report each violated property with its smallest trace");
+  app.add_flag("--save", arguments.saves_passes,
+               absl::StrCat("If all seeds pass, write their traces; needs --seeds, at most ", kSavedSeedsMax))
+      ->needs(seeds);
   app.add_option("--shard", arguments.shard,
                  "Run only shard I of N, counting from 0, and write a result file for `merge`")
       ->type_name("I/N");
@@ -264,6 +291,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   arguments.stack = *sim::StackNamed(arguments.stack_name);
   if (arguments.disk_engine && arguments.stack != sim::Stack::kService) {
     return FailUsage("--disk-engine: only --stack=service has keys");
+  }
+  if (arguments.saves_passes && arguments.seeds > kSavedSeedsMax) {
+    return FailUsage(absl::StrCat("--save: a trace can take megabytes; use --seeds=", kSavedSeedsMax, " or fewer"));
   }
   if (arguments.list_faults) {
     ListFaults(arguments.stack);

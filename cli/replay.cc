@@ -22,6 +22,7 @@
 #include "cli/terminal.h"
 #include "cli/trace_printer.h"
 #include "cli/verbs.h"
+#include "sim/recording/alignment.h"
 #include "sim/recording/recorded_check.h"
 #include "traces/diff.h"
 #include "traces/groups.h"
@@ -146,10 +147,13 @@ void PrintRecordedCheck(const std::string& path, const Palette& palette, std::FI
     std::fprintf(out, "%sThe recorded steps violate %s%s at step %llu: %s\n", palette.red,
                  check->violation->property.c_str(), palette.reset,
                  static_cast<unsigned long long>(check->violation->step), check->violation->evidence.c_str());
+  } else if (check->steps == 0) {
+    std::fprintf(out, "The trace has no steps, so nothing in it was checked.\n");
   } else {
     std::fprintf(out, "The %llu recorded steps were checked as they stand: leaders, votes and commits are safe%s.\n",
                  static_cast<unsigned long long>(check->steps),
-                 check->history_is_checked ? ", and the clients' history is linearizable" : "");
+                 check->history_is_checked ? ", and the clients' history is linearizable"
+                                           : "; the clients' responses were not checked");
   }
 }
 
@@ -165,10 +169,24 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
     std::fprintf(out, "%s\n",
                  replayable.trace.header.build() == program.recorder.build
                      ? "The trace is of this very build: a run depends on something else than its choices, a defect."
-                     : "The trace is of another build, which decided differently. This is no reproduction.");
+                     : "The trace is of another build, which decided differently.");
     if (report.divergence->step < std::max(replayable.trace.end.steps(), end.steps())) {
       std::fprintf(out, "The runs differ from step %llu on.\n",
                    static_cast<unsigned long long>(report.divergence->step + 1));
+    }
+    std::fputs(absl::StrCat("Matched: the first ", report.divergence->step, " of ", replayable.trace.end.steps(),
+                            " steps, ", report.faults.repeated, " of ", report.faults.total, " faults and ",
+                            report.operations.repeated, " of ", report.operations.total, " client operations.\n")
+                   .c_str(),
+               out);
+    if (replayable.IsReproducedBy(report.result)) {
+      std::fprintf(out, "%sStill fails%s: this run violates %s too.\n", palette.red, palette.reset,
+                   end.violation().property().c_str());
+      return kReproduced;
+    }
+    if (replayable.trace.end.has_violation()) {
+      std::fprintf(out, "This is no reproduction: this run does not violate %s.\n",
+                   replayable.trace.end.violation().property().c_str());
     }
     PrintRecordedCheck(replayable.path, palette, out);
     return kDiverged;
@@ -198,6 +216,7 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
   traces::proto::End end;
   sim::ReplayView view;
   view.run = program.recorder.run;
+  view.alignment = sim::FindAlignment(*replayable, view.run);
   view.record = [&](const traces::proto::Record& record) {
     if (record.has_end()) end = record.end();
     if (arguments.tla.empty()) printer.Print(record);
@@ -226,7 +245,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
       "files (docs/scenarios.md), and replays the recordings of a real cluster to print a timeline. For recordings,\n"
       "pass the members' data directories or files from `recording save`; several files of one member are merged.\n"
       "Exit status: 0 no violation, as recorded; 1 the recorded violation is reproduced, or a scenario violates a\n"
-      "property or an expectation; 2 invalid arguments or input; 3 the run differs from the recorded one.",
+      "property or an expectation; 2 invalid arguments or input; 3 the run differs, and lacks that violation.",
       program.command + " replay");
   app.add_option("file", arguments.paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
       ->required();

@@ -20,6 +20,7 @@
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "sim/choices.h"
+#include "sim/recording/alignment.h"
 #include "sim/recording/record.h"
 #include "sim/recording/replay.h"
 #include "sim/run.h"
@@ -27,6 +28,7 @@
 #include "sim/shrink/events.h"
 #include "sim/shrink/lines.h"
 #include "sim/shrink/shrinker.h"
+#include "sim/shrink/streams.h"
 #include "sim/shrink/transcriber.h"
 
 namespace lockstep::cli {
@@ -85,20 +87,22 @@ std::string WithoutExtension(const std::string& path) {
 
 // Runs it again. Nothing if this program does not fail as the trace says.
 std::optional<sim::FailingRun> RunAgain(const sim::Runner& run, const sim::Replayable& replayable) {
-  sim::Choices choices = sim::Choices::Replay(replayable.trace.choices);
+  sim::StreamReplay source(replayable.draws, sim::FindAlignment(replayable, run));
+  sim::Choices choices = replayable.ChoicesFrom(source);
   choices.Record();
   sim::RunResult result = run(replayable.scenario, choices, nullptr, {});
-  if (!result.violation.has_value()) return std::nullopt;
-  if (result.violation->property != replayable.trace.end.violation().property()) return std::nullopt;
+  if (!replayable.IsReproducedBy(result)) return std::nullopt;
   const uint64_t events = sim::EventsOf(result);
   return sim::FailingRun{
       replayable.scenario, choices.recorded(), *std::move(result.violation), result.steps, events, 0};
 }
 
+bool HasOperators(const sim::FailingRun& run) { return run.scenario.member_stack || run.scenario.multi_stack; }
+
 // The scenario file of a run, as short as it can be. Nothing if it does not fail when written down.
 std::optional<sim::ShrunkLines> LinesOf(const sim::FailingRun& run, const sim::ShrinkOptions& options) {
   // These stacks run several groups or clusters, and a scenario file has one.
-  if (run.scenario.member_stack || run.scenario.multi_stack) return std::nullopt;
+  if (HasOperators(run)) return std::nullopt;
   sim::Transcriber transcriber(run.scenario);
   sim::Choices choices = sim::Choices::Replay(run.draws);
   (void)options.run(run.scenario, choices, &transcriber, {});
@@ -122,7 +126,7 @@ std::string WhyNoScenario(const Program& program, const sim::FailingRun& run) {
     return absl::StrCat("No scenario file: ", property,
                         " depends on more than the order of steps (time, or what clients were told).");
   }
-  if (run.scenario.member_stack || run.scenario.multi_stack) {
+  if (HasOperators(run)) {
     return "No scenario file: it cannot describe operators or several groups, so the trace is the result.";
   }
   return absl::StrCat(
@@ -170,7 +174,7 @@ int Shrink(const Program& program, const Arguments& arguments) {
   options.deadline = began;
   const bool can_be_lines = LinesOf(*failing, options).has_value();
   options.deadline = after(arguments.seconds * (can_be_lines ? kShareOfDraws : 1));
-  const sim::FailingRun smaller = sim::ShrinkDraws(*failing, options);
+  const sim::FailingRun smaller = (HasOperators(*failing) ? sim::ShrinkStreams : sim::ShrinkDraws)(*failing, options);
   options.deadline = after(arguments.seconds);
   std::optional<sim::ShrunkLines> lines = LinesOf(smaller, options);
   if (!lines.has_value() && can_be_lines) lines = LinesOf(*failing, options);

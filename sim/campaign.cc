@@ -41,12 +41,7 @@ Counters Once(const Counters& counters) {
 class Campaign {
  public:
   Campaign(const CampaignOptions& options, const std::atomic<bool>& stop)
-      : options_(options), stop_(stop), began_(WallClock::now()) {
-    swarm_.stack = options.stack;
-    swarm_.disk_engine = options.disk_engine;
-    if (options.faults.size() != FaultsOf(options.stack).size()) swarm_.faults = options.faults;
-    if (options.nodes != 0) swarm_.servers = options.nodes;
-  }
+      : options_(options), stop_(stop), began_(WallClock::now()), swarm_(SwarmOf(options)) {}
 
   CampaignResult Run(const std::function<void(const CampaignResult&)>& progress) {
     std::vector<std::thread> workers;
@@ -170,6 +165,15 @@ class Campaign {
 };
 
 }  // namespace
+
+SwarmOptions SwarmOf(const CampaignOptions& options) {
+  SwarmOptions swarm;
+  swarm.stack = options.stack;
+  swarm.disk_engine = options.disk_engine;
+  if (options.faults.size() != FaultsOf(options.stack).size()) swarm.faults = options.faults;
+  if (options.nodes != 0) swarm.servers = options.nodes;
+  return swarm;
+}
 
 CampaignResult RunCampaign(const CampaignOptions& options, const std::atomic<bool>& stop,
                            const std::function<void(const CampaignResult&)>& progress) {

@@ -21,6 +21,7 @@
 #include "sim/run.h"
 #include "sim/runner.h"
 #include "sim/scenario.h"
+#include "sim/swarm.h"
 
 namespace lockstep::sim {
 
@@ -70,6 +71,9 @@ struct CampaignResult {
 // Runs a campaign. `stop`, once set, ends it soon; `progress` (may be empty) is called now and then, from this thread.
 CampaignResult RunCampaign(const CampaignOptions& options, const std::atomic<bool>& stop,
                            const std::function<void(const CampaignResult&)>& progress = nullptr);
+
+// Returns the options with which the campaign derives a scenario from a seed.
+SwarmOptions SwarmOf(const CampaignOptions& options);
 
 }  // namespace lockstep::sim
 

@@ -48,7 +48,10 @@ uint64_t Choices::Below(uint64_t bound) {
   if (bound <= 1) return 0;
   const uint64_t answer = Answer(bound);
   ++draws_;
-  if (recording_) recorded_.push_back(answer);
+  if (recording_) {
+    recorded_.push_back(answer);
+    labelled_.push_back({label_, bound, answer});
+  }
   return answer;
 }
 
@@ -73,7 +76,7 @@ uint64_t Choices::Answer(uint64_t bound) {
     case Mode::kBytes:
       return FromByteStream(bound);
     case Mode::kSource:
-      return source_->Choose(bound) % bound;
+      return source_->ChooseFor(label_, bound) % bound;
   }
   return 0;
 }

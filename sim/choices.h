@@ -8,7 +8,10 @@
 
 #include <cstdint>
 #include <span>
+#include <utility>
 #include <vector>
+
+#include "sim/draw.h"
 
 namespace lockstep::sim {
 
@@ -20,6 +23,21 @@ class Choices {
     virtual ~Source() = default;
     // Returns a number below `bound` (which is at least 2).
     virtual uint64_t Choose(uint64_t bound) = 0;
+    // Does the same for a source that uses the draw's label.
+    virtual uint64_t ChooseFor(const DrawLabel& /*label*/, uint64_t bound) { return Choose(bound); }
+  };
+
+  // A Scope labels the draws that are made while it is the innermost one.
+  class [[nodiscard]] Scope {
+   public:
+    Scope(Choices& choices, DrawLabel label) : choices_(choices), outer_(std::exchange(choices.label_, label)) {}
+    ~Scope() { choices_.label_ = outer_; }
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+
+   private:
+    Choices& choices_;
+    const DrawLabel outer_;
   };
 
   // Answers from a seed (xoshiro256**).
@@ -35,6 +53,10 @@ class Choices {
   // From now on keep every answer.
   void Record() { recording_ = true; }
   const std::vector<uint64_t>& recorded() const { return recorded_; }
+  const std::vector<LabelledDraw>& labelled() const { return labelled_; }
+  const DrawLabel& label() const { return label_; }
+  // Returns false if labels affect neither the answers nor a recording.
+  bool uses_labels() const { return recording_ || mode_ == Mode::kSource; }
   uint64_t draws() const { return draws_; }
   // Replay, FromBytes: whether more was asked than there was.
   bool exhausted() const { return exhausted_; }
@@ -65,6 +87,8 @@ class Choices {
   size_t position_ = 0;
   Source* source_ = nullptr;
   std::vector<uint64_t> recorded_;
+  DrawLabel label_;
+  std::vector<LabelledDraw> labelled_;
 };
 
 }  // namespace lockstep::sim

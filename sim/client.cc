@@ -152,12 +152,14 @@ void Clients::TimeOut(uint32_t number, uint64_t attempt) {
 }
 
 void Clients::TryAgain(uint32_t number) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, number);
   Client& client = clients_[number];
   if (client.attempts < world_.scenario.attempts_max) return Try(number, ChooseServer(client));
   Complete(number, client.asked.reads || !client.maybe ? Answer::kFailed : Answer::kUnknown, 0, kNoNode);
 }
 
 void Clients::Complete(uint32_t number, Answer answer, uint64_t result, NodeId node) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, number);
   Client& client = clients_[number];
   client.open = false;
   --open_;

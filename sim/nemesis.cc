@@ -42,6 +42,7 @@ void Nemesis::OnInterval() {
 }
 
 void Nemesis::OnNewLeader(NewLeader leader) {
+  const auto stream = world_.DrawAs(StreamKind::kNemesis, 1);
   if (!world_.faults_on) return;
   Server& node = servers_[leader.server - 1];
   if (few_followers_armed_ != 0) {

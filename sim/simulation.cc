@@ -26,6 +26,12 @@ HistoryVerdict VerdictOn(Workload::Verdict history, bool failed) {
   return HistoryVerdict::kNotChecked;
 }
 
+Choices::Scope DrawAsOwner(World& world, const QueuedEvent& event) {
+  if (event.kind >= EventKind::kFaultInterval) return world.DrawAs(StreamKind::kNemesis);
+  if (event.kind >= EventKind::kInvoke || event.node == 0) return world.DrawAs(StreamKind::kClient, event.detail);
+  return world.DrawAs(StreamKind::kServer, event.node);
+}
+
 }  // namespace
 
 Simulation::Simulation(World& world, Cluster& cluster)
@@ -87,6 +93,7 @@ void Simulation::Begin() {
 }
 
 void Simulation::Dispatch(const QueuedEvent& event) {
+  const auto stream = DrawAsOwner(world_, event);
   switch (event.kind) {
     case EventKind::kCrash: {
       Server& node = servers_[event.node - 1];

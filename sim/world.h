@@ -65,7 +65,22 @@ class World {
   World& operator=(const World&) = delete;
 
   // Whether `fault` strikes now. Never once the safety phase is over.
-  bool Strikes(Fault fault) { return faults_on && choices.Chance(scenario.fault_ppm[fault]); }
+  bool Strikes(Fault fault) { return faults_on && Strikes(fault, scenario.fault_ppm[fault]); }
+  // Does the same at the given rate, in any phase.
+  bool Strikes(Fault fault, uint32_t ppm) {
+    if (ppm == 0) return false;
+    DrawStream stream = choices.label().stream;
+    stream.fault = static_cast<uint8_t>(static_cast<int>(fault) + 1);
+    const Choices::Scope scope(choices, {stream, now});
+    return choices.Chance(ppm);
+  }
+  // These attribute the draws to a source for as long as the result lives.
+  Choices::Scope DrawAs(StreamKind kind, uint32_t id = 0) {
+    return {choices, {{.kind = kind, .id = static_cast<uint16_t>(id)}, now}};
+  }
+  Choices::Scope DrawAsLink(uint32_t from, uint32_t to, size_t channel = 0) {
+    return DrawAs(StreamKind::kLink, static_cast<uint32_t>(channel << 8 | from << 4 | to));
+  }
   // Books and shows a fault that has been injected.
   void Inject(Fault fault, FaultPhase phase, NodeId node, NodeId peer = kNoNode, int64_t value = 0);
 

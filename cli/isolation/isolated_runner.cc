@@ -84,6 +84,12 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
     return choices_.Below(bound);
   }
 
+  uint64_t ChooseFor(const sim::DrawLabel& label, uint64_t bound) override {
+    if (choices_.uses_labels()) writer_.OnLabel(label);
+    const sim::Choices::Scope scope(choices_, label);
+    return Choose(bound);
+  }
+
   void OnEnter(const sim::World& world, const sim::UserCall& call) override {
     calls_.push_back(&call);
     Note(world);

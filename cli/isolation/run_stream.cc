@@ -14,7 +14,7 @@ namespace {
 
 // A message consists of a tag, its length as a varint, and its bytes. The message for a random draw has only a tag
 // and, as a varint, the upper bound of the random number.
-enum Tag : char { kDraw, kStart, kCrash, kStep, kMessage, kFault, kCut, kClient, kHealed, kResult };
+enum Tag : char { kDraw, kStart, kCrash, kStep, kMessage, kFault, kCut, kClient, kHealed, kResult, kLabel };
 constexpr uint64_t kMessageBytesMax = 256 << 20;
 
 template <typename T>
@@ -75,6 +75,10 @@ void RunWriter::OnDraw(uint64_t bound) {
   head_.push_back(kDraw);
   AppendVarint(head_, bound);
   send_(head_);
+}
+
+void RunWriter::OnLabel(const sim::DrawLabel& label) {
+  if (std::exchange(label_, label) != label) Write(kLabel, label);
 }
 
 void RunWriter::OnStart(const sim::StartEvent& event) {
@@ -199,6 +203,7 @@ void RunReader::Take(std::string_view bytes) {
       break;
     }
     if (rest.front() == kDraw) {
+      const sim::Choices::Scope scope(choices_, label_);
       choices_.Below(number);
       rest = body;
       continue;
@@ -214,6 +219,7 @@ void RunReader::Take(std::string_view bytes) {
 
 bool RunReader::Read(char tag, Fields& fields) {
   if (tag == kResult) return ReadResult(fields);
+  if (tag == kLabel) return fields.Get(label_);
   if (observer_ == nullptr) return false;
   const auto deliver = [&]<typename Event>(void (sim::Observer::*method)(const Event&)) {
     Event event;

@@ -26,6 +26,8 @@ class RunWriter final : public sim::Observer {
 
   // Records that the simulator drew a random number below `bound`.
   void OnDraw(uint64_t bound);
+  // Sets the label of the draws that follow.
+  void OnLabel(const sim::DrawLabel& label);
   void OnResult(const sim::RunResult& result);
 
   void OnStart(const sim::StartEvent& event) override;
@@ -44,6 +46,7 @@ class RunWriter final : public sim::Observer {
   const std::function<void(std::string_view)> send_;
   std::string body_;
   std::string head_;
+  sim::DrawLabel label_;
 };
 
 // RunReader decodes the stream. It replays the run's random draws on `choices`, and reports the run's events to
@@ -68,6 +71,7 @@ class RunReader {
   sim::Choices& choices_;
   sim::Observer* const observer_;
   std::string pending_;  // Buffers the beginning of an incomplete message.
+  sim::DrawLabel label_;
   bool is_malformed_ = false;
   std::map<NodeId, State> states_;
   EffectSink effects_;

@@ -19,6 +19,7 @@ void Network::Send(Envelope envelope) {
     world_.observer->OnMessage({world_.now, MessageFate::kSent, envelope.id, message});
   }
   const uint32_t from = message.source.number, to = message.dest.number;
+  const auto stream = world_.DrawAsLink(from, to, message.body.index());
   if (world_.faults_on) {
     if (world_.Strikes(Fault::kDuplicate)) {
       world_.Inject(Fault::kDuplicate, FaultPhase::kOnce, message.source, message.dest);
@@ -28,7 +29,7 @@ void Network::Send(Envelope envelope) {
     // There are few of these, and much may go wrong by them.
     const uint32_t weight = std::holds_alternative<TimeoutNow>(message.body) ? 8 : 1;
     const uint32_t late_ppm = world_.scenario.fault_ppm[Fault::kLateDuplicate];
-    if (world_.choices.Chance(std::min(late_ppm * weight, 1'000'000u))) {
+    if (world_.Strikes(Fault::kLateDuplicate, std::min(late_ppm * weight, 1'000'000u))) {
       world_.Inject(Fault::kLateDuplicate, FaultPhase::kOnce, message.source, message.dest);
       Copy(envelope);
       if (world_.choices.Below(2) == 0) {

@@ -379,7 +379,7 @@ std::optional<size_t> Node::DrawCut() {
     if (std::holds_alternative<effect::InstallSnapshot>(effect)) weight = 24;
     if (std::holds_alternative<effect::AppendLog>(effect)) weight = std::max(weight, 3u);
   }
-  if (!world_.choices.Chance(std::min(ppm * weight, 200'000u))) return std::nullopt;
+  if (!world_.Strikes(Fault::kCrashAtCut, std::min(ppm * weight, 200'000u))) return std::nullopt;
   return world_.choices.Below(effects_.size() + 1);
 }
 

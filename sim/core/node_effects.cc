@@ -26,6 +26,7 @@ QueuedEvent Node::Mine(EventKind kind, uint64_t argument) const {
 
 // A slow disk is slow in everything: storing and installing a snapshot then outlast election timeouts.
 int64_t Node::DiskDelay() {
+  const auto stream = world_.DrawAs(StreamKind::kDisk, id_.number);
   const int64_t delay = world_.DiskDelay();
   return world_.now < slow_disk_until_ ? delay * world_.choices.Between(8, 64) : delay;
 }

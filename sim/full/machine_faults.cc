@@ -20,7 +20,7 @@ bool MachineFaults::Goes(uint32_t weight) {
     if (world_.now < stalled_until_) blocked_until_ = stalled_until_;
   }
   const uint32_t ppm = world_.faults_on ? world_.scenario.fault_ppm[Fault::kCrashAtFile] : 0;
-  if (ppm == 0 || !world_.choices.Chance(std::min(ppm * weight, 200'000u))) return true;
+  if (!world_.Strikes(Fault::kCrashAtFile, std::min(ppm * weight, 200'000u))) return true;
   world_.Inject(Fault::kCrashAtFile, FaultPhase::kOnce, id_);
   dying_ = true;
   return false;
@@ -87,6 +87,7 @@ uint64_t MachineFaults::capacity_bytes() {
 }
 
 int64_t MachineFaults::DelayMicros() {
+  const auto stream = world_.DrawAs(StreamKind::kDisk, id_.number);
   int64_t delay = world_.DiskDelay();
   if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);
   return delay;

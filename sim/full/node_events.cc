@@ -64,7 +64,7 @@ void StackNode::RunTask(const QueuedEvent& event) {
 void StackNode::MayStandStill(uint32_t weight) {
   const uint32_t ppm = world_.scenario.fault_ppm[Fault::kPauseWithin];
   if (ppm == 0 || !in_task_ || muted() || !world_.faults_on || world_.standing_still != 0) return;
-  if (!world_.choices.Chance(std::min(ppm * weight, 200'000u))) return;
+  if (!world_.Strikes(Fault::kPauseWithin, std::min(ppm * weight, 200'000u))) return;
   const int64_t longest = world_.scenario.fault_duration_max_micros >> world_.choices.Below(4);
   const int64_t duration = world_.choices.Between(1, std::max<int64_t>(1, longest));
   world_.Inject(Fault::kPauseWithin, FaultPhase::kOnce, id_, kNoNode, duration);

@@ -38,12 +38,13 @@ int64_t StackWires::InOrder(uint32_t from, uint32_t to, int64_t delay) {
 
 std::optional<int64_t> StackWires::DelayMicros(const std::string& from, const std::string& to) {
   const uint32_t a = ServerOf(from), b = ServerOf(to);
+  const auto stream = world_.DrawAsLink(a, b);
   if (cut_.contains(a, b)) {
     if (world_.now >= whole_at_ || !world_.choices.Chance(hold_ppm_)) return std::nullopt;
     return InOrder(a, b, whole_at_ - world_.now + world_.NetworkDelay());
   }
   // A connection carries many messages, and takes all of them with it.
-  if (world_.faults_on && world_.choices.Chance(world_.scenario.fault_ppm[Fault::kLoss] / 8)) {
+  if (world_.faults_on && world_.Strikes(Fault::kLoss, world_.scenario.fault_ppm[Fault::kLoss] / 8)) {
     world_.Inject(Fault::kLoss, FaultPhase::kOnce, Named(from), Named(to));
     return std::nullopt;
   }

@@ -60,8 +60,8 @@ bool HadNoEffect(const RpcStatus& status) {
 }
 
 struct Api::Channel {
-  Channel(Context& context, runtime::Network& network, const std::string& address)
-      : client(context.tasks, context.tasks, network, address) {}
+  Channel(TaskList& tasks, runtime::Network& network, const std::string& address)
+      : client(tasks, tasks, network, address) {}
 
   runtime::Http2Client client;
 };
@@ -75,7 +75,13 @@ struct Api::OpenFetch {
 };
 
 Api::Api(Context& context)
-    : context_(context), network_(context.wires.network(), context.tasks, StackWires::kClientHost) {}
+    : context_(context),
+      tasks_(context.tasks),
+      own_network_(std::in_place, context.wires.network(), tasks_, StackWires::kClientHost),
+      network_(*own_network_) {}
+
+Api::Api(Context& context, ClientComputer& computer)
+    : context_(context), tasks_(computer.tasks()), network_(computer.network()) {}
 
 Api::~Api() = default;
 
@@ -87,7 +93,7 @@ std::string Api::token(const ClusterRecord& cluster, const std::string& user) co
 void Api::Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
                 std::function<bool(const HttpResult&)> is_enough) {
   const uint64_t id = next_id_++;
-  OpenFetch& fetch = *(fetches_[id] = std::make_unique<OpenFetch>(context_.tasks));
+  OpenFetch& fetch = *(fetches_[id] = std::make_unique<OpenFetch>(tasks_));
   fetch.done = std::move(done);
   const auto finish = [this, id, target = call.target] {
     const std::unique_ptr<OpenFetch> ended = std::move(fetches_.extract(id).mapped());
@@ -129,7 +135,7 @@ void Api::CallOnChannel(const Host& host, const std::string& user, const Method&
                         const google::protobuf::Message& request, AddResponse add_response, Finish finish) {
   const std::pair<std::string, std::string> key(ClientAddress(host.number(), *host.cluster()), user);
   std::shared_ptr<Channel>& channel = channels_[key];
-  if (channel == nullptr) channel = std::make_shared<Channel>(context_, network_, key.first);
+  if (channel == nullptr) channel = std::make_shared<Channel>(tasks_, network_, key.first);
   const uint64_t id = next_id_++;
   channel_calls_[id] = channel;
   channel->client.SetToken(token(*host.cluster(), user));

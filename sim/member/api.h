@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,6 +24,7 @@
 #include "sim/member/context.h"
 #include "sim/member/host.h"
 #include "sim/member/http_exchange.h"
+#include "sim/process/client_computer.h"
 
 namespace lockstep::sim::member {
 
@@ -66,7 +68,9 @@ class Api {
   using AddResponse = std::function<google::protobuf::Message&()>;
   using Finish = std::function<void(const runtime::RpcStatus&)>;
 
+  // The first constructor is for callers that no pause or partition affects. The arguments outlive this object.
   explicit Api(Context& context);
+  Api(Context& context, ClientComputer& computer);
   ~Api();
 
   // Calls the member that is installed on `host` now. `done` runs once, in a separate scheduler task.
@@ -106,7 +110,9 @@ class Api {
   void LogIn(const Host& host, const std::string& user);
 
   Context& context_;
-  runtime::MemoryHost network_;
+  TaskList& tasks_;
+  std::optional<runtime::MemoryHost> own_network_;
+  runtime::Network& network_;
   std::map<Login, std::string> tokens_;
   std::set<Login> logging_in_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Channel>> channels_;  // The key is address and user.

@@ -62,6 +62,7 @@ void CarelessClients::SendLastRequests() {
 }
 
 void CarelessClients::SendBursts(int count) {
+  const auto stream = context_.world.DrawAs(StreamKind::kClient, kCarelessClients);
   if (count == 0) return;
   Choices& choices = context_.world.choices;
   timer_.Set(choices.Between(5'000, 150'000), [this, count] { SendBursts(count - 1); });

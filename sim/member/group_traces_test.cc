@@ -39,6 +39,7 @@ TEST_P(GroupTracesTest, ATraceHasEveryStepWithItsGroupAndServer) {
     ASSERT_EQ(check.status(), absl::OkStatus());
     EXPECT_EQ(check->steps, result->steps);
     EXPECT_FALSE(check->violation.has_value());
+    EXPECT_FALSE(check->history_is_checked);
   }
   ASSERT_GE(groups.size(), 2U);
   EXPECT_FALSE(groups.contains(0));

@@ -27,11 +27,13 @@ void LockClients::Start() {
 }
 
 void LockClients::ActAfter(Client& client, int64_t micros_max) {
+  const auto stream = context_.world.DrawAs(StreamKind::kClient, kLockClients);
   context_.tasks.RunAfter(context_.world.choices.Between(micros_max / 10, micros_max),
                           [this, &client] { Act(client); });
 }
 
 void LockClients::Act(Client& client) {
+  const auto stream = context_.world.DrawAs(StreamKind::kClient, kLockClients);
   const Host* const host = fleet_.PickListeningMember();
   if (host == nullptr) return ActAfter(client, kLockPauseMicros);
   if (client.cluster != host->cluster()) client = {host->cluster()};

@@ -22,14 +22,15 @@ bool IsUnusedSegment(const runtime::MemoryDisk& disk, const std::string& path) {
 }  // namespace
 
 Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth,
-                 ZooKeeperClients& zookeeper)
+                 ZooKeeperClients& zookeeper, ClientComputer& clients)
     : ProcessNemesis(context),
       context_(context),
       fleet_(fleet),
       api_(api),
       operator_(person),
       auth_(auth),
-      zookeeper_(zookeeper) {
+      zookeeper_(zookeeper),
+      clients_(clients) {
   if (world_.scenario.fault_ppm[Fault::kForeignCopy] != 0) {
     Host& stranger = fleet_.stranger();
     stranger.Install(strangers_cluster_, {.initial_cluster = {stranger.number()}, .uses_disk_engine = true});
@@ -42,6 +43,10 @@ void Nemesis::InjectOwnFaults() {
   InjectDirectoryFaults();
   ChangeCommandLines();
   StallClient();
+  if (world_.Strikes(Fault::kClientRestart)) {
+    world_.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);
+    clients_.LoseConnections();
+  }
 }
 
 void Nemesis::ChangeCommandLines() {
@@ -92,7 +97,7 @@ void Nemesis::InjectDirectoryFaults() {
   };
   damage(Fault::kLostFile, [=](MemoryDisk& disk) { return Damage(Fault::kLostFile, draw_path(disk), disk, {}); });
   damage(Fault::kTruncatedFile, [this](MemoryDisk& disk) {
-    return Damage::Truncate(context_, context_.Pick(FilesAt(disk, kDataDirectory)), disk);
+    return Damage::Truncate(context_, DrawFile(context_, FilesAt(disk, kDataDirectory)), disk);
   });
   if (foreign_disk_.has_value()) {
     const auto mix_in = [this](MemoryDisk& disk) {
@@ -114,11 +119,10 @@ void Nemesis::InjectDirectoryFaults() {
 
 void Nemesis::StartProcedures() {
   if (world_.Strikes(Fault::kAuthChange)) auth_.Change();
-  const auto begins = [this](Fault fault) { return operator_.procedure().is_idle() && world_.Strikes(fault); };
-  if (begins(Fault::kRestore)) operator_.Restore();
-  if (begins(Fault::kForceNewCluster)) operator_.ForceNewCluster();
-  if (begins(Fault::kWipe)) operator_.ReplaceMember();
-  if (begins(Fault::kMembership)) operator_.ChangeMembership();
+  if (operator_.may_begin() && world_.Strikes(Fault::kRestore)) operator_.Restore();
+  if (operator_.may_begin() && world_.Strikes(Fault::kForceNewCluster)) operator_.ForceNewCluster();
+  if (operator_.procedure().is_idle() && world_.Strikes(Fault::kWipe)) operator_.ReplaceMember();
+  if (operator_.may_change_members() && world_.Strikes(Fault::kMembership)) operator_.ChangeMembership();
 }
 
 }  // namespace lockstep::sim::member

@@ -18,7 +18,8 @@ namespace lockstep::sim::member {
 class Nemesis final : public ProcessNemesis {
  public:
   // The arguments outlive this object.
-  Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth, ZooKeeperClients& zookeeper);
+  Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth, ZooKeeperClients& zookeeper,
+          ClientComputer& clients);
 
  private:
   void InjectOwnFaults() override;
@@ -34,6 +35,7 @@ class Nemesis final : public ProcessNemesis {
   Operator& operator_;
   AuthClients& auth_;
   ZooKeeperClients& zookeeper_;
+  ClientComputer& clients_;
   ClusterRecord strangers_cluster_;
   std::optional<runtime::MemoryDisk> foreign_disk_;
 };

@@ -64,12 +64,16 @@ std::vector<uint32_t> Operator::MemberNumbers() {
   return numbers;
 }
 
-ClusterRecord& Operator::AddCluster() {
-  const ClusterRecord& parent = context_.clusters.back();
+ClusterRecord& Operator::AddCluster(const ClusterRecord& parent) {
   ClusterRecord& cluster = context_.clusters.emplace_back();
-  cluster.number = parent.number + 1;
+  cluster.number = context_.clusters.size() - 1;
   cluster.parent = &parent;
   return cluster;
+}
+
+void Operator::BeginProcedure() {
+  procedure_.Abandon();
+  is_change_acknowledged_ = false;
 }
 
 void Operator::Found() {
@@ -103,6 +107,7 @@ void Operator::Settle() {
 // ---- Membership.
 
 void Operator::ChangeMembership() {
+  BeginProcedure();
   const std::vector<Host*> members = fleet_.Members();
   if (members.size() == 1 || (members.size() < kMembersMax && world_.choices.Below(2) == 0)) {
     Host& host = *fleet_.Pick([this](const Host& other) { return !fleet_.IsMember(other); });
@@ -113,6 +118,8 @@ void Operator::ChangeMembership() {
   world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, -1);
   host.Expect(Host::Expectation::kRemoval);
   Remove(host.node_id());
+  procedure_.Do([this] { is_change_acknowledged_ = true; });
+  Settle();
   procedure_.Sleep(context_.DrawDuration());
   procedure_.Do([this, &host] {
     if (host.has_exited_as_expected()) context_.Reach(Goal::kRemovedMemberExited);
@@ -147,6 +154,7 @@ void Operator::Add(Host& host) {
       procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
       procedure_.Do([this] { context_.Reach(Goal::kPromoted); });
     }
+    procedure_.Do([this] { is_change_acknowledged_ = true; });
     Settle();
   });
 }
@@ -159,7 +167,9 @@ void Operator::Announce(const std::string& peer_url, bool as_learner) {
     // An earlier MemberAdd request may have succeeded although its response was lost. The cluster may then have no
     // quorum until the new member starts, so only the /members page can show that the member was added.
     api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},
-               world_.scenario.request_timeout_micros, [this, &asked, add, done](const HttpResult& page) {
+               world_.scenario.request_timeout_micros,
+               [this, &asked, add, done, generation = asked.generation()](const HttpResult& page) {
+                 if (asked.generation() != generation) return done(false);
                  if (ListsUnstartedMember(page, add.peerurls(0))) return done(true);
                  procedure_.Call<etcdserverpb::MemberAddResponse>(asked, kMemberAdd, add, Error::kPeerUrlExists, done);
                });
@@ -170,13 +180,13 @@ void Operator::Remove(NodeId node) {
   etcdserverpb::MemberRemoveRequest remove;
   remove.set_id(runtime::MemberOf(node));
   procedure_.Send<etcdserverpb::MemberRemoveResponse>(kMemberRemove, remove, Error::kMemberNotFound);
-  Settle();
 }
 
 void Operator::ReplaceMember() {
   const std::vector<Host*> members = fleet_.Members();
   // The remaining members must form a majority without the one that is replaced.
   if (members.size() < 3) return;
+  BeginProcedure();
   Host& host = *context_.Pick(members);
   const NodeId node = host.node_id();
   world_.Inject(Fault::kWipe, FaultPhase::kOnce, {host.number(), 0});
@@ -188,6 +198,7 @@ void Operator::ReplaceMember() {
     host.Retire();
   }
   Remove(node);
+  Settle();
   procedure_.Do([this] { context_.Reach(Goal::kReplaced); });
   Add(host);
 }
@@ -205,12 +216,12 @@ void Operator::StartWithEmptyDirectory(Host& founder) {
 // ---- New clusters.
 
 void Operator::Restore() {
-  if (context_.clusters.size() == kClustersMax) return;
+  if (context_.clusters.size() >= kClustersMax || !backup_.is_idle()) return;
   world_.Inject(Fault::kRestore, FaultPhase::kOnce, kNoNode);
   Choices& choices = world_.choices;
   // An operator is most likely to restore onto the same servers, with the same flags.
   std::vector<uint32_t> servers = MemberNumbers();
-  if (choices.Below(2) != 0) {
+  if (servers.empty() || choices.Below(2) != 0) {
     std::set<uint32_t> drawn;
     for (uint64_t i = choices.Below(3); i < 3; ++i)
       drawn.insert(static_cast<uint32_t>(choices.Between(1, kServersMax)));
@@ -224,21 +235,29 @@ void Operator::Restore() {
   const bool imports = !context_.tuning.backups_are_images && choices.Below(2) != 0;
   const EtcdWal wal = imports ? DrawEtcdWal(choices, prefix) : EtcdWal();
   backup->etcd_wal = wal.files;
-  const auto revision = std::make_shared<int64_t>(0);
-  const auto zxid = std::make_shared<int64_t>(0);
-  procedure_.RetryOnMember("a backup is saved", [this, backup, revision, zxid](const Host& host, Procedure::Done done) {
-    *zxid = host.cluster()->newest_zxid;
-    *revision = host.cluster()->newest_revision;
-    procedure_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
-                                                    std::move(done), [backup](const auto& parts) {
-                                                      for (const etcdserverpb::SnapshotResponse& part : parts)
-                                                        backup->bytes += part.blob();
-                                                    });
+  struct Origin {
+    const ClusterRecord* cluster;
+    int64_t revision;
+    int64_t zxid;
+  };
+  const auto origin = std::make_shared<Origin>();
+  backup_.RetryOnMember("a backup is saved", [this, backup, origin](const Host& host, Procedure::Done done) {
+    *origin = {host.cluster(), host.cluster()->newest_revision, host.cluster()->newest_zxid};
+    const auto store = [backup](const std::vector<etcdserverpb::SnapshotResponse>& parts) {
+      for (const etcdserverpb::SnapshotResponse& part : parts) backup->bytes += part.blob();
+    };
+    backup_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
+                                                 std::move(done), store);
   });
-  procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
-  procedure_.Do([this, zxid] { context_.clusters.back().inherited_zxid = *zxid; });
-  InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
-  if (imports) CheckImportedKeys(prefix, wal.keys);
+  if (is_hasty_) backup_.Sleep(context_.DrawDuration());
+  backup_.Do([=, this] {
+    BeginProcedure();
+    ClusterRecord& cluster = AddCluster(*origin->cluster);
+    cluster.inherited_revision = origin->revision;
+    cluster.inherited_zxid = origin->zxid;
+    InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
+    if (imports) CheckImportedKeys(prefix, wal.keys);
+  });
 }
 
 void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
@@ -251,7 +270,8 @@ void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
     const runtime::RestoreOptions options{.bump_revision = bump, .zookeeper_data_log_dir = files.options.data_log_dir};
     backups.push_back(std::make_shared<const Backup>(Backup{.options = options, .zookeeper = std::move(files)}));
   }
-  procedure_.Do([this, znodes = source.znodes] { AddCluster().imported_znodes = znodes; });
+  BeginProcedure();
+  AddCluster(context_.clusters.back()).imported_znodes = source.znodes;
   InstallRestored(servers, backups);
   procedure_.Do([this] { context_.Reach(Goal::kZooKeeperImported); });
 }
@@ -312,12 +332,14 @@ void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::
 
 void Operator::ForceNewCluster() {
   Host* const survivor = fleet_.Pick([this](const Host& host) {
-    return fleet_.IsMember(host) && host.is_listening() && host.can_be_stopped() && !host.was_started_with_force();
+    return fleet_.IsMember(host) && host.was_ready() && host.is_listening() && host.can_be_stopped() &&
+           !host.was_started_with_force();
   });
-  if (survivor == nullptr || context_.clusters.size() == kClustersMax) return;
+  if (survivor == nullptr || context_.clusters.size() >= kClustersMax) return;
   world_.Inject(Fault::kForceNewCluster, FaultPhase::kOnce, {survivor->number(), 0});
   const std::vector<Host*> former = fleet_.Members();
-  survivor->ForceNewCluster(AddCluster());
+  BeginProcedure();
+  survivor->ForceNewCluster(AddCluster(context_.clusters.back()));
   Settle();
   Host* const successor = context_.Pick(former);
   if (successor != survivor) Add(*successor);

@@ -1,4 +1,5 @@
-// Operator carries out the procedures of docs/operations on the newest cluster, one at a time.
+// Operator carries out the procedures of docs/operations on the newest cluster. A hasty operator abandons one
+// procedure for the next.
 #ifndef LOCKSTEP_SIM_MEMBER_OPERATOR_H_
 #define LOCKSTEP_SIM_MEMBER_OPERATOR_H_
 
@@ -20,14 +21,22 @@ class Operator {
  public:
   // The arguments outlive this object.
   Operator(Context& context, Fleet& fleet, Api& api)
-      : context_(context), world_(context.world), fleet_(fleet), api_(api), procedure_(context, fleet, api) {}
+      : context_(context),
+        world_(context.world),
+        fleet_(fleet),
+        api_(api),
+        procedure_(context, fleet, api),
+        backup_(context, fleet, api) {}
 
   // Bootstraps the first cluster by starting its initial members.
   void Found();
 
-  // Each of these begins a procedure if the cluster allows it. Requires: procedure().is_idle().
-  void ChangeMembership();
-  void ReplaceMember();
+  bool may_begin() const { return is_hasty_ || (procedure_.is_idle() && backup_.is_idle()); }
+  bool may_change_members() const { return procedure_.is_idle() || (is_hasty_ && is_change_acknowledged_); }
+
+  // Each of these begins a procedure if the cluster allows it.
+  void ChangeMembership();  // Requires: may_change_members().
+  void ReplaceMember();     // Requires: procedure().is_idle().
   void Restore();
   void ForceNewCluster();
 
@@ -43,6 +52,8 @@ class Operator {
   void EmptySoleFounder();
 
   Procedure& procedure() { return procedure_; }
+  // Returns the steps that save a backup beside procedure(). The last one begins the restore.
+  Procedure& backup() { return backup_; }
 
  private:
   struct OlderCopy {
@@ -54,7 +65,9 @@ class Operator {
 
   CommandLine DrawCommandLine(std::vector<uint32_t> initial_cluster);
   std::vector<uint32_t> MemberNumbers();
-  ClusterRecord& AddCluster();
+  ClusterRecord& AddCluster(const ClusterRecord& parent);
+  // Abandons the procedure that is under way.
+  void BeginProcedure();
   // The methods below append steps to the queue `procedure_`. No steps may be appended after a call of Add(), because
   // the steps of Add() append further steps when they run.
   void Add(Host& host);
@@ -81,6 +94,9 @@ class Operator {
   Fleet& fleet_;
   Api& api_;
   Procedure procedure_;
+  Procedure backup_;
+  const bool is_hasty_ = world_.choices.Below(2) != 0;
+  bool is_change_acknowledged_ = false;  // The procedure only waits until all members know a membership change.
   OlderCopy copy_;
 };
 

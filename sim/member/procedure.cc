@@ -8,7 +8,7 @@ constexpr int64_t kRetryMicros = 40'000;
 }  // namespace
 
 Procedure::Procedure(Context& context, Fleet& fleet, Api& api)
-    : StepQueue(context.tasks, kRetryMicros, [&context](const std::string& line) { context.Log(0, line); }),
+    : StepQueue(context, kRetryMicros, [&context](const std::string& line) { context.Log(0, line); }),
       fleet_(fleet),
       api_(api) {}
 

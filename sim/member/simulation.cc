@@ -41,15 +41,17 @@ class Simulation {
         context_(world),
         fleet_(context_),
         api_(context_),
-        workload_(context_, fleet_, api_),
+        computer_(context_, context_.tuning.drift_ppm_max),
+        clients_api_(context_, computer_),
+        workload_(context_, fleet_, clients_api_),
         auth_(context_, fleet_, api_),
         operator_(context_, fleet_, api_),
         visitors_(context_, fleet_, api_),
-        careless_(context_, fleet_, api_),
-        locks_(context_, fleet_, api_),
+        careless_(context_, fleet_, clients_api_),
+        locks_(context_, fleet_, clients_api_),
         typed_(context_, fleet_, workload_),
         zookeeper_(context_, fleet_),
-        nemesis_(context_, fleet_, api_, operator_, auth_, zookeeper_),
+        nemesis_(context_, fleet_, api_, operator_, auth_, zookeeper_, computer_),
         recovery_(context_, fleet_, api_) {}
   // The processes are destroyed first, because they call into the clients' connections.
   ~Simulation() {
@@ -87,6 +89,8 @@ class Simulation {
       }
       return !world_.failed() && procedure.is_idle();
     };
+    if (!finish(operator_.backup()) || !finish(operators)) return;
+    if (context_.has_fault(Fault::kMembership) && fleet_.Members().size() == 1) operator_.ChangeMembership();
     if (!finish(operators)) return;
     if (world_.choices.Below(3) == 2) {
       PlanOutages(context_, fleet_, recovery_, [this](const Host& host) { PlanCall(host, OperationKind::kWrite, 0); });
@@ -176,7 +180,7 @@ class Simulation {
     });
     for (const Host* host : fleet_.Members()) PlanCall(*host, OperationKind::kWrite, 0);
     recovery_.Retry("all members serve under load", [this](const Workload::Done& done) {
-      api_.Reconnect();
+      clients_api_.Reconnect();
       workload_.RunWithoutFaults(done);
     });
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
@@ -207,6 +211,8 @@ class Simulation {
   Context context_;
   Fleet fleet_;
   Api api_;
+  ClientComputer computer_;
+  Api clients_api_;
   Workload workload_;
   AuthClients auth_;
   Operator operator_;

@@ -50,6 +50,7 @@ class TypedClients::Client final : public Host::Guest {
   }
 
   void Act() {
+    const auto stream = owner_.context_.world.DrawAs(StreamKind::kClient, kTypedClients);
     if (owner_.is_stopped_ || is_closed_) return;
     Think();
     const uint64_t kind = client_.choices().Below(16);
@@ -81,6 +82,7 @@ void TypedClients::Start() {
 }
 
 void TypedClients::ManageClients() {
+  const auto stream = context_.world.DrawAs(StreamKind::kClient, kTypedClients);
   if (is_stopped_) return;
   Choices& choices = context_.world.choices;
   timer_.Set(choices.Between(50'000, 400'000), [this] { ManageClients(); });

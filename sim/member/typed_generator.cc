@@ -10,22 +10,10 @@
 #include "server/kv/operations.h"
 #include "server/kv/watch_stream.h"
 #include "sim/member/typed_model.h"
+#include "sim/process/field_count.h"
 
 namespace lockstep::sim::member {
 namespace {
-
-// These declarations count the fields of a structure, so that the build fails if an option is never drawn.
-struct AnyField {
-  template <typename T>
-  operator T() const;  // NOLINT(google-explicit-constructor)
-};
-template <typename T, size_t... kIndexes>
-constexpr bool TakesFields(std::index_sequence<kIndexes...> /*indexes*/) {
-  return requires { T{(static_cast<void>(kIndexes), AnyField())...}; };
-}
-template <typename T, size_t kCount>
-constexpr bool kHasFields = TakesFields<T>(std::make_index_sequence<kCount>()) &&
-                            !TakesFields<T>(std::make_index_sequence<kCount + 1>());
 
 static_assert(kHasFields<kv::GetOptions, 2> && kHasFields<kv::RangeOptions, 11> && kHasFields<kv::PutOptions, 2> &&
                   kHasFields<kv::DeleteOptions, 1> && kHasFields<kv::WatchOptions, 4>,

@@ -14,6 +14,7 @@ void Visitors::Start() {
 }
 
 void Visitors::Visit(const Host& host) {
+  const auto stream = context_.world.DrawAs(StreamKind::kClient, kVisitors);
   const uint64_t kind = context_.world.choices.Below(8);
   if (kind < 3) return SendMonitoringRequest(context_, api_, host);
   if (kind < 6) return administrator_.Act(host);

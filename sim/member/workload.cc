@@ -33,11 +33,13 @@ void Workload::Start() {
 }
 
 void Workload::Think(uint32_t client) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, client);
   const int64_t micros = world_.choices.Between(1000, 1000 + world_.scenario.think_time_max_micros);
   context_.tasks.RunAfter(micros, [this, client] { Act(client); });
 }
 
 void Workload::Act(uint32_t client) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, client);
   if (is_stopped_) return;
   Choices& choices = world_.choices;
   const Host* host = choices.Below(4) != 3 ? fleet_.PickListeningMember()

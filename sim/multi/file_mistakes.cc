@@ -29,7 +29,7 @@ bool IsLogDamageVisible(const Host& host, const runtime::MemoryDisk& source, con
 
 std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, const runtime::MemoryDisk* source) {
   runtime::MemoryDisk& disk = host.disk();
-  if (fault == Fault::kTruncatedFile) return Damage::Truncate(context, context.Pick(disk.Paths()), disk);
+  if (fault == Fault::kTruncatedFile) return Damage::Truncate(context, DrawFile(context, disk.Paths()), disk);
   const runtime::MemoryDisk nothing;
   if (source == nullptr) source = &nothing;
   const bool adds = !source->Paths().empty() && context.world.choices.Below(2) != 0;

@@ -5,8 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
+#include "sim/process/field_count.h"
 
 namespace lockstep::sim::multi {
+
+static_assert(kHasFields<ObjectRange, 3>, "ObjectRequests::Read must draw the new field");
 
 // An object's data begins with a unique number, so that no two objects have the same length and checksum.
 const ObjectRequests::Content& ObjectRequests::MakeContent(const Operation& operation) {
@@ -55,14 +58,27 @@ client::ObjectCaller::Source ObjectRequests::MakeSource(const std::shared_ptr<Op
   };
 }
 
+// Returns null, or a callback that checks that a transfer of at most `bytes_max` only advances.
+ObjectProgress ObjectRequests::DrawProgress(const GroupRecord& group, uint64_t bytes_max) {
+  if (world_.choices.Below(2) == 0) return nullptr;
+  return [this, &group, bytes_max, before = uint64_t{0}](uint64_t bytes) mutable {
+    if (bytes < before || bytes > bytes_max) {
+      context_.Fail("ObjectIntact", group, kNoNode,
+                    absl::StrCat("a transfer reports ", bytes, " of ", bytes_max, " bytes after ", before));
+    }
+    before = bytes;
+  };
+}
+
 void ObjectRequests::Write(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
   const GroupId group = operation->group().id;
   const std::string key = KeyName(operation->command().key);
   const auto done = [this, operation](const ObjectWriteResult& result) { OnWritten(*operation, result); };
   if (operation->command().argument == 0) return process.objects().Delete(group, key, done);
   const std::string& bytes = MakeContent(*operation).bytes;
-  if (world_.choices.Below(2) == 0) return process.objects().Put(group, key, bytes, nullptr, done);
-  process.objects().Put(group, key, MakeSource(operation, bytes), nullptr, done);
+  const ObjectProgress progress = DrawProgress(operation->group(), bytes.size());
+  if (world_.choices.Below(2) == 0) return process.objects().Put(group, key, bytes, progress, done);
+  process.objects().Put(group, key, MakeSource(operation, bytes), progress, done);
 }
 
 void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& result) {
@@ -126,7 +142,8 @@ void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation
                   absl::StrCat("a get of ", info->key, " from offset ", range.offset, " has returned ",
                                received->size(), " bytes that differ from the object's"));
   };
-  process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink, nullptr, done);
+  process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink,
+                        DrawProgress(operation->group(), range.length), done);
 }
 
 // Lists any page that begins at or before the operation's key. If the page reaches that key, it counts as a read.

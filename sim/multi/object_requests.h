@@ -41,6 +41,7 @@ class ObjectRequests {
  private:
   const Content& MakeContent(const Operation& operation);
   client::ObjectCaller::Source MakeSource(const std::shared_ptr<Operation>& operation, const std::string& bytes);
+  ObjectProgress DrawProgress(const GroupRecord& group, uint64_t bytes_max);
   void OnWritten(Operation& operation, const ObjectWriteResult& result);
   void List(ClientProcess& process, const std::shared_ptr<Operation>& operation);
   void Get(ClientProcess& process, const std::shared_ptr<Operation>& operation, const ObjectRange& range);

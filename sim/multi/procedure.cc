@@ -17,7 +17,7 @@ runtime::GroupSet::ReplicaDone StatusOfReplica(runtime::Completion done) {
 }
 
 Procedure::Procedure(Context& context, Hosts& hosts, GroupRecord& group)
-    : StepQueue(context.tasks, context.election_micros() / 4,
+    : StepQueue(context, context.election_micros() / 4,
                 [&context, &group](const std::string& line) {
                   context.Log(0, absl::StrCat("group ", group.id, ": ", line));
                 }),

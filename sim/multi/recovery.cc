@@ -41,8 +41,7 @@ Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& w
       hosts_(hosts),
       operator_(person),
       workload_(workload),
-      steps_(context.tasks, context.election_micros() / 2,
-             [&context](const std::string& line) { context.Log(0, line); }) {}
+      steps_(context, context.election_micros() / 2, [&context](const std::string& line) { context.Log(0, line); }) {}
 
 void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
   if (world_.choices.Below(3) == 2 && !ServeWithoutServer()) return;

@@ -44,11 +44,13 @@ void Workload::RestartProcess() {
 }
 
 void Workload::Think(uint32_t client) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, client);
   context_.tasks.RunAfter(1 + world_.choices.Between(0, world_.scenario.think_time_max_micros), [this, client] {
     if (is_stopped_) {
       --busy_clients_;
       return;
     }
+    const auto acting = world_.DrawAs(StreamKind::kClient, client);
     GroupRecord* const group = DrawGroup();
     if (group == nullptr) return Think(client);
     Begin(*group, DrawCommand(client, *group), [this, client](bool) { Think(client); });

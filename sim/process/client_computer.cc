@@ -16,9 +16,13 @@ std::string DrawHostName(World& world) {
 ClientComputer::ClientComputer(StackContext& context, int64_t drift_ppm_max)
     : context_(context),
       tasks_(context.world.now),
-      network_(context.wires.network(), tasks_, DrawHostName(context.world)) {
+      network_(std::in_place, context.wires.network(), tasks_, DrawHostName(context.world)) {
   context.client_tasks.push_back(&tasks_);
   context.MaybeDrift(tasks_, 0, drift_ppm_max);
+}
+
+void ClientComputer::LoseConnections() {
+  network_.emplace(context_.wires.network(), tasks_, DrawHostName(context_.world));
 }
 
 }  // namespace lockstep::sim

@@ -5,6 +5,7 @@
 #define LOCKSTEP_SIM_PROCESS_CLIENT_COMPUTER_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "runtime/memory/memory_network.h"
 #include "sim/process/stack_context.h"
@@ -21,12 +22,15 @@ class ClientComputer {
   ClientComputer& operator=(const ClientComputer&) = delete;
 
   TaskList& tasks() { return tasks_; }
-  runtime::Network& network() { return network_; }
+  runtime::Network& network() { return *network_; }
+
+  // Breaks all connections without telling their handlers. None of the computer's own tasks may call it.
+  void LoseConnections();
 
  private:
   StackContext& context_;
   TaskList tasks_;
-  runtime::MemoryHost network_;
+  std::optional<runtime::MemoryHost> network_;
 };
 
 }  // namespace lockstep::sim

@@ -1,14 +1,32 @@
 #include "sim/process/damage.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim {
 
+std::string DrawFile(StackContext& context, const std::vector<std::string>& files) {
+  if (context.world.choices.Below(2) == 0) return context.Pick(files);
+  // Files of one kind differ only in the digits of their names, and the newest has the highest.
+  std::map<std::string, std::string> newest;
+  for (const std::string& file : files) {
+    std::string name = file.substr(file.rfind('/') + 1);
+    if (std::erase_if(name, absl::ascii_isdigit) == 0) continue;
+    std::erase_if(name, absl::ascii_isxdigit);
+    newest[name] = std::max(newest[name], file);
+  }
+  std::vector<std::string> candidates;
+  candidates.reserve(newest.size());
+  for (const auto& [kind, file] : newest) candidates.push_back(file);
+  return context.Pick(candidates.empty() ? files : candidates);
+}
+
 std::string DrawPath(StackContext& context, const std::vector<std::string>& files, int depth_min) {
-  std::string path = context.Pick(files);
+  std::string path = DrawFile(context, files);
   while (std::ranges::count(path, '/') > depth_min && context.world.choices.Below(3) == 2) path.erase(path.rfind('/'));
   return path;
 }

@@ -12,6 +12,9 @@
 
 namespace lockstep::sim {
 
+// Returns one of `files`, often the newest of a numbered series.
+std::string DrawFile(StackContext& context, const std::vector<std::string>& files);
+
 // Returns one of `files`, which must not be empty, or a directory above it that has at least `depth_min` parents.
 std::string DrawPath(StackContext& context, const std::vector<std::string>& files, int depth_min);
 

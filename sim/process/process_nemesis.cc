@@ -18,6 +18,7 @@ void ProcessNemesis::Start() {
 }
 
 void ProcessNemesis::Tick() {
+  const auto stream = world_.DrawAs(StreamKind::kNemesis);
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
   InjectOwnFaults();
   InjectNetworkFaults();

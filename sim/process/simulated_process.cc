@@ -16,7 +16,7 @@ SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::
       disk_(std::move(disk)),
       tasks_(world_.now),
       stack_(context),
-      random_(Choices::Seeded(world_.choices.Bits() + id_)),
+      random_(Choices::Seeded(id_)),
       network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
   if (can_fail()) context.MaybeDrift(tasks_, server, drift_ppm_max);
 }
@@ -37,6 +37,12 @@ void SimulatedProcess::FillDiskUntil(int64_t micros) {
   if (micros == 0) return;
   has_had_full_disk_ = true;
   full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
+}
+
+uint64_t SimulatedProcess::Draw() {
+  const auto stream = world_.DrawAs(StreamKind::kEntropy, server_);
+  const uint64_t bits = world_.over ? 0 : world_.choices.Below(UINT64_MAX);
+  return bits != 0 ? bits : random_.Bits();
 }
 
 void SimulatedProcess::Kill() {
@@ -60,7 +66,7 @@ std::shared_ptr<runtime::MemoryDisk> SimulatedProcess::EndTeardown() {
 std::optional<Fault> SimulatedProcess::DrawDeath(const std::string& /*path*/, uint32_t weight) {
   if (operations_until_death_ != 0 && --operations_until_death_ == 0) return Fault::kCrashAtStartup;
   const uint32_t ppm = is_starting_ ? 0 : world_.scenario.fault_ppm[Fault::kCrashAtFile];
-  if (world_.choices.Chance(std::min(ppm * weight, 200'000u))) return Fault::kCrashAtFile;
+  if (world_.Strikes(Fault::kCrashAtFile, std::min(ppm * weight, 200'000u))) return Fault::kCrashAtFile;
   return std::nullopt;
 }
 
@@ -137,6 +143,7 @@ absl::Status SimulatedProcess::OnNames(const std::string& path) {
 }
 
 int64_t SimulatedProcess::DelayMicros() {
+  const auto stream = world_.DrawAs(StreamKind::kDisk, server_);
   if (is_dead_) return 0;
   int64_t delay = world_.DiskDelay();
   if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);

@@ -71,7 +71,7 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
 
   // ---- Entropy and DiskFaults.
 
-  uint64_t Draw() override { return random_.Bits(); }
+  uint64_t Draw() override;
   absl::Status OnWrite(const std::string& path, uint64_t offset, size_t size) override;
   absl::Status OnSync(const std::string& path) override;
   absl::Status OnRead(const std::string& path, uint64_t offset, std::span<char> bytes) override;
@@ -102,8 +102,7 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
 
   StackContext& stack_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
-  // Only the seed of this generator is one of the run's recorded choices. So ids and tokens stay unique when the
-  // shrinker replaces recorded choices by zeros.
+  // This generator keeps ids and tokens unique when the shrinker has replaced the run's draws by zeros.
   Choices random_;
   bool is_starting_ = true;
   bool is_dead_ = false;

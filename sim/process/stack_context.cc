@@ -35,6 +35,8 @@ void StackContext::RunNextTask() {
   }
   world.now = due;
   ++world.events;
+  const auto stream = next == nullptr ? world.DrawAs(StreamKind::kClient, kOtherClients)
+                                      : world.DrawAs(StreamKind::kServer, next->number());
   next == nullptr ? outside->RunNext() : next->RunNextTask();
   for (Supervisor* supervisor : supervisors) supervisor->Reap();
 }

@@ -14,6 +14,9 @@ namespace lockstep::sim {
 
 class Supervisor;
 
+// These ids name the streams of the clients that have no number in the workload.
+enum ClientStream : uint16_t { kOtherClients = 1 << 15, kCarelessClients, kLockClients, kTypedClients, kVisitors };
+
 class StackContext {
  public:
   explicit StackContext(World& run) : world(run), tasks(run.now), wires(run) { wires.DrawCapacities(); }

@@ -16,7 +16,7 @@ void StepQueue::Await(std::string what, std::function<bool()> condition) {
 
 void StepQueue::Sleep(int64_t micros) {
   Retry("", [this, micros](std::function<void(bool)> done) {
-    scheduler_.RunAfter(micros, [done = std::move(done)] { done(true); });
+    stack_.tasks.RunAfter(micros, [done = std::move(done)] { done(true); });
   });
 }
 
@@ -25,10 +25,20 @@ void StepQueue::Retry(std::string what, Attempt attempt) {
   if (steps_.size() == 1) timer_.Set(0, [this] { RunStep(); });
 }
 
+void StepQueue::Abandon() {
+  if (!is_idle()) log_("operator: abandons the procedure");
+  ++abandoned_;
+  steps_.clear();
+  last_error_.clear();
+  timer_.Stop();
+}
+
 void StepQueue::RunStep() {
+  const auto stream = stack_.world.DrawAs(StreamKind::kOperator);
   // The function is copied, because its step may finish, and be removed from `steps_`, while the function runs.
   const Attempt attempt = steps_.front().attempt;
-  attempt([this](bool is_done) {
+  attempt([this, abandoned = abandoned_](bool is_done) {
+    if (abandoned != abandoned_) return;
     if (is_done) {
       if (!steps_.front().what.empty()) log_("operator: done: " + steps_.front().what);
       steps_.pop_front();

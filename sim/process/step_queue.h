@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "runtime/clock.h"
+#include "sim/process/stack_context.h"
 
 namespace lockstep::sim {
 
@@ -19,9 +20,9 @@ class StepQueue {
   using Attempt = std::function<void(Done)>;
   using Log = std::function<void(const std::string&)>;
 
-  // `scheduler` outlives this object. `log` receives a line for each named step that succeeds.
-  StepQueue(runtime::Scheduler& scheduler, int64_t retry_micros, Log log)
-      : scheduler_(scheduler), retry_micros_(retry_micros), log_(std::move(log)), timer_(scheduler) {}
+  // `context` outlives this object. `log` receives a line for each named step that succeeds.
+  StepQueue(StackContext& context, int64_t retry_micros, Log log)
+      : stack_(context), retry_micros_(retry_micros), log_(std::move(log)), timer_(context.tasks) {}
 
   // Each of these four methods appends a step. Await and Retry take `what`, the step's name in the trace and in
   // violation reports.
@@ -30,6 +31,8 @@ class StepQueue {
   void Sleep(int64_t micros);
   void Retry(std::string what, Attempt attempt);
 
+  // Drops all steps, and ignores the result of an attempt that is under way.
+  void Abandon();
   // Records why the current step has not succeeded yet.
   void SetError(std::string error) { last_error_ = std::move(error); }
 
@@ -45,10 +48,11 @@ class StepQueue {
 
   void RunStep();
 
-  runtime::Scheduler& scheduler_;
+  StackContext& stack_;
   const int64_t retry_micros_;
   const Log log_;
   std::deque<Step> steps_;
+  uint64_t abandoned_ = 0;  // Counts the calls of Abandon.
   std::string last_error_;
   runtime::Timer timer_;
 };

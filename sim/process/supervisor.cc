@@ -21,10 +21,14 @@ void Supervisor::Stop() {
 }
 
 void Supervisor::StartSoon(int64_t delay_micros) {
-  start_timer_.Set(delay_micros, [this] { is_held_down_ ? StartSoon(stack_.election_micros() / 2) : Start(); });
+  start_timer_.Set(delay_micros, [this] {
+    const auto stream = world_.DrawAs(StreamKind::kServer, number_);
+    is_held_down_ ? StartSoon(stack_.election_micros() / 2) : Start();
+  });
 }
 
 void Supervisor::EndProcess() {
+  const auto stream = world_.DrawAs(StreamKind::kServer, number_);
   process_->BeginTeardown();
   StopProgram();
   disk_ = process_->EndTeardown();

@@ -27,7 +27,7 @@ class Checker {
 
   RecordedCheck Finish() && {
     // A recorded operation does not name its group.
-    if (has_registers_ && groups_.size() <= 1) {
+    if (has_registers_ && has_operations_ && groups_.size() == 1 && groups_.contains(0)) {
       history_.Finish();
       result_.history_is_checked = history_.verdict() == History::Verdict::kLinearizable;
       if (history_.verdict() == History::Verdict::kNotLinearizable) Fail("Linearizability", history_.Evidence());
@@ -83,6 +83,7 @@ class Checker {
     const bool alternates = begins ? open_.insert(op.client()).second : open_.erase(op.client()) == 1;
     has_registers_ =
         has_registers_ && op.words().empty() && alternates && op.client() <= kNumberMax && op.key() <= kNumberMax;
+    has_operations_ = true;
     if (!has_registers_) return;
     if (begins) {
       history_.Begin(op.client(), {op.client(), op.sequence(), static_cast<OperationKind>(op.kind()), op.key(),
@@ -95,6 +96,7 @@ class Checker {
   std::map<uint64_t, Group> groups_;
   History history_{0};
   std::set<uint32_t> open_;  // These clients are waiting for a response.
+  bool has_operations_ = false;
   bool has_registers_ = true;
   RecordedCheck result_;
 };

@@ -15,6 +15,8 @@ namespace {
 namespace proto = traces::proto;
 using traces::ToProto;
 
+constexpr uint32_t kTraceMinorVersion = 1;
+
 void ToProto(const State& from, proto::NodeState* to) {
   to->set_role(ToProto(from.role));
   to->set_term(from.current_term);
@@ -49,6 +51,7 @@ void Recorder::Begin(const Scenario& scenario, const char* program_version, uint
   record_.Clear();
   proto::Header* header = record_.mutable_header();
   header->set_program_version(program_version);
+  header->set_minor_version(kTraceMinorVersion);
   header->set_build(build);
   header->set_seed(scenario.seed);
   sim::ToProto(scenario, header->mutable_scenario());
@@ -190,12 +193,18 @@ void Recorder::Emit() {
 
 void Recorder::EmitChoices(size_t pending_min) {
   if (choices_ == nullptr) return;
-  const std::vector<uint64_t>& recorded = choices_->recorded();
+  const std::vector<LabelledDraw>& recorded = choices_->labelled();
   if (recorded.size() - choices_emitted_ < pending_min) return;
   while (choices_emitted_ < recorded.size()) {
     const size_t end = std::min(recorded.size(), choices_emitted_ + traces::kChoicesPerRecord);
     proto::Choices* piece = record_.mutable_choices();
-    for (; choices_emitted_ < end; ++choices_emitted_) piece->add_values(recorded[choices_emitted_]);
+    for (int64_t previous_micros = 0; choices_emitted_ < end; ++choices_emitted_) {
+      const LabelledDraw& draw = recorded[choices_emitted_];
+      piece->add_values(draw.value);
+      piece->add_bounds(draw.bound);
+      piece->add_streams(draw.label.stream.Pack());
+      piece->add_elapsed_micros(draw.label.time_micros - std::exchange(previous_micros, draw.label.time_micros));
+    }
     Emit();
   }
 }

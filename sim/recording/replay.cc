@@ -4,6 +4,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "sim/recording/alignment.h"
 #include "sim/recording/recorder.h"
 #include "sim/recording/scenario_record.h"
 
@@ -34,6 +35,17 @@ class ShowingRecorder : public Recorder {
   const ReplayView& view_;
 };
 
+absl::StatusOr<EventTally> TallyOf(const std::string& path) {
+  absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
+  if (!reader.ok()) return reader.status();
+  EventTally tally;
+  for (traces::proto::Record record;; tally.Take(record)) {
+    const absl::StatusOr<bool> more = reader->Next(&record);
+    if (!more.ok()) return more.status();
+    if (!*more) return tally;
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<Replayable> LoadTrace(const std::string& path) {
@@ -48,7 +60,9 @@ absl::StatusOr<Replayable> LoadTrace(const std::string& path) {
     return absl::DataLossError(absl::StrCat(path, ": the trace holds ", trace->choices.size(),
                                             " choices; expected the ", trace->end.draws(), " that its end counts"));
   }
-  return Replayable{path, *std::move(trace), *scenario};
+  auto draws = trace->header.minor_version() == 0 ? std::vector<LabelledDraw>() : ReadLabelledDraws(path);
+  if (!draws.ok()) return draws.status();
+  return Replayable{path, *std::move(trace), *scenario, *std::move(draws)};
 }
 
 absl::StatusOr<ReplayReport> Replay(const Replayable& replayable, const ReplayView& view) {
@@ -56,19 +70,27 @@ absl::StatusOr<ReplayReport> Replay(const Replayable& replayable, const ReplayVi
   if (!recorded.ok()) return recorded.status();
   traces::Comparison comparison(*recorded);
   absl::Status status;
+  EventTally repeated;
   ShowingRecorder recorder(
       [&](const traces::proto::Record& record) {
         if (status.ok()) status = comparison.Take(record);
+        repeated.Take(record);
         if (view.record) view.record(record);
       },
       view);
-  Choices choices = Choices::Replay(replayable.trace.choices);
+  StreamReplay source(replayable.draws, view.alignment);
+  Choices choices = replayable.ChoicesFrom(source);
   ReplayReport report;
   report.result = view.run(replayable.scenario, choices, &recorder, {});
   recorder.End(report.result);
   if (status.ok()) status = comparison.Finish();
   if (!status.ok()) return status;
   report.divergence = comparison.divergence();
+  if (!report.divergence.has_value()) return report;
+  const absl::StatusOr<EventTally> original = TallyOf(replayable.path);
+  if (!original.ok()) return original.status();
+  report.faults = original->FaultsIn(repeated);
+  report.operations = original->OperationsIn(repeated);
   return report;
 }
 

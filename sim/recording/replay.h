@@ -14,8 +14,10 @@
 #include "absl/status/statusor.h"
 #include "core/state.h"
 #include "sim/observer.h"
+#include "sim/recording/event_tally.h"
 #include "sim/run.h"
 #include "sim/runner.h"
+#include "sim/stream_replay.h"
 #include "traces/diff.h"
 #include "traces/reader.h"
 #include "traces/trace.pb.h"
@@ -27,6 +29,16 @@ struct Replayable {
   std::string path;
   traces::Summary trace;
   Scenario scenario;
+  std::vector<LabelledDraw> draws = {};  // A trace of version 1.0 has none, and its choices are replayed in order.
+
+  // Returns the choices for a replay. `source` is made of `draws`, and outlives the result.
+  Choices ChoicesFrom(StreamReplay& source) const {
+    return draws.empty() ? Choices::Replay(trace.choices) : Choices::FromSource(source);
+  }
+  // Returns true if `result` violates the property that the recorded run did.
+  bool IsReproducedBy(const RunResult& result) const {
+    return result.violation.has_value() && result.violation->property == trace.end.violation().property();
+  }
 };
 
 // Errors: those of traces::ReadSummary and of a scenario's FromProto, with the place.
@@ -38,11 +50,15 @@ struct ReplayView {
   std::function<void(const State&)> state;                   // After the record of a start or step.
   Observer* observer = nullptr;                              // Starts, crashes and steps.
   Runner run = Run;
+  uint32_t alignment = 0;  // See alignment.h.
 };
 
 struct ReplayReport {
   RunResult result;
   std::optional<traces::Divergence> divergence;  // From the recorded run, which is "the first".
+  // After a divergence, these count the recorded events that have occurred again.
+  EventTally::Share faults = {};
+  EventTally::Share operations = {};
 };
 
 // Errors: those of traces::Reader, if the file changes meanwhile.

@@ -89,6 +89,7 @@ void ClientCalls::OpenToMakeRoom(uint32_t number) {
 }
 
 void ClientCalls::Close(uint32_t number, Answer answer, uint32_t server) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, number);
   Client& client = clients_[number];
   client.open = false;
   const bool made_room = std::exchange(client.makes_room, false);

@@ -3,12 +3,20 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "google/protobuf/text_format.h"
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/txn.h"
 #include "sim/service/client_users.h"
 #include "sim/service/request_generator.h"
 
 namespace lockstep::sim {
+namespace {
+
+// A user and a role of this name come and go.
+constexpr char kExtraName[] = "extra";
+
+}  // namespace
 
 // The keys are those that only the judge follows. The mark tells equal requests apart in the log.
 template <typename Request>
@@ -16,7 +24,7 @@ Request GeneratedClients::Draw(uint32_t number) {
   Vocabulary vocabulary{.revision = calls_.revision(number),
                         .keys = {"x0", "x1", "x2", "x", "x1", "x", "xc50"},
                         .range_ends = {"y", "y", "x1", "x2", "xc7", std::string(1, '\0')},
-                        .names = {kGuestsRole},
+                        .names = {kGuestsRole, kGuestsRole, kExtraName},
                         .ids = {-2}};
   for (const auto& [id, life] : judge_.ledger().leases()) {
     if (life.ended == 0) vocabulary.ids.push_back(id);
@@ -117,6 +125,27 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     CheckReads(asked, is_guest, response.header().revision(), txn, response);
   };
   Send<api::TxnResponse>(number, is_guest, kRead, "/etcdserverpb.KV/Txn", txn, check);
+}
+
+// The ledger compares the outcome of each change with its model's.
+void GeneratedClients::ChangeRoles(uint32_t number) {
+  namespace api = etcdserverpb;
+  const auto send = [&]<typename Request>(const char* method, Request request, const std::string& fields) {
+    LOCKSTEP_CHECK(google::protobuf::TextFormat::ParseFromString(fields, &request));
+    // Each of the responses has only a header.
+    Send<api::AuthRoleAddResponse>(number, false, OperationKind::kWrite, method,
+                                   ReadMessage<Request>(calls_.Marked(request)), [](const Asked&, const auto&) {});
+  };
+  const std::string users[] = {kGuestUser, "root", kExtraName};
+  const std::string extra = absl::StrCat("'", kExtraName, "'");
+  const std::string both = absl::StrCat("'", users[world_.choices.Below(std::size(users))], "' role:", extra);
+  const uint64_t call = world_.choices.Below(11);
+  if (call < 2) return send("/etcdserverpb.Auth/RoleAdd", api::AuthRoleAddRequest(), "name:" + extra);
+  if (call < 6) return send("/etcdserverpb.Auth/UserGrantRole", api::AuthUserGrantRoleRequest(), "user:" + both);
+  if (call < 8) return send("/etcdserverpb.Auth/UserRevokeRole", api::AuthUserRevokeRoleRequest(), "name:" + both);
+  if (call == 8) return send("/etcdserverpb.Auth/RoleDelete", api::AuthRoleDeleteRequest(), "role:" + extra);
+  if (call == 9) return send("/etcdserverpb.Auth/UserDelete", api::AuthUserDeleteRequest(), "name:" + extra);
+  send("/etcdserverpb.Auth/UserAdd", api::AuthUserAddRequest(), "options {no_password:true} name:" + extra);
 }
 
 void GeneratedClients::ChangePermission(uint32_t number) {

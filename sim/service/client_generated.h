@@ -21,6 +21,8 @@ class GeneratedClients {
   void Act(uint32_t number, bool is_guest);
   // Grants or revokes any permission of the guest's role.
   void ChangePermission(uint32_t number);
+  // Adds or deletes a user or a role, or changes who has that role.
+  void ChangeRoles(uint32_t number);
 
  private:
   template <typename Request>

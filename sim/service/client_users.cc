@@ -202,7 +202,8 @@ void UserClients::WatchAsGuest(uint32_t number) {
   if (call == 0) {
     const auto told = [this, number](const std::string& message) { TakeFromGuestsWatch(number, message); };
     const auto ended = [this, number](const runtime::RpcStatus&) { watches_[number] = 0; };
-    call = connections_.Begin(kGuestsFrom + number, server, "/etcdserverpb.Watch/Watch", false, {told, ended});
+    call = connections_.Begin(kGuestsFrom + number, server, "/etcdserverpb.Watch/Watch", false, {told, ended},
+                              logins_[number].token);
   }
   etcdserverpb::WatchRequest request;
   auto& create = *request.mutable_create_request();
@@ -218,6 +219,9 @@ void UserClients::TakeFromGuestsWatch(uint32_t number, const std::string& messag
   calls_.Saw(number, response.header().revision());
   if (response.canceled() && !response.created() && response.compact_revision() == 0) {
     judge_.Reached(ServiceGoal::kGuestWatchEnded);
+    if (response.cancel_reason().ends_with(kvsm::InfoOf(kvsm::Error::kInvalidAuthToken).text)) {
+      world_.Fail("AccessProp", kNoNode, "an established watch has ended with its token");
+    }
   }
   for (const mvccpb::Event& event : response.events()) {
     judge_.ToldTo(kGuestUser, event.kv().key(), event.kv().mod_revision());

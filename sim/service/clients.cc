@@ -47,6 +47,8 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
        [](const Habits& habits) { return habits.has_users ? 60U : 0U; }},
       {0, [](C& c, uint32_t n) { c.generated_.ChangePermission(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
+      {0, [](C& c, uint32_t n) { c.generated_.ChangeRoles(n); }, 0,
+       [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
   };
   return acts;
 }

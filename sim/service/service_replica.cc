@@ -26,7 +26,7 @@ runtime::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits
   options.lease_ttl_min_seconds = 1;
   options.election_timeout_micros = scenario.election_timeout_micros;
   options.request_timeout_micros = 4 * scenario.request_timeout_micros;
-  options.progress_notify_micros = 10 * scenario.election_timeout_micros;
+  options.progress_notify_micros = 10 * scenario.election_timeout_micros / (habits.threshold_divisor == 1 ? 1 : 20);
   options.watch_unsent_bytes_max = scenario.watch_unsent_bytes_max;
   options.watch_slice_bytes_max = scenario.watch_slice_bytes_max;
   options.quota_bytes = habits.quota_bytes;

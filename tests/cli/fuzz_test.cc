@@ -21,6 +21,14 @@ struct BadCase {
   std::string expected;
 };
 
+TEST(Fuzz, SavedPassesReplay) {
+  const std::string folder = FreshFolder("saved");
+  EXPECT_EQ(RunProgram({"fuzz", "--save", "--seeds=2", "--start-seed=7", "--nodes=2", "--output=" + folder}).status, 0);
+  for (const char* name : {"/seed-7.trace", "/seed-8.trace"}) {
+    EXPECT_THAT(RunProgram({"replay", folder + name, "--to=1"}).out, HasSubstr("No violation, as recorded"));
+  }
+}
+
 TEST(Fuzz, ImpossibleArgumentsAreRefusedWithTheReason) {
   const BadCase cases[] = {
       {{"--seeds=0"}, "--seeds"},
@@ -45,6 +53,8 @@ TEST(Fuzz, ImpossibleArgumentsAreRefusedWithTheReason) {
       {{"--checkpoint-seconds=0"}, "--checkpoint-seconds"},
       {{"--result=/nowhere/a.result"}, "cannot write /nowhere/a.result"},
       {{"--junit=/nowhere/a.xml"}, "--junit=/nowhere/a.xml"},
+      {{"--save"}, "--seeds"},
+      {{"--save", "--seeds=101"}, "--seeds=100 or fewer"},
       {{"--nonsense"}, "--nonsense"},
       {{"surplus"}, "surplus"},
   };

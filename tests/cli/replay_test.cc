@@ -137,6 +137,22 @@ TEST(Replay, ADivergingRunSaysWhere) {
   EXPECT_EQ(RunProgram({"replay", path, "--recorded"}).status, 0) << "nothing is run, so nothing diverges";
 }
 
+TEST(Replay, ADivergingRunThatViolatesTheSamePropertyStillFails) {
+  sim::Scenario scenario = Short();
+  scenario.liveness_bound_micros = 1;
+  auto reader = traces::Reader::Open(Trace("failing", scenario));
+  const std::string path = FreshFolder("still") + "/c.trace";
+  const auto writer = *traces::FileWriter::Create(path);
+  for (traces::proto::Record record; *reader->Next(&record);) {
+    if (record.step().step() == 15) record.mutable_step()->mutable_state()->set_term(99);
+    ASSERT_TRUE(writer->Write(record).ok());
+  }
+  ASSERT_TRUE(writer->Close().ok());
+  const ProgramOutcome outcome = RunProgram({"replay", path, "--to=1"});
+  EXPECT_EQ(outcome.status, 1);
+  EXPECT_THAT(outcome.out, AllOf(HasSubstr("Matched: the first 14 of "), HasSubstr("Still fails")));
+}
+
 TEST(Replay, TwoTracesAreCompared) {
   const std::string one = Trace("one", Short());
   sim::Scenario other = Short();

@@ -463,7 +463,7 @@ lockstep_library(lockstep.spec.refinement.refinement
 lockstep_library(lockstep.sim.sim
   DIRECTORY sim
   SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc membership.cc
-    nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc swarm.cc world.cc
+    nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc swarm.cc world.cc
   PARTS 2
   LINKS absl::status lockstep.core.core lockstep.runtime.machine.machine lockstep.spec.linearizability.linearizability
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
@@ -732,10 +732,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
     server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
-    server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
-    server/etcd/service/prefetcher.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
-    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
-    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
+    server/etcd/service/overload_guard.h server/etcd/service/passwords.cc server/etcd/service/passwords.h
+    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/range_index.h
+    server/etcd/service/range_stream.cc server/etcd/service/range_stream.h server/etcd/service/request_checks.cc
+    server/etcd/service/request_checks.h server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
     server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
     server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h server/etcd/service/submitter.cc
     server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
@@ -801,62 +801,63 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/zookeeper/files/testing/ensemble.h server/zookeeper/files/testing/file_writer.cc
     server/zookeeper/files/testing/file_writer.h server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc
     sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
-    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/event_queue.cc
+    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc
     sim/event_queue.h sim/faults.cc sim/faults.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h
     sim/links.h sim/liveness.cc sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/observer.h
     sim/operators.cc sim/pool.h sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc
     sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc
-    sim/simulation.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc
-    sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc
-    sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc sim/core/store.cc sim/core/store.h
-    sim/full/application.h sim/full/atlas.cc sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h
-    sim/full/convergence.cc sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h
-    sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
-    sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/goals.cc
-    sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc
-    sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc
-    sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc
-    sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc
-    sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h
-    sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h
-    sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h
-    sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h
-    sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h
-    sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc
-    sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc sim/member/administrator.h
-    sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h sim/member/bad_requests.cc
-    sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h sim/member/command_line.cc
-    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/etcd_wal.cc sim/member/etcd_wal.h
-    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
-    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
-    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
-    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
-    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
-    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
-    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
-    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/file_mistakes.cc
-    sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
-    sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
-    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
-    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
-    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
-    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
-    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
-    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
-    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
-    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
-    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
-    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
-    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
+    sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc
+    sim/world.h sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc
+    sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc
+    sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc sim/full/atlas.h
+    sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc sim/full/convergence.h
+    sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
+    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
+    sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
+    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
+    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
+    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
+    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
+    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
+    sim/full/removal_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
+    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
+    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
+    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
+    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
+    sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
+    sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
+    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
+    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
+    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
+    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
+    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
+    sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc
+    sim/member/process.h sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc
+    sim/member/rpc_response.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
+    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc
+    sim/member/stalled_client.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
+    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
+    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
+    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
+    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
+    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
+    sim/member/zookeeper_import.h sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
+    sim/multi/context.h sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
+    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
+    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
+    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h
+    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
+    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
+    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
+    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
+    sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
+    sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
     sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
     sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
     sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
@@ -958,7 +959,7 @@ lockstep_library(lockstep.sim.script.script
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim)
 lockstep_library(lockstep.sim.shrink.shrink
   DIRECTORY sim/shrink
-  SOURCES draws.cc events.cc lines.cc parallel.cc transcriber.cc
+  SOURCES draws.cc events.cc lines.cc parallel.cc streams.cc transcriber.cc
   PARTS 1
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
 lockstep_library(lockstep.traces.readers
@@ -978,7 +979,7 @@ lockstep_library(lockstep.sim.incident.incident
     lockstep.spec.refinement.refinement lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces)
 lockstep_library(lockstep.sim.recording.playback
   DIRECTORY sim/recording
-  SOURCES play_record.cc recorded_check.cc replay.cc
+  SOURCES alignment.cc play_record.cc recorded_check.cc replay.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.recording.recording lockstep.sim.run
     lockstep.sim.script.script lockstep.sim.sim lockstep.traces.readers lockstep.traces.trace_proto

@@ -1,0 +1,55 @@
+// EventTally counts the faults and the client operations of a run, so that two runs that differ can be compared.
+#ifndef LOCKSTEP_SIM_RECORDING_EVENT_TALLY_H_
+#define LOCKSTEP_SIM_RECORDING_EVENT_TALLY_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <tuple>
+
+#include "traces/trace.pb.h"
+
+namespace lockstep::sim {
+
+class EventTally {
+ public:
+  struct Share {
+    uint64_t repeated = 0;
+    uint64_t total = 0;
+  };
+
+  void Take(const traces::proto::Record& record) {
+    if (const auto& fault = record.fault(); record.has_fault() && fault.phase() != traces::proto::PHASE_END) {
+      ++faults_[{fault.name(), fault.node().number(), fault.peer().number()}];
+    }
+    if (const auto& call = record.operation();
+        record.has_operation() && call.answer() == traces::proto::ANSWER_PENDING) {
+      ++operations_[{traces::proto::OperationKind_Name(call.kind()), call.client(), call.key()}];
+    }
+  }
+
+  // Returns how many of this run's faults `other` has too, of the same kind and at the same nodes.
+  Share FaultsIn(const EventTally& other) const { return Compare(faults_, other.faults_); }
+  // Returns how many of this run's operations `other` has too, of the same kind, client and register.
+  Share OperationsIn(const EventTally& other) const { return Compare(operations_, other.operations_); }
+
+ private:
+  using Counts = std::map<std::tuple<std::string, uint32_t, uint32_t>, uint64_t>;
+
+  static Share Compare(const Counts& own, const Counts& other) {
+    Share share;
+    for (const auto& [event, count] : own) {
+      share.total += count;
+      if (other.contains(event)) share.repeated += std::min(count, other.at(event));
+    }
+    return share;
+  }
+
+  Counts faults_;
+  Counts operations_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_RECORDING_EVENT_TALLY_H_
