@@ -168,6 +168,15 @@ let send_snapshot c n ((i, t) as last) =
 
 (* ---- Restarts ---- *)
 
+(* Delivers a snapshot of the node's term again. If the log has come to cover it, only the commit index changes. *)
+let resume_install c n last =
+  let x = node c n in
+  match Hashtbl.find_opt c.snapshots (x.term, fst last) with
+  | Some ({ content = InstallSnapshot snapshot; _ } as offer) ->
+      act c n AbortInstall;
+      act c n (if holds_position x.log last then Receive offer else BeginInstall (offer.sender, x.term, snapshot))
+  | _ -> ()
+
 (* Returns the WriteEntry actions after which a crash leaves the log that [seen] describes, if there are any. *)
 let writes_before_crash x seen =
   let goal = (seen.seen_last_index, seen.seen_last_term) in

@@ -41,6 +41,7 @@ type host = {
   mutable unsent : (int * packet) list; (* Each message waits for a write. *)
   mutable last_ballot : int; (* This is the id of the latest write of a ballot. *)
   mutable ballot_before_install : int;
+  failed_installs : (Reader.position, int) Hashtbl.t; (* This maps a snapshot to the term of its latest attempt. *)
 }
 
 type t = { c : Cluster.t; observe : event -> unit; gap_state : Gaps.t option; hosts : (int, host) Hashtbl.t }
@@ -84,6 +85,17 @@ let abandon r n = function
   | Open_read ({ asked = id; _ }, _) | Open_command (id, _) -> r.observe (Did (n, Abandon id))
   | Open_change _ | Open_transfer -> ()
 
+(* An installation that fails after its snapshot is stored takes effect at the next restart. The model can explain that
+   only within the term of the installation. *)
+let recover_failed_install r n seen host =
+  let x = Judge.node r.c.judge n and last = (seen.seen_commit, seen.seen_commit_term) in
+  let is_under_way = Option.map (fun (_, k) -> (last_index k, last_term k)) x.installing = Some last in
+  match Hashtbl.find_opt host.failed_installs last with
+  | Some term when x.commit < seen.seen_commit && not is_under_way ->
+      if term < x.term then outside "node %s restarts from a snapshot whose installation failed in an earlier term" n;
+      Cluster.resume_install r.c n last
+  | _ -> ()
+
 let start r { state = { id = n; seen; applied; _ }; start_config; tail } =
   (match Hashtbl.find_opt r.hosts n with
   | Some host -> Hashtbl.iter (fun _ -> abandon r n) host.open_requests
@@ -91,10 +103,12 @@ let start r { state = { id = n; seen; applied; _ }; start_config; tail } =
       if seen.seen_last_index > 0 || seen.seen_vote <> None then
         outside "node %s begins with a log or a vote of unknown origin" n;
       if seen.seen_term > 0 then Cluster.act r.c n (UpdateTerm seen.seen_term));
+  let previous = Hashtbl.find_opt r.hosts n in
   Hashtbl.replace r.hosts n
     { open_requests = Hashtbl.create 16; incomplete = Hashtbl.create 16; last_write = 0; handover_term = 0;
-      unsent = []; last_ballot = 0; ballot_before_install = 0 };
+      unsent = []; last_ballot = 0; ballot_before_install = 0; failed_installs = Hashtbl.create 1 };
   Option.iter (fun g -> reconstruct (fun () -> Gaps.end_gap g n seen)) r.gap_state;
+  Option.iter (recover_failed_install r n seen) previous;
   Cluster.prepare_restart r.c n seen;
   r.observe (Did (n, Timed (Raft (Crash seen.seen_commit))));
   (* A snapshot is assumed to hold the entries that it replaces. *)
@@ -270,6 +284,8 @@ let step r ({ after; input; effects; _ } as step) =
       match before.installing with
       | Some (_, snapshot) -> r.observe (Disk (n, Replaced (host.ballot_before_install, snapshot)))
       | None -> refuse "observation Install: no installation is under way")
+  | Installed false, _ ->
+      Option.iter (fun (t, k) -> Hashtbl.replace host.failed_installs (last_index k, last_term k) t) before.installing
   | Received packet, Some g ->
       if packet.payload <> Other && packet.payload <> Timeout_now && not (Hashtbl.mem r.hosts packet.source) then
         outside "the recording of node %s is missing" packet.source;
