@@ -9,11 +9,12 @@ namespace {
 
 void MapIds(const NodeSet& set, model::NodeIds& ids) { ids.assign(set.begin(), set.end()); }
 
+// If a faulty core has lost the configuration of an entry, returns an empty one, which the comparison then reports.
 model::ConfigurationPtr ConfigurationOf(const std::vector<ConfigurationEntry>& entries, Index index) {
   for (const ConfigurationEntry& entry : entries) {
     if (entry.index == index) return Map(entry.configuration);
   }
-  return nullptr;
+  return Map(Configuration{});
 }
 
 model::Entry MapEntry(const EntryMeta& entry, const std::vector<ConfigurationEntry>& configurations, Index index) {

@@ -43,5 +43,19 @@ TEST(RefinementTest, EveryStepOfASimulatedRunIsAStepOfTheSpecification) {
   }
 }
 
+TEST(RefinementTest, AConfigurationEntryWithoutItsConfigurationIsAMismatch) {
+  State state;
+  state.id = NodeId{1};
+  state.current_term = 1;
+  EntryMeta entry;
+  entry.term = 1;
+  entry.kind = EntryKind::kConfiguration;
+  state.log.Append(entry);
+  Input stimulus;
+  stimulus.event = input::PeerUnreachable{NodeId{2}};
+  const std::optional<Mismatch> mismatch = CheckStep(state, stimulus, EffectSink(), state);
+  EXPECT_EQ(mismatch.value_or(Mismatch{}).variable, "configuration");
+}
+
 }  // namespace
 }  // namespace lockstep::spec
