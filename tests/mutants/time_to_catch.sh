@@ -9,6 +9,7 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 
 # Results are comparable only as long as this sample and these seeds stay the same.
 sample=(B5 C1 D2 E1 G1 L21 L24 M14 P3 R1 R16 S10 U9 V8 V24 V30 V31 W1 W5 Y7)
+sample+=(A6 J2 O3 MG2 MG8 MG14)  # The member stack catches the first three of these, and multi the others.
 first_seeds=(1 100001 200001)
 
 targets=("${sample[@]/#///tests/mutants:}")

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Every mutant against every layer: builds them, hunts with as many at once as there are cores, prints the matrix and
-# writes it to the end of README.md. Usage: zoo.sh [ID...]; with ids, only prints their rows. `./run zoo` calls it.
+# writes it to MATRIX.md. Usage: zoo.sh [ID...]; with ids, only their rows are replaced. `./run zoo` calls it.
 # Exit status: 0 if each bug is caught as its patch says, 1 if not, 2 if one cannot be built or read.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 folder=tests/mutants
-page=$folder/README.md
+page=$folder/MATRIX.md
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 export folder rows="$work/rows"
@@ -61,9 +61,11 @@ end_line
 # ---- Report ------------------------------------------------------------------------------------------------
 
 # A cell: the property, after how many seeds or states, in what time; a dash if nothing was found.
-table() {
+heading() {
   echo '| id | plants | invariant | simulation | refinement | history | liveness | full stack | service | member | multi | explorer |'
   echo '|---|---|---|---|---|---|---|---|---|---|---|---|'
+}
+table() {
   sort -V "$rows" | awk -F'\t' '
     function count(n) { return n < 10000 ? n : n < 1e6 ? int(n / 1000) " k" : sprintf("%.1f M", n / 1e6) }
     {
@@ -78,36 +80,33 @@ table() {
       print "| " (none ? "🔴 **" $1 "**" : $3 == "no" ? "**" $1 "**" : $1) " | " $2 " |" cells
     }'
 }
-missed() { awk -F'\t' '{ for (i = 4; i <= NF; i += 4) if ($i != "" && $i != "n/a") next; print $1 }' "$rows" | sort -V; }
-changed() { awk -F'\t' '$3 == "no" { print $1 }' "$rows" | sort -V; }
-totals() {
-  awk -F'\t' '{ for (i = 4; i <= NF; i += 4) if ($i != "" && $i != "n/a") { n[i]++; s[i] += $(i + 2) } }
-    END { printf "Found by each alone:"; split("invariant simulation refinement history liveness full_stack service member multi explorer", name, " ")
-          for (i = 1; i <= 10; i++) { sub("_", " ", name[i]); printf("%s %s %d", (i == 1 ? "" : ","), name[i], n[4 * i]) }; print "." }' "$rows"
+# Prints the new rows, and the page's rows of the other bugs that still exist.
+merged() {
+  { table && grep '^| ' $page; } | sed -E 's/^\| [^A-Za-z]*([A-Za-z0-9]+)/\1\t&/' | sort -s -u -V -k1,1 |
+    while IFS=$'\t' read -r id row; do if [[ -f $folder/patches/$id.patch ]]; then echo "$row"; fi; done
 }
 
-mapfile -t lost < <(missed)
-mapfile -t unlike < <(changed)
-summary="$((${#ids[@]} - ${#lost[@]})) of ${#ids[@]} planted bugs caught"
-report() {
-  echo "**$summary.** $(totals)"
-  echo
-  table
-  if ((${#lost[@]})); then
-    printf '\n**Caught by nothing:**\n\n'
-    for id in "${lost[@]}"; do
-      reason="$(sed -n 's/^missed: //p' "$folder/patches/$id.patch")"
-      echo "- 🔴 **$id**: $(sed -n 's/^plants: //p' "$folder/patches/$id.patch"). ${reason:-found only with larger budgets than these}"
-    done
-  fi
-}
-report | tee "$work/report"
-if ((!$#)); then
-  sed '/^<!-- matrix/q' $page >"$work/page"
-  { cat "$work/page" && echo && cat "$work/report"; } >$page
-  echo "$page written" >&2
-fi
-echo "$summary in $SECONDS s, $built s of them to build"
+merged >"$work/table"
+mapfile -t lost < <(sed -nE 's/^\| 🔴 \*\*([A-Z0-9]+).*/\1/p' "$work/table")
+mapfile -t unlike < <(awk -F'\t' '$3 == "no" { print $1 }' "$rows" | sort -V)
+total="$(wc -l <"$work/table")"
+{
+  printf '# Planted bugs and the checks that catch them\n\n'
+  printf 'This file is written by zoo.sh, and [explained in the README](README.md#the-matrix).\n\n'
+  printf '**%d of %d planted bugs caught.** Found by each alone:' $((total - ${#lost[@]})) "$total"
+  { heading && cat "$work/table"; } | awk -F' ?[|] ?' '
+    NR == 1 { for (i = 1; i <= 10; i++) name[i] = $(NF - i) }
+    NR > 2 { for (i = 1; i <= 10; i++) n[i] += $(NF - i) ~ / s$/ }
+    END { for (i = 10; i >= 1; i--) printf " %s %d%s", name[i], n[i], (i > 1 ? "," : ".\n\n") }'
+  heading && cat "$work/table"
+  if ((${#lost[@]})); then printf '\n**Caught by nothing:**\n\n'; fi
+  for id in "${lost[@]}"; do
+    reason="$(sed -n 's/^missed: //p' "$folder/patches/$id.patch")"
+    echo "- 🔴 **$id**: $(sed -n 's/^plants: //p' "$folder/patches/$id.patch"). ${reason:-found only with larger budgets than these}"
+  done
+} >$page
+heading && table
+echo "$(table | grep -vc '^| 🔴') of ${#ids[@]} planted bugs caught in $SECONDS s, $built s of them to build; $page written"
 if ((${#unlike[@]})); then
   echo "not as their patches say: ${unlike[*]} (./run test //$folder:ID_test tells how)"
   exit 1
