@@ -74,14 +74,19 @@ const Pause* Leadership::Take(const Happened& happened) {
     if (follows) Contact(first, /*is_from_leader=*/false);
   }
   if (happened.role_before == Role::kFollower && state.role != Role::kFollower) view.campaign_micros = now_;
+  if (recorded.kind == RecordedEventKind::kStep && happened.role_before == Role::kLeader && !leads) {
+    RecordLeader(state.id, happened.term_before, /*is_current=*/true);
+    resigned_term_ = std::max(resigned_term_, happened.term_before);
+  }
   if (leads || follows) {
     const NodeId leader = leads ? state.id : state.leader;
-    RecordLeader(leader, state.current_term);
+    // A message may be old, so it extends a reign only if the leader's own recording is missing.
+    RecordLeader(leader, state.current_term, leads || stands_in);
     if (leads) TakeLeader(happened, view);
     if (state.current_term > term_ && state.log.TermAt(state.commit_index) == state.current_term) {
       Serve(leader, state.current_term);
     }
-    if (state.current_term == term_) voters_ = state.log.configuration().configuration.voters.size();
+    if (state.current_term == term_ && (leads || stands_in)) configuration_ = state.configuration();
     if (stands_in && state.current_term == term_) Contact(now_, /*is_from_leader=*/false);
   }
   if (state.id == leader_) Suspect(happened);
@@ -97,13 +102,14 @@ const Pause* Leadership::Finish() {
 
 void Leadership::BeginNewCluster() {
   reign_of_.clear();
-  term_ = 0;
+  term_ = resigned_term_ = 0;
 }
 
-void Leadership::RecordLeader(NodeId leader, Term term) {
+void Leadership::RecordLeader(NodeId leader, Term term, bool is_current) {
   const auto [reign, is_new] = reign_of_.try_emplace(term, reigns_.size());
   if (is_new) reigns_.push_back({leader, term, now_, now_});
-  if (term == reign_of_.rbegin()->first) reigns_[reign->second].until_micros = now_;
+  if (is_current && term > resigned_term_ && term == reign_of_.rbegin()->first)
+    reigns_[reign->second].until_micros = now_;
 }
 
 void Leadership::RecordAbsence(const Happened& happened, View& view) {
@@ -166,7 +172,7 @@ void Leadership::Suspect(const Happened& happened) {
 void Leadership::Contact(int64_t micros, bool is_from_leader) {
   // A deposed leader may still receive delayed responses. They do not count as contact with a majority.
   if (micros <= contact_micros_ || reign_of_.rbegin()->first > term_) return;
-  const bool is_gap_known = !has_gap_ && (is_from_leader || 2 * views_.size() > voters_);
+  const bool is_gap_known = !has_gap_ && (is_from_leader || 2 * views_.size() > configuration_.voters.size());
   if (micros - contact_micros_ > timeout_micros_ && is_gap_known) Close(leader_, term_, micros);
   contact_micros_ = micros;
   has_gap_ = false;
@@ -187,13 +193,14 @@ void Leadership::Serve(NodeId leader, Term term) {
 
 void Leadership::Close(NodeId new_leader, Term term, int64_t micros) {
   Pause outage{leader_, new_leader, contact_micros_, contact_micros_, contact_micros_, micros, cause_};
-  outage.is_upper_bound = has_gap_ || 2 * views_.size() <= voters_;
+  outage.is_upper_bound = has_gap_ || 2 * views_.size() <= configuration_.voters.size();
   if (const View* view = ViewOf(new_leader); view != nullptr && term != term_ && view->elected_term == term) {
     outage.has_election = true;
     outage.campaign_micros = std::clamp(view->campaign_micros, contact_micros_, micros);
     outage.elected_micros = std::clamp(view->elected_micros, outage.campaign_micros, micros);
   }
   for (const auto& [member, view] : views_) {
+    if (!configuration_.IsVoter(view.id)) continue;
     int64_t away = 0;
     for (const Absence& absence : view.absences) {
       away +=

@@ -49,7 +49,7 @@ struct Pause {
   // If this is false, the election is not recorded, and campaign_micros and elected_micros equal heard_micros.
   bool has_election = false;
   bool is_upper_bound = false;  // Recordings are missing, so the cluster may have served for a part of this time.
-  std::vector<NodeId> absent;   // Lists the members that were down or paused for most of the outage.
+  std::vector<NodeId> absent;   // Lists the voters that were down or paused for most of the outage.
   int64_t micros() const { return commit_micros - heard_micros; }
 };
 
@@ -83,7 +83,7 @@ class Leadership {
     std::vector<Absence> absences;
   };
 
-  void RecordLeader(NodeId leader, Term term);
+  void RecordLeader(NodeId leader, Term term, bool is_current);
   void RecordAbsence(const Happened& happened, View& view);
   void TakeLeader(const Happened& happened, View& view);
   void Suspect(const Happened& happened);
@@ -95,7 +95,8 @@ class Leadership {
   std::map<size_t, View> views_;
   int64_t now_ = 0;
   int64_t timeout_micros_ = 1'000'000;
-  size_t voters_ = 0;
+  Configuration configuration_;      // This is the configuration of the leader that served last.
+  Term resigned_term_ = 0;           // This is the latest term whose leader is known to have stepped down.
   std::map<Term, size_t> reign_of_;  // Maps each term to its index in reigns_.
 
   // These fields describe the leader that served last.

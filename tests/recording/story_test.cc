@@ -246,5 +246,21 @@ TEST(StoryTest, ThePageShowsAKilledLeaderAsDownBeforeItsSuccessorLeads) {
   }
 }
 
+TEST(StoryTest, AReignEndsWhenTheLeaderStepsDownAndARemovedMemberIsNotBlamed) {
+  std::vector<std::string> paths;
+  paths.reserve(4);
+  for (int i = 1; i <= 4; ++i) paths.push_back(absl::StrCat("tests/recording/kept/outages", i, ".recording"));
+  auto incident = Incident::Open(paths);
+  ASSERT_TRUE(incident.ok()) << incident.status();
+  Story story([](const StoryLine&) {});
+  incident->Run(story);
+  EXPECT_EQ(TimeText(story.reigns().at(2).until_micros), "2026-12-26 20:04:09.334642");
+  ASSERT_EQ(story.outages().size(), 9u);
+  // Member 3 was removed before the last two outages.
+  EXPECT_EQ(story.outages()[5].absent.size(), 3u);
+  EXPECT_EQ(story.outages()[7].absent, std::vector{NodeId{1}});
+  EXPECT_TRUE(story.outages()[8].absent.empty());
+}
+
 }  // namespace
 }  // namespace lockstep::sim
