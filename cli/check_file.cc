@@ -325,9 +325,17 @@ class FileCheck {
     return format::WriteFile(options_.certificate, *text);
   }
 
-  absl::Status WriteFiles(const HistoryFile& file, const TransactionResult& result) const {
+  absl::Status WriteFiles(const HistoryFile& file, const TransactionResult& result) {
     absl::Status status;
-    if (!options_.copy.empty()) status = WriteHistoryFile(file, options_.copy);
+    // A copy holds one interpretation and no unused input, so it would get the verdict that was withheld here.
+    const bool is_in_doubt =
+        out_.status == CheckStatus::kUnknown && !(out_.deciding_options.empty() && file.caveats.empty());
+    if (!options_.copy.empty() && is_in_doubt) {
+      absl::StrAppend(&out_.reason, "\n  ", options_.copy, " was not written, because it would hide what is unclear");
+      if (out_.deciding_options.empty()) absl::StrAppend(&out_.reason, ": ", file.caveats.front().words);
+    } else if (!options_.copy.empty()) {
+      status = WriteHistoryFile(file, options_.copy);
+    }
     const bool is_withheld = out_.status == CheckStatus::kUnknown && result.check.verdict != Verdict::kUnknown;
     if (!options_.certificate.empty() && !is_withheld) status.Update(WriteCertificate(file, result));
     if (options_.page.empty()) return status;

@@ -226,6 +226,59 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
             CheckStatus::kHolds);
 }
 
+TEST(CheckFileTest, FieldsThatContradictTheResultAreNotDropped) {
+  const std::string put = "'op':'put','value':1", get = "'op':'get','value':1", wrong = "'op':'get','value':9";
+  const std::string write = Edn("write", "1", ":ok");
+  Expect({
+      {Flat({put, wrong + ",'result':1"}), 3, "output=value"},
+      {Flat({put, get + ",'result':0"}), 3, "output=value"},
+      {Flat({put, get + ",'result':'ok'"}), 0},
+      {Flat({put, wrong + ",'result':'ok'"}), 1},
+      {Flat({put + ",'index':0", get + ",'index':1"}), 0, "field \"index\""},
+      {Flat({put + ",'index':0", get + ",'index':1", get + ",'index':0"}), 3, "key=index"},
+      {Flat({put + ",'node':0", get + ",'node':1"}), 0, "field \"node\""},
+      {Flat({put, get}), 0, "--map key=typo, because", "", "key=typo"},
+      {Flat({put + ",'key':1", get + ",'key':'1'"}), 0, "are the same key"},
+      {Flat({put, get, "'op':'get','error':{}"}), 0},
+      {Flat({put, get, wrong + ",'error':{}"}), 3, "the error \"{}\""},
+      {Flat({put, get, wrong + ",'error':{}"}), 1, "", "", "ok={}"},
+      {Flat({put, get, wrong + ",'error':{'code':0}"}), 3},
+      {Flat({"'op':'get','value':null,'found':true"}), 3, "get.found"},
+      {write + Edn("read", ":b", ":ok :value 1"), 3, "--ignore-field=read.value"},
+      {write + Edn("read", "1", ":ok :value 1"), 0},
+      {Edn("write", "[1 1]", ":ok") + Edn("read", "nil", ":ok :value [2 1]"), 1, "--independent"},
+  });
+}
+
+TEST(CheckFileTest, AmountsNeitherVanishNorWrap) {
+  const auto read = [](const std::string& value) { return Edn("read", "nil", ":ok :value " + value); };
+  const std::string bank = read("{0 2 1 5}") + Edn("transfer", "{:from 0 :to 1 :amount 2}", ":ok");
+  const std::string counter = Edn("add", absl::StrCat(INT64_MAX), ":ok") + Edn("add", "1", ":ok");
+  Expect({
+      {bank + read("{1 7}"), 0},
+      {bank + read("{0 0}"), 1},
+      {bank + read("{}"), 1},
+      {counter + read(absl::StrCat(INT64_MIN)), 1},
+      {counter + Edn("add", "-1", ":ok") + read(absl::StrCat(INT64_MAX)), 0},
+  });
+}
+
+TEST(CheckFileTest, InitialValuesFindTheirKeys) {
+  const auto check = [](const std::string& key) {
+    return CheckText(Edn("txn", "[[:r :x nil]]", ":ok :value [[:r :x 5]]"), {.read = {.initial_by_key = {{key, "5"}}}});
+  };
+  for (const char* key : {"x", ":x", "\"x\""}) EXPECT_EQ(check(key).status, CheckStatus::kHolds) << key;
+  EXPECT_NE(AsText(check("y"), {}).find("which no operation names"), std::string::npos);
+}
+
+TEST(CheckFileTest, AnAmbiguousFileIsNotConverted) {
+  const std::string copy = testing::TempDir() + "/ambiguous.ndjson";
+  const FileVerdict verdict =
+      CheckText(Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value nil"), {.copy = copy});
+  EXPECT_NE(verdict.reason.find("was not written"), std::string::npos);
+  EXPECT_FALSE(std::filesystem::exists(copy));
+}
+
 TEST(CheckFileTest, ConventionsOfGoProgramsAreNoViolation) {
   const std::string put = "'op':'put','value':1", get = "'op':'get','value':1", cas = "'op':'cas','old':1,'new':2";
   Expect({
@@ -253,7 +306,7 @@ TEST(CheckFileTest, RefusalsProposeAMap) {
       {Json("{'initial':5,'ops':[" + records + "]}"), 2, "--initial"},
       {Json("{'a':[" + records + "],'b':[" + records + "]}"), 2, "--ignore-field=b"},
   });
-  for (const char* map : {"", "key", "colour=x", "key=FIELD", "key=a,key=b"})
+  for (const char* map : {"", "key", "colour=x", "key=FIELD", "key=a,key=b", "ok=1,fail=1", "read=0,write=0"})
     EXPECT_FALSE(format::FieldMap().Add(map).ok());
 }
 
@@ -323,6 +376,8 @@ TEST(CheckFileTest, EtcdReports) {
       {puts + EtcdGet(30, 2, 10, 2, 3), 0},
       {puts + EtcdGet(30, 2, 20, 3, 3), 1},
       {puts + EtcdPut(5, 0, "timeout") + EtcdGet(30, 0, 5, 4, 4), 0},
+      {puts + EtcdGet(30, 0, 20, 3, -1), 2, "a Revision of at least 1"},
+      {EtcdPut(10, 0), 2, "a Revision of at least 1"},
       {EtcdPut(20, 3), 3, "name the report's directory"},
       {Record("'Type':'range','Range':{'Start':'k','CountOnly':true}", "1", "{}", "'Return':2"), 2, "CountOnly"},
   });

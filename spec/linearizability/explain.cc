@@ -24,7 +24,8 @@ std::string Times(const Operation& op) {
 std::string Lines(const History& history, OperationId id) {
   if (history.invoke_line(id) == 0) return "";
   std::string lines = absl::StrCat(", line ", history.invoke_line(id));
-  if (history.complete_line(id) > 0) absl::StrAppend(&lines, " and ", history.complete_line(id));
+  const auto last = history.complete_line(id);
+  if (last > 0 && last != history.invoke_line(id)) absl::StrAppend(&lines, " and ", last);
   return lines;
 }
 

@@ -79,6 +79,7 @@ absl::Status Assembler::NumberProcess(Event* event) {
 }
 
 absl::Status Assembler::Add(const Data& data, Event event) {
+  MatchPaths(data);
   const uint32_t client = event.process;
   if (event.client) {
     if (absl::Status status = NumberProcess(&event); !status.ok()) return status;
@@ -119,6 +120,7 @@ absl::Status Assembler::AddClientEvent(const Data& data, Event event, uint32_t c
   if (options_.functions != nullptr) {
     status = AddCustom(data, event, client);
   } else {
+    AccountForReadArgument(data, event);
     status = event.type == Event::Type::kInvoke ? Invoke(data, event) : Complete(data, event);
   }
   if (!status.ok()) return status;
@@ -486,6 +488,10 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
                            "if it returned nil", "--missing-result=nil", other, Reading::Overturns::kPass});
   }
   file.ignored = ignored_input_.Phrases();
+  for (const auto& [role, path] : unmatched_paths_) {
+    file.ignored.push_back(absl::StrCat("--map ", role, "=", path, ", because no record has that field"));
+  }
+  if (reader_.mixes_key_types()) file.assumed.emplace_back("keys such as 1 and \"1\" are the same key");
   if (process_missing_) file.assumed.push_back("events without a process are process 0's");
   file.events_ignored = ignored_;
   file.notes = std::move(notes_);

@@ -64,6 +64,9 @@ class Assembler final : public EventTaker {
   absl::Status InferFunction(const Data& data, Event* event) const;
   // Reports the event's unknown fields, or refuses them if one of them may hold a missing result.
   absl::Status AccountForFields(const Data& data, const Event& event, bool lacks_result);
+  void MatchPaths(const Data& data);
+  // The argument of a read without a key may be the key, unless it is empty or anticipates the result.
+  void AccountForReadArgument(const Data& data, const Event& event);
   absl::Status AddClientEvent(const Data& data, Event event, uint32_t client);
   bool HasSteps(const Data& data, const Event& event) const;
   // Reports data[value], which is the event's value or a part of it, as unused.
@@ -105,6 +108,8 @@ class Assembler final : public EventTaker {
   size_t ignored_ = 0;
   IgnoredInput ignored_input_;
   UnusedFields unused_;
+  FieldMap::Entries unmatched_paths_ = options_.map.paths;  // No event so far has these fields of --map.
+  absl::flat_hash_map<uint32_t, Value> read_arguments_;     // This maps a process to the argument of its open read.
   bool has_invocations_ = true;
   bool drain_overlaps_ = false;
   uint32_t unfinished_drains_ = 0;

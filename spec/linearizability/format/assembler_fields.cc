@@ -19,6 +19,29 @@ void Assembler::UnusedValue(const Data& data, const Event& event, UnusedField::P
   Unused({place, event.f, "value", data[value]}, LineOf(event));
 }
 
+void Assembler::MatchPaths(const Data& data) {
+  if (unmatched_paths_.empty() || data.size() == 0) return;
+  Fields fields(data, 0, options_.map, options_.ignored_fields);
+  std::erase_if(unmatched_paths_, [&](const auto& path) {
+    return path.first == "records" || fields.Take(path.first, {}, {}) != Event::kAbsent;
+  });
+}
+
+void Assembler::AccountForReadArgument(const Data& data, const Event& event) {
+  if (options_.independent || !IsNil(data, event.key) || KindOf(event.f) != OperationKind::kRead) return;
+  if (event.type == Event::Type::kInvoke) {
+    if (IsNil(data, event.value) || data[event.value].kind >= Datum::Kind::kVector || IsZeroValue(data, event.value))
+      return;
+    read_arguments_[event.process] = reader_.ToValue(data, event.value);
+    return;
+  }
+  const auto argument = read_arguments_.extract(event.process);
+  if (argument.empty() || event.type != Event::Type::kOk || event.value == Event::kAbsent) return;
+  if (argument.mapped() == reader_.ToValue(data, event.value)) return;
+  Ignore("argument of " + std::string(event.f));
+  Unused({UnusedField::Place::kArgument, event.f, "value", data[event.value]}, LineOf(event));
+}
+
 absl::Status Assembler::AccountForFields(const Data& data, const Event& event, bool lacks_result) {
   using Place = UnusedField::Place;
   if (event.error != Event::kAbsent && !IsZeroValue(data, event.error) && event.type == Event::Type::kOk) {

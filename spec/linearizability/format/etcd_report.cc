@@ -203,7 +203,11 @@ class Parser {
       Allow(txn, {"Failure", "Results"});
       op->took_failure_branch = Flag(txn, "Failure");
       for (const uint32_t result : Objects(txn, "Results")) op->results.push_back(Result(result));
+    } else {
+      if (op->revision == 0) report_->ignored.Add("missing revision of a response about a lease");
+      return true;
     }
+    if (op->revision == 0) Fail(output, "a Revision of at least 1 in a successful response");
     return true;
   }
 

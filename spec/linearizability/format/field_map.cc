@@ -38,6 +38,7 @@ std::string Normalized(std::string_view name) {
 bool IsOneOf(std::string_view word, Names names) { return std::ranges::find(names, word) != names.end(); }
 
 std::string Spelling(const Datum& datum) {
+  if (datum.kind == Datum::Kind::kMap) return datum.integer == 0 ? "{}" : "{...}";
   return datum.kind == Datum::Kind::kInteger ? std::to_string(datum.integer) : std::string(datum.text);
 }
 
@@ -61,6 +62,11 @@ absl::Status FieldMap::Add(std::string_view entries) {
     }
     if (std::ranges::count(paths, name, &Entries::value_type::first) != 0) {
       return absl::InvalidArgumentError(absl::StrCat("--map: ", name, " is given twice; keep one"));
+    }
+    for (const auto& [meaning, text] : *list) {
+      if (list == &paths || text != pair.second || meaning == name) continue;
+      return absl::InvalidArgumentError(
+          absl::StrCat("--map: ", Quoted(text), " cannot mean both ", meaning, " and ", name, "; keep one"));
     }
     list->push_back(pair);
   }

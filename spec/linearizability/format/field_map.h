@@ -20,7 +20,7 @@ using Names = std::initializer_list<std::string_view>;
 // Returns the name in lower case without separators: "clientid" for ClientId, client_id and client-id.
 std::string Normalized(std::string_view name);
 bool IsOneOf(std::string_view word, Names names);
-// Returns the text of a scalar, without quotes. A collection and nil have none.
+// Returns the text of a scalar, without quotes. An object is "{}" or "{...}". Lists and nil have no text.
 std::string Spelling(const Datum& datum);
 
 struct FieldMap {

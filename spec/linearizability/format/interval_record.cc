@@ -227,7 +227,9 @@ class RecordParser {
     const bool takes_argument = has_steps || !(MayFindNothing() || kind_ == K::kDelete || kind_ == K::kAcquire);
     if (takes_argument || Is(argument_, Kind::kVector)) return absl::OkStatus();
     event->value = kAbsent;
-    if (IsSet(argument_) && key_ == kAbsent && (IsInInput(argument_) || result_ != kAbsent) &&
+    // ParseResult accounts for the value of a flat read.
+    const bool is_flat_read = MayFindNothing() && HasFlatValue() && !fields_.IsMapped("output");
+    if (!is_flat_read && IsSet(argument_) && key_ == kAbsent && (IsInInput(argument_) || result_ != kAbsent) &&
         !AreEqual(argument_, result_))
       ReportUnused(Place::kRequest, argument_);
     // The value of a flat record is the result if the function takes no argument.
@@ -325,7 +327,10 @@ class RecordParser {
     if (!IsObject(error) && !IsSet(error)) return;
     const bool is_mapped = options_.map.OutcomeOf(data_[error]) != data_[error].text;
     OutcomeWord word = is_mapped ? WordOf(error) : ErrorWord(data_[error].text);
-    if (word == OutcomeWord::kOther && (!IsSet(error) || Is(error, Kind::kBoolean))) word = OutcomeWord::kUnknown;
+    // An object may also mean success, if it has fields or comes with a result.
+    const bool has_value = IsSet(result_) || (MayFindNothing() && HasFlatValue() && IsSet(argument_));
+    const bool is_bare = IsObject(error) ? data_[error].integer == 0 && !has_value : Is(error, Kind::kBoolean);
+    if (word == OutcomeWord::kOther && is_bare) word = OutcomeWord::kUnknown;
     if (has_status && word == OutcomeWord::kOther) {
       // The error only gives the reason for the status. But it may show that a cas did not fail at its comparison.
       if (kind_ != K::kCompareAndSet || event->type != Event::Type::kFail) return;
@@ -333,7 +338,7 @@ class RecordParser {
     if (word == OutcomeWord::kAbsent && MayFindNothing() && has_ended_) event->type = Event::Type::kOk;
     Apply(word, error, event);
     if (event->type == Event::Type::kInfo) {
-      Report("result of an operation with the error " + Quoted(data_[error].text) + ", whose outcome is unknown");
+      Report("result of an operation with the error " + Quoted(Spelling(data_[error])) + ", whose outcome is unknown");
     }
   }
 
@@ -408,9 +413,14 @@ class RecordParser {
     if (has_result_ && kind_ != K::kRange && HasFlatValue() && !fields_.IsMapped("output")) {
       if (result_ == kAbsent) result_ = argument_;
       if (MayFindNothing() && IsSet(argument_) && !AreEqual(argument_, result_))
-        ReportUnused(Place::kRecord, argument_);
+        ReportUnused(Place::kResponse, argument_);
     }
     if (!has_ended_ && MayFindNothing() && IsSet(result_)) ReportUnused(Place::kResult, result_);
+    // The models cannot tell a key that holds nil from one that is absent.
+    if (MayFindNothing() && event.type == Event::Type::kOk && IsSet(found_) &&
+        (is_absent_ || Is(result_, Kind::kNil))) {
+      ReportUnused(Place::kResult, found_);
+    }
     // A number may be the outcome of a cas that has no flag.
     if (kind_ == K::kCompareAndSet && Is(result_, Kind::kInteger) && result_ != argument_ && status_ == kAbsent &&
         event.type == Event::Type::kOk && (record->true_flags | record->false_flags | context_.false_if_missing) == 0) {
@@ -480,6 +490,8 @@ class RecordParser {
       if (field.object == top_ && !context_.has_end_times && ExactTime(data_[value]) >= record.begin) {
         role = "end time";
       } else if (in_input ? IsOneOf(field.name, {"clientid", "requestid", "seq"}) : IsBookkeeping(name)) {
+        if (!IsNull(value)) Report("field " + Quoted(name));
+        if (field.object == top_ && field.name == "index") ReportUnused(Place::kRecord, value);
         continue;
       } else if (in_input) {
         if (IsSet(value) && !IsCustom()) role = "key or argument";

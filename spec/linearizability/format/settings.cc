@@ -129,6 +129,12 @@ absl::Status SettleSemantics(const ReadOptions& options, const Header& header, c
                             : semantics.model == ModelKind::kCounter ? "initial value 0 (default)"
                                                                      : "initial value nil (default)");
   }
+  if (!options.initial && !header.initial && !options.initial_by_key.empty()) {
+    file->assumed.emplace_back("keys without --initial-of have the default initial value");
+  }
+  if (semantics.model == ModelKind::kMutex && !header.model) {
+    file->assumed.emplace_back("any process may release a mutex");
+  }
   semantics.nil_read = options.nil_read.value_or(header.nil_read.value_or(defaults.nil_read));
   if (!options.nil_read && !header.nil_read && relevant.nil_answered) {
     file->assumed.push_back(semantics.nil_read == NilRead::kValue

@@ -27,6 +27,10 @@ std::string Advice(const UnusedField& field) {
     return absl::StrCat("the model cannot check the result ", Quoted(name), " of ", function,
                         "; define it with --model=FILE");
   }
+  if (field.place == UnusedField::Place::kArgument) {
+    return absl::StrCat("the argument of this ", function,
+                        " is unused, but may be a key; move it to the field \"key\"");
+  }
   if (field.place == UnusedField::Place::kError) {
     return absl::StrCat("the error ", Quoted(Spelling(field.value)), " of ", function,
                         " may be a result; pass --map unknown=ERROR, fail=ERROR or absent=ERROR");
@@ -55,8 +59,12 @@ bool IsBookkeeping(std::string_view name) {
 void UnusedFields::Add(const UnusedField& field, uint32_t line) {
   using Place = UnusedField::Place;
   constexpr size_t kNamesMax = 64;
-  const bool is_known = field.place == Place::kResult || field.place == Place::kError;
-  if (!is_known && IsBookkeeping(field.name)) return;
+  const bool is_known =
+      field.place == Place::kResult || field.place == Place::kError || field.place == Place::kArgument;
+  // The field "index" of records without keys may be their key, if its values repeat.
+  const bool may_be_key = field.place == Place::kRecord && !field.has_key && Normalized(field.name) == "index" &&
+                          !indexes_.insert(field.value.integer).second;
+  if (!is_known && !may_be_key && IsBookkeeping(field.name)) return;
   // A field "id" numbers the operations if they have keys of their own, or if no number repeats.
   if (!is_known && Normalized(field.name) == "id") {
     if (field.has_key || (field.place == Place::kResponse && ids_.contains(field.value.integer))) return;

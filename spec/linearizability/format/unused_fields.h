@@ -21,9 +21,10 @@ struct UnusedField {
   enum class Place : uint8_t {
     kRequest,
     kResponse,
-    kRecord,  // The field belongs to a whole operation.
-    kResult,  // The field is known to be a result, which the model cannot check.
-    kError,   // The field is an error whose meaning is unknown.
+    kRecord,    // The field belongs to a whole operation.
+    kResult,    // The field is known to be a result, which the model cannot check.
+    kArgument,  // The field is the argument of a function that takes none.
+    kError,     // The field is an error whose meaning is unknown.
   };
   Place place = Place::kRecord;
   std::string_view function;
@@ -51,7 +52,7 @@ class UnusedFields {
     bool is_label = true;  // If true, the field has always had the same value, which does not look like an outcome.
   };
   std::map<std::string, Seen> seen_;
-  absl::flat_hash_set<int64_t> ids_;
+  absl::flat_hash_set<int64_t> ids_, indexes_;
 };
 
 }  // namespace lockstep::linearizability::format

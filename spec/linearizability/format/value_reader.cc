@@ -108,9 +108,11 @@ Value ValueReader::SortedPairs(const Data& data, uint32_t map) {
 absl::StatusOr<Key> ValueReader::ToKey(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
   if (IsWord(datum) || datum.kind == Kind::kNumber || datum.kind == Kind::kBoolean) {
+    has_quoted_integer_key_ = has_quoted_integer_key_ || IntegerIn(datum.text).has_value();
     if (last_key_ && last_name_ == datum.text) return *last_key_;
     last_name_.assign(datum.text);
   } else if (datum.kind == Kind::kInteger) {
+    has_integer_key_ = true;
     const std::string name = std::to_string(datum.integer);
     if (last_key_ && last_name_ == name) return *last_key_;
     last_name_ = name;

@@ -42,6 +42,8 @@ class ValueReader {
   Key SoleKey();
   // Returns true once any key has been read.
   bool has_key() const { return last_key_.has_value() || has_range_key_; }
+  // Returns true if some keys were integers and others were texts that spell integers.
+  bool mixes_key_types() const { return has_integer_key_ && has_quoted_integer_key_; }
 
   // [first end]: two key names, the end excluded; an end of nil means "to the last key".
   absl::StatusOr<Value> ToRange(const Data& data, uint32_t index);
@@ -79,6 +81,8 @@ class ValueReader {
   std::string last_name_;  // events name the same key again and again
   std::optional<Key> last_key_;
   bool has_range_key_ = false;
+  bool has_integer_key_ = false;
+  bool has_quoted_integer_key_ = false;
   std::string step_prefix_;
 };
 

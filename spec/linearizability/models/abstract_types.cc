@@ -132,16 +132,20 @@ class CounterModel : public SimpleModel {
  public:
   CounterModel(const History& history, Value initial) : SimpleModel(history), initial_(initial) {}
   State Initial() const override {
-    State state(2);
+    State state(3);  // The third word counts overflows, so that the sum stays exact.
     Save(AmountOf(initial_), 0, &state);
     return state;
   }
   bool Apply(OperationId id, State& state) override {
     const Operation& op = history_.operation(id);
     if (op.kind == OperationKind::kRead) {
-      return values_.TypeOf(op.result) == Type::kInteger && values_.AsInteger(op.result) == Load(state, 0);
+      return state[2] == 0 && values_.TypeOf(op.result) == Type::kInteger &&
+             values_.AsInteger(op.result) == Load(state, 0);
     }
-    Save(Load(state, 0) + AmountOf(op.argument), 0, &state);
+    const int64_t amount = AmountOf(op.argument);
+    int64_t sum = 0;
+    if (__builtin_add_overflow(Load(state, 0), amount, &sum)) state[2] += amount > 0 ? 1 : -1;
+    Save(sum, 0, &state);
     return true;
   }
 
@@ -200,8 +204,11 @@ class BankModel : public SimpleModel {
       if (balance < 0) return false;
       if (state[0] != 0 && balance != Load(state, slots_.at(list[i]))) return false;
     }
-    if (state[0] == 0) Learn(op.result, &state);
-    return true;
+    // An account that the read omits must be empty.
+    State seen(state.size());
+    Learn(op.result, &seen);
+    if (state[0] == 0) state = seen;
+    return state == seen;
   }
   bool Transfer(const Operation& op, State& state) const {
     if (state[0] == 0) return true;
@@ -210,8 +217,12 @@ class BankModel : public SimpleModel {
     const size_t from = slots_.at(transfer[0]);
     const size_t to = slots_.at(transfer[1]);
     if (Load(state, from) < amount) return false;
-    Save(Load(state, from) - amount, from, &state);
-    Save(Load(state, to) + amount, to, &state);
+    if (from == to) return true;
+    int64_t debited = 0, credited = 0;
+    if (__builtin_sub_overflow(Load(state, from), amount, &debited)) return false;
+    if (__builtin_add_overflow(Load(state, to), amount, &credited)) return false;
+    Save(debited, from, &state);
+    Save(credited, to, &state);
     return true;
   }
 
