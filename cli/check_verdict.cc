@@ -6,6 +6,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/escape.h"
+#include "cli/safe_output.h"
 #include "nlohmann/json.hpp"
 
 namespace lockstep::cli {
@@ -78,7 +79,8 @@ std::string AsText(const FileVerdict& verdict, const TextOptions& options) {
                       : verdict.status == CheckStatus::kViolated ? "1;31"
                                                                  : "33";
   std::string text = absl::StrFormat("%-*s  ", static_cast<int>(options.name_width), TerminalText(verdict.file));
-  text += options.color ? absl::StrCat("\033[", color, "m", verdict.verdict, "\033[0m") : verdict.verdict;
+  text +=
+      options.color ? absl::StrCat(Control("\033["), color, "m", verdict.verdict, Control("\033[0m")) : verdict.verdict;
   if (verdict.basis.operations() == 0) {
     return text + TerminalText(": " + verdict.reason + "\n" + List("ignored:", verdict.ignored));
   }

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <exception>
 
+#include "cli/safe_output.h"
+
 namespace lockstep::cli {
 namespace {
 
@@ -14,6 +16,7 @@ void PrintVerbs(const std::string& program, const std::vector<Verb>& verbs, std:
 }  // namespace
 
 int Dispatch(const std::string& program, const std::vector<Verb>& verbs, int argc, char** argv) {
+  const SafeOutput output;
   if (argc < 2) {
     PrintVerbs(program, verbs, stderr);
     return 2;

@@ -11,6 +11,7 @@
 
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
+#include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "sim/explore/search.h"
@@ -30,7 +31,8 @@ void Report(const explore::SearchProgress& progress) {
   if (!terminal && progress.seconds < next) return;
   next = progress.seconds + 10;
   std::fprintf(
-      stderr, "%s%.0f s  %s states  %s transitions (%s/s)  depth %u  %s waiting  %.2f GB   %s", terminal ? "\r" : "",
+      stderr, "%s%.0f s  %s states  %s transitions (%s/s)  depth %u  %s waiting  %.2f GB   %s",
+      terminal ? Control("\r") : "",
       progress.seconds, WithThousands(progress.states).c_str(), WithThousands(progress.transitions).c_str(),
       Short(static_cast<double>(progress.transitions) / progress.seconds).c_str(), progress.depth,
       WithThousands(progress.waiting).c_str(), static_cast<double>(progress.memory_bytes) / 1e9, terminal ? "" : "\n");

@@ -8,6 +8,7 @@
 
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
+#include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "spec/model/configs.h"
@@ -41,7 +42,7 @@ class ProgressPrinter {
     if (seconds >= next_) {
       next_ = seconds + (live_ ? 0.2 : 10);
       const double rate = seconds > 0 ? static_cast<double>(progress.transitions) / seconds : 0;
-      std::fprintf(stderr, "%s%s  %s states  %s transitions (%s/s)  depth %u  %s waiting%s", live_ ? "\r\033[K" : "",
+      std::fprintf(stderr, "%s%s  %s states  %s transitions (%s/s)  depth %u  %s waiting%s", live_ ? EraseLine() : "",
                    ClockTime(seconds).c_str(), WithThousands(progress.states).c_str(),
                    WithThousands(progress.transitions).c_str(), Short(rate).c_str(), progress.depth,
                    WithThousands(progress.waiting).c_str(), live_ ? "" : "\n");
@@ -49,7 +50,7 @@ class ProgressPrinter {
     return !interrupted.load();
   }
   void Clear() const {
-    if (live_) std::fputs("\r\033[K", stderr);
+    if (live_) std::fputs(EraseLine(), stderr);
   }
   double seconds() const { return SecondsSince(begin_); }
 

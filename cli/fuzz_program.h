@@ -7,6 +7,7 @@
 #include <exception>
 
 #include "cli/program.h"
+#include "cli/safe_output.h"
 #include "cli/verbs.h"
 
 namespace lockstep::cli {
@@ -14,6 +15,7 @@ namespace lockstep::cli {
 // Runs the command line `PROGRAM fuzz OPTION...` with the runner `run`, and returns the exit status.
 template <typename Run>
 int RunFuzzProgram(Run run, int argc, char** argv) {
+  const SafeOutput output;
   try {
     Program program = Lockstep();
     program.recorder.run = run;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "cli/safe_output.h"
 #include "cli/terminal.h"
 
 namespace lockstep::cli {
@@ -61,7 +62,7 @@ std::string ProgressText(const Progress& progress) {
 
 void ProgressLine::Show(const Progress& progress) {
   if (live_) {
-    std::fprintf(out_, "\r\033[K%s", ProgressBar(progress, width_ - 1).c_str());
+    std::fprintf(out_, "%s%s", EraseLine(), ProgressBar(progress, width_ - 1).c_str());
     shown_ = true;
   } else if (progress.seconds >= next_seconds_ + kLogSeconds) {
     std::fprintf(out_, "%s\n", ProgressText(progress).c_str());
@@ -72,7 +73,7 @@ void ProgressLine::Show(const Progress& progress) {
 
 void ProgressLine::Clear() {
   if (!shown_) return;
-  std::fputs("\r\033[K", out_);
+  std::fputs(EraseLine(), out_);
   std::fflush(out_);
   shown_ = false;
 }

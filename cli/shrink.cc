@@ -17,6 +17,7 @@
 #include "cli/campaign_report.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
+#include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "sim/choices.h"
@@ -62,13 +63,13 @@ class Line {
     const double seconds = Seconds();
     if (!live_ && seconds < next_) return;
     next_ = seconds + 5;
-    std::fprintf(stderr, "%s%s: %s of %s left, %s runs, %.1f s%s", live_ ? "\r\033[K" : "", progress.what.c_str(),
+    std::fprintf(stderr, "%s%s: %s of %s left, %s runs, %.1f s%s", live_ ? EraseLine() : "", progress.what.c_str(),
                  WithThousands(progress.size).c_str(), WithThousands(progress.before).c_str(),
                  WithThousands(progress.runs).c_str(), seconds, live_ ? "" : "\n");
     shown_ = true;
   }
   void Clear() {
-    if (live_ && shown_) std::fputs("\r\033[K", stderr);
+    if (live_ && shown_) std::fputs(EraseLine(), stderr);
     shown_ = false;
   }
   double Seconds() const { return std::chrono::duration<double>(Clock::now() - began_).count(); }

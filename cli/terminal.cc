@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "cli/safe_output.h"
+
 namespace lockstep::cli {
 
 bool IsTerminal(std::FILE* file) { return isatty(fileno(file)) != 0; }
@@ -28,7 +30,8 @@ bool UseColor(std::FILE* file, bool no_color) {
 
 Palette PaletteFor(bool color) {
   if (!color) return {};
-  return {"\033[1m", "\033[2m", "\033[31m", "\033[32m", "\033[33m", "\033[0m"};
+  return {Control("\033[1m"),  Control("\033[2m"),  Control("\033[31m"),
+          Control("\033[32m"), Control("\033[33m"), Control("\033[0m")};
 }
 
 std::string WithThousands(uint64_t number) {

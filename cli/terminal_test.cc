@@ -1,6 +1,8 @@
+#include "cli/safe_output.h"
 #include "cli/terminal.h"
 
 #include <cstdlib>
+#include <iostream>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -41,6 +43,26 @@ TEST(Terminal, ClockTimes) {
   EXPECT_EQ(ClockTime(7.9), "0:07");
   EXPECT_EQ(ClockTime(754), "12:34");
   EXPECT_EQ(ClockTime(3723), "1:02:03");
+}
+
+TEST(Terminal, OnlyTheProgramsOwnControlSequencesArePrinted) {
+  const std::string expected = "\033[31m\\u001b[31m\\u000d\\u009b\uFFFD \u00e9\u20ac\U0001F600\t\n\r\033[K";
+  for (size_t piece = 1; piece < 40; ++piece) {
+    testing::internal::CaptureStdout();
+    testing::internal::CaptureStderr();
+    {
+      const SafeOutput output;
+      EXPECT_EQ(fileno(stdout), 1);
+      const std::string text =
+          PaletteFor(true).red + std::string("\033[31m\r\xC2\x9B\x9B \u00e9\u20ac\U0001F600\t\n") + EraseLine();
+      for (size_t at = 0; at < text.size(); at += piece) std::fputs(text.substr(at, piece).c_str(), stderr);
+      std::printf("%s", text.c_str());
+      std::cout << text << '\xC2';
+      std::cerr << text;
+    }
+    EXPECT_EQ(testing::internal::GetCapturedStdout(), expected + expected + "\uFFFD");
+    EXPECT_EQ(testing::internal::GetCapturedStderr(), expected + expected);
+  }
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "cli/arguments.h"
 #include "cli/group_recordings.h"
+#include "cli/incident_view.h"
 #include "cli/program.h"
 #include "cli/scenario_replay.h"
 #include "cli/time_text.h"
@@ -85,11 +86,21 @@ absl::Status ShowRecordings(const std::vector<std::string>& paths, const std::st
   sim::Window window(*when - half, *when + half, [&page](const traces::proto::Record& record) { page.Take(record); });
   incident->Run(window);
   window.End();
+  page.UseTimeAxis();
   page.AddFact("from " + sim::TimeText(*when - half) + " UTC");
   return absl::OkStatus();
 }
 
 std::string NameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+int WritePage(const std::string& output, const std::string& html) {
+  std::ofstream file(output, std::ios::binary);
+  file << html;
+  file.close();
+  if (!file) return Fail(absl::UnavailableError(absl::StrCat(output, ": cannot be written")));
+  std::printf("%s\n", output.c_str());
+  return 0;
+}
 
 }  // namespace
 
@@ -100,7 +111,8 @@ int RunView(const Program& program, int argc, char** argv) {
   uint64_t group = 0;
   CLI::App app(
       "Draws a run as a self-contained HTML page, with a lane for each node, messages as arrows, and client\n"
-      "operations as bars. The page opens at the violation. Exit status: 0 the page was written; 2 error.",
+      "operations as bars. The page opens at the violation. Recordings get a timeline of leaders and outages,\n"
+      "unless --at or --seconds selects one time window. Exit status: 0 the page was written; 2 error.",
       program.command + " view");
   app.add_option("file", paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
       ->required();
@@ -122,17 +134,18 @@ int RunView(const Program& program, int argc, char** argv) {
   if (is_recording || (group != 0 && IsScenarioFile(path))) {
     if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return Fail(status);
   }
+  if (is_recording && at.empty() && app.count("--seconds") == 0) {
+    const std::string others = paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "";
+    const absl::StatusOr<std::string> html = ViewIncident(recordings.paths(), NameOf(path) + others);
+    if (!html.ok()) return Fail(html.status());
+    if (!html->empty()) return WritePage(output, *html);
+  }
   traces::view::TracePage page;
   const absl::Status status = is_recording           ? ShowRecordings(recordings.paths(), at, seconds, page)
                               : IsScenarioFile(path) ? ShowScenario(path, page)
                                                      : ShowTrace(path, group, page);
   if (!status.ok()) return Fail(status);
-  std::ofstream file(output, std::ios::binary);
-  file << page.Finish(NameOf(path));
-  file.close();
-  if (!file) return Fail(absl::UnavailableError(absl::StrCat(output, ": cannot be written")));
-  std::printf("%s\n", output.c_str());
-  return 0;
+  return WritePage(output, page.Finish(NameOf(path)));
 }
 
 }  // namespace lockstep::cli

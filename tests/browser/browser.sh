@@ -34,15 +34,23 @@ chromium() {
     --user-data-dir="$work/profile" "$@" 2>/dev/null
 }
 
+# Runs the script $1 in the page, and reports the result under the name $2.
+check_page() {
+  local verdict
+  { cat "$work/page.html"; echo '<script>'; cat "$here/$1"; echo '</script>'; } >"$work/checked.html"
+  verdict="$(chromium --window-size=1500,900 --virtual-time-budget=20000 --dump-dom "file://$work/checked.html" |
+    grep -ao '<pre id="result">[^<]*' | sed 's/<pre id="result">//' || true)"
+  echo "$2: ${verdict:-FAILED: the page gave no result}"
+  [[ $verdict == PASSED* ]] || failed=1
+}
+
 failed=0
+"$lockstep" view "$root"/tests/recording/kept/outages?.recording --output="$work/page.html" >/dev/null
+check_page check_incident.js incident
 for file in "${files[@]}"; do
   name="$(basename "$file")"
   "$lockstep" view "$file" --output="$work/page.html" >/dev/null
-  { cat "$work/page.html"; echo '<script>'; cat "$here/check.js"; echo '</script>'; } >"$work/checked.html"
-  verdict="$(chromium --window-size=1500,900 --virtual-time-budget=20000 --dump-dom "file://$work/checked.html" |
-    grep -ao '<pre id="result">[^<]*' | sed 's/<pre id="result">//' || true)"
-  echo "$name: ${verdict:-FAILED: the page gave no result}"
-  [[ $verdict == PASSED* ]] || failed=1
+  check_page check.js "$name"
   if [[ -n $output ]]; then
     sed 's/<html lang="en">/<html lang="en" class="dark">/' "$work/page.html" >"$work/dark.html"
     for size in 1500,900 1000,800 420,900; do

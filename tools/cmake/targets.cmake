@@ -897,7 +897,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES campaign_report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc terminal.cc
+  SOURCES campaign_report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc safe_output.cc
+    terminal.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
     lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.recording.make_build_fingerprint
@@ -919,16 +920,19 @@ literal() {
     echo '})();'; } | literal kTraceScript
   literal kCampaignHtml < traces/view/campaign.html
   literal kCampaignScript < traces/view/campaign.js
+  literal kIncidentHtml < traces/view/incident.html
+  literal kIncidentScript < traces/view/incident.js
   echo '}  // namespace lockstep::traces::view'
 } > "$OUTPUT"
 ]==])
 lockstep_generated(lockstep.traces.view.page_template_cc
   OUTPUT traces/view/page_template.cc
   INPUTS traces/view/style.css traces/view/trace.html traces/view/trace_run.js traces/view/trace_picture.js
-    traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js)
+    traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js traces/view/incident.html
+    traces/view/incident.js)
 lockstep_library(lockstep.traces.view.view
   DIRECTORY traces/view
-  SOURCES campaign_page.cc columns.cc page.cc trace_page.cc
+  SOURCES campaign_page.cc columns.cc incident_page.cc page.cc trace_page.cc
   PARTS 1
   LINKS absl::strings lockstep.traces.trace_proto lockstep.traces.traces lockstep.traces.view.page_template_cc
     pkg:nlohmann_json)
@@ -991,9 +995,9 @@ lockstep_library(lockstep.spec.trace.trace
   LINKS lockstep.core.core lockstep.spec.model.model lockstep.spec.refinement.refinement pkg:nlohmann_json)
 lockstep_library(lockstep.cli.replay_verbs
   DIRECTORY cli
-  SOURCES coverage.cc dispatch.cc group_recordings.cc model_trace.cc operation_counts.cc own_program.cc
-    recording_replay.cc recording_scenario.cc replay.cc run_verbs.cc scenario_replay.cc shrink.cc time_text.cc
-    trace_printer.cc view.cc
+  SOURCES coverage.cc dispatch.cc group_recordings.cc incident_view.cc model_trace.cc operation_counts.cc
+    own_program.cc recording_replay.cc recording_scenario.cc replay.cc run_verbs.cc scenario_replay.cc shrink.cc
+    time_text.cc trace_printer.cc view.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
     lockstep.cli.isolation.isolation lockstep.core.core lockstep.runtime.recording.make_core_build

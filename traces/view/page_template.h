@@ -11,6 +11,8 @@ extern const std::string_view kTraceHtml;
 extern const std::string_view kTraceScript;
 extern const std::string_view kCampaignHtml;
 extern const std::string_view kCampaignScript;
+extern const std::string_view kIncidentHtml;
+extern const std::string_view kIncidentScript;
 
 }  // namespace lockstep::traces::view
 

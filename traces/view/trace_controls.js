@@ -228,6 +228,7 @@ document.addEventListener('keydown', (e) => {
 for (const [id, key] of [['goto', 'v'], ['all', '0'], ['in', '+'], ['out', '-'], ['clock', 't'], ['theme', 'd'], ['panel', 'l'], ['next', 'n'], ['previous', 'p']]) {
   byId(id).addEventListener('click', actions[key]);
 }
+byId('clock').setAttribute('aria-pressed', String(byTime));
 byId('goto').hidden = meta.violation === null;
 
 // ---- The words around it

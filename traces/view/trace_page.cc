@@ -47,6 +47,7 @@ Json KindNames() {
 struct TracePage::Columns : view::Columns {
   std::vector<std::string> facts;
   std::string story;
+  bool by_time = false;
 };
 
 TracePage::TracePage() : columns_(std::make_unique<Columns>()) {}
@@ -55,6 +56,7 @@ TracePage::~TracePage() = default;
 void TracePage::Take(const proto::Record& record) { columns_->Take(record); }
 void TracePage::AddFact(const std::string& fact) { columns_->facts.push_back(fact); }
 void TracePage::SetStory(const std::string& story) { columns_->story = story; }
+void TracePage::UseTimeAxis() { columns_->by_time = true; }
 
 std::string TracePage::Finish(const std::string& name) {
   Columns& c = *columns_;
@@ -70,6 +72,7 @@ std::string TracePage::Finish(const std::string& name) {
   meta["facts"] = c.facts;
   meta["why"] = broken ? c.violation->evidence() : "";
   meta["story"] = c.story;
+  meta["byTime"] = c.by_time;
   meta["property"] = broken ? c.violation->property() : "";
   meta["violation"] = broken ? Json(c.ViolationEvent()) : Json();
   meta["rests"] = rests;

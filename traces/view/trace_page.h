@@ -27,6 +27,8 @@ class TracePage {
   void AddFact(const std::string& fact);
   // Lines that tell what the run is about.
   void SetStory(const std::string& story);
+  // Makes the page open with its events placed by time instead of by order.
+  void UseTimeAxis();
   // The page. `name` is what the run is called. Cost: about 150 bytes for each event.
   std::string Finish(const std::string& name);
 

@@ -18,7 +18,7 @@ const AXIS = 22, GUTTER = 108, BAND = 10, LINES_MAX = 2600;
 // ---- Places: an event has a place by its order or by its time.
 const time = new Float64Array(n);
 for (let i = 0, t = 0; i < n; ++i) time[i] = t += events.time[i];
-let byTime = false;
+let byTime = meta.byTime;
 const place = (i) => (byTime ? time[i] : i);
 const lastPlace = () => Math.max(byTime ? time[n - 1] : n - 1, 1);
 let left = 0, scale = 1;  // what is in view: `left` at the gutter, `scale` pixels for a unit

@@ -1,0 +1,157 @@
+#include "cli/incident_view.h"
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "sim/incident/incident.h"
+#include "sim/incident/story.h"
+#include "sim/incident/window.h"
+#include "traces/view/incident_page.h"
+#include "traces/view/trace_page.h"
+
+namespace lockstep::cli {
+namespace {
+
+using traces::view::Timeline;
+
+constexpr int64_t kLeadInMicros = 500'000;
+constexpr int64_t kLeadOutMicros = 200'000;
+constexpr size_t kPeriodsMax = 24;
+constexpr size_t kPeriodRecordsMax = 200'000;
+// Once the included periods have this size, no more are added.
+constexpr size_t kPeriodsBytesMax = 32 << 20;
+
+// This observer makes the timeline. Its items are in order of importance: the first violation and the first
+// divergence, the outages from the longest down, and the leaders.
+class TimelineBuilder final : public sim::IncidentObserver {
+ public:
+  void OnMoment(const sim::Happened& happened) override {
+    if (const int64_t time = happened.moment.time_micros; time != 0) {
+      timeline_.from = timeline_.from == 0 ? time : std::min(timeline_.from, time);
+      timeline_.until = std::max(timeline_.until, time);
+    }
+    story_.OnMoment(happened);
+  }
+  void OnDifference(size_t member, const sim::Difference& difference) override {
+    story_.OnDifference(member, difference);
+  }
+  void OnFinding(const sim::Finding& finding) override { story_.OnFinding(finding); }
+
+  Timeline Finish() {
+    story_.OnEnd();
+    std::vector<sim::Pause> outages = story_.outages();
+    std::ranges::stable_sort(outages, std::greater(), &sim::Pause::micros);
+    for (const sim::Pause& outage : outages) {
+      const std::string length = (outage.is_upper_bound ? "at most " : "") + sim::DurationText(outage.micros());
+      Add({"outage", "no leader", length, absl::StrCat("No leader for ", length, ": ", sim::CauseText(outage)),
+           outage.heard_micros, outage.commit_micros},
+          outage.commit_micros);
+    }
+    for (const sim::Reign& reign : story_.reigns()) {
+      const std::string id = ToString(reign.leader), term = absl::StrCat("term ", reign.term);
+      const std::string length = sim::DurationText(reign.until_micros - reign.from_micros);
+      Add({"leader", "member " + id, term, absl::StrCat("Member ", id, " leads in ", term, " for ", length),
+           reign.from_micros, reign.until_micros},
+          reign.from_micros);
+    }
+    return std::move(timeline_);
+  }
+
+ private:
+  void Add(Timeline::Item item, int64_t last_step_micros) {
+    item.steps_from = item.from - kLeadInMicros;
+    item.steps_until = last_step_micros + kLeadOutMicros;
+    timeline_.items.push_back(std::move(item));
+  }
+
+  void TakeLine(const sim::StoryLine& line) {
+    const std::string kind = line.kind;
+    if (kind != "violation" && kind != "difference") return;
+    if (std::ranges::count(timeline_.items, kind, &Timeline::Item::label) != 0) return;
+    Add({"violation", kind, kind, absl::StrCat("Member ", ToString(line.member), ": ", line.words), line.time_micros,
+         line.time_micros},
+        line.time_micros);
+  }
+
+  Timeline timeline_;
+  sim::Story story_{[this](const sim::StoryLine& line) { TakeLine(line); }};
+};
+
+// This observer draws the steps of several periods in one pass over the recordings.
+class PeriodPages final : public sim::IncidentObserver {
+ public:
+  // Returns the index of a period that covers the two times, or -1 if there is no room for it.
+  int Include(int64_t from, int64_t until) {
+    const auto found =
+        std::ranges::find_if(periods_, [&](const Period& p) { return p.from <= from && until <= p.until; });
+    const auto index = static_cast<size_t>(found - periods_.begin());
+    if (index == kPeriodsMax) return -1;
+    if (index == periods_.size()) periods_.emplace_back(from, until);
+    return static_cast<int>(index);
+  }
+
+  void OnMoment(const sim::Happened& happened) override {
+    for (Period& period : periods_) {
+      if (period.records < kPeriodRecordsMax) period.window.OnMoment(happened);
+    }
+  }
+  void OnFinding(const sim::Finding& finding) override {
+    for (Period& period : periods_) period.window.OnFinding(finding);
+  }
+
+  // Adds the pages that fit to `timeline`, and makes its items refer to pages instead of periods.
+  void Finish(Timeline& timeline) {
+    std::vector<int> page_of;
+    size_t bytes = 0;
+    for (Period& period : periods_) {
+      const bool fits = period.records < kPeriodRecordsMax && bytes < kPeriodsBytesMax;
+      page_of.push_back(fits ? static_cast<int>(timeline.pages.size()) : -1);
+      if (!fits) continue;
+      period.window.End();
+      period.page.UseTimeAxis();
+      timeline.pages.push_back(period.page.Finish("Steps from " + sim::TimeText(period.from) + " UTC"));
+      bytes += timeline.pages.back().size();
+    }
+    for (Timeline::Item& item : timeline.items) {
+      if (item.page >= 0) item.page = page_of[item.page];
+    }
+  }
+
+ private:
+  struct Period {
+    Period(int64_t begin, int64_t end) : from(begin), until(end) {}
+    int64_t from, until;
+    size_t records = 0;
+    traces::view::TracePage page;
+    sim::Window window{from, until, [this](const traces::proto::Record& record) {
+                         ++records;
+                         page.Take(record);
+                       }};
+  };
+  std::deque<Period> periods_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, const std::string& name) {
+  auto first_pass = sim::Incident::Open(paths);
+  if (!first_pass.ok()) return first_pass.status();
+  TimelineBuilder builder;
+  const sim::IncidentTotals totals = first_pass->Run(builder);
+  Timeline timeline = builder.Finish();
+  if (timeline.items.empty()) return std::string();
+  timeline.facts = {absl::StrCat(totals.steps, " steps")};
+
+  auto second_pass = sim::Incident::Open(paths);
+  if (!second_pass.ok()) return second_pass.status();
+  PeriodPages pages;
+  for (Timeline::Item& item : timeline.items) item.page = pages.Include(item.steps_from, item.steps_until);
+  second_pass->Run(pages);
+  pages.Finish(timeline);
+  return traces::view::IncidentPage(name, timeline);
+}
+
+}  // namespace lockstep::cli

@@ -1,0 +1,18 @@
+// ViewIncident draws the whole of a cluster's recordings, and chooses the periods whose steps the page includes.
+#ifndef LOCKSTEP_CLI_INCIDENT_VIEW_H_
+#define LOCKSTEP_CLI_INCIDENT_VIEW_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace lockstep::cli {
+
+// Returns the HTML page, or an empty string if the recordings show neither a leader nor a violation.
+// Errors: those of sim::Incident::Open.
+absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, const std::string& name);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_INCIDENT_VIEW_H_

@@ -1,0 +1,23 @@
+// This script follows the links on the page of tests/recording/kept/outages*. The result goes into #result.
+'use strict';
+window.addEventListener('load', async () => {
+  const failures = [];
+  const check = (holds, what) => { if (!holds) failures.push(what); };
+  const once = (target, type) => new Promise((done) => target.addEventListener(type, done, {once: true}));
+  const follow = (link) => { link.click(); return once(window, 'hashchange'); };
+  const bars = [...document.querySelectorAll('.track a')], summary = document.getElementById('summary');
+  check(bars.length === 18 && !summary.hidden, 'it opens with nine leaders and nine outages');
+  for (const bar of bars) {
+    await follow(bar);
+    const frame = document.querySelector('iframe');
+    await once(frame, 'load');
+    const {meta, events} = JSON.parse(frame.contentDocument.getElementById('data').textContent);
+    check(frame.contentWindow.lockstep.events > 0 && meta.byTime, 'the steps are drawn by time: ' + bar.title);
+    const seconds = Number(bar.title.match(/^No leader for ([0-9.]+) s/)?.[1] ?? 0);
+    check(events.time.reduce((a, b) => a + b) >= seconds * 1e6, 'the steps cover the outage: ' + bar.title);
+  }
+  await follow(document.querySelector('nav a'));
+  check(!summary.hidden, 'the list is back');
+  const textContent = failures.length ? 'FAILED: ' + failures.join('; ') : `PASSED ${bars.length} links`;
+  document.body.append(Object.assign(document.createElement('pre'), {id: 'result', textContent}));
+});
