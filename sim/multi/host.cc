@@ -222,10 +222,12 @@ runtime::GroupSetHooks Host::MakeHooks() {
     GroupRecord& group = *context_.FindRecord(id, number_);
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
-    events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
+    events.started = [this, &group, replica] {
       for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
         if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
       }
+    };
+    events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
       program.checker.OnStep(group, replica, input, effects);
       const bool serves_beside_failure = !program.thrown.empty() && !program.thrown.contains(group.id) &&
                                          std::holds_alternative<input::WriteDone>(input.event);

@@ -1,4 +1,4 @@
-// ReplicaChecker adds the checks and the log lines of one replica to those of StepChecker.
+// ReplicaChecker adds the checks of one replica to those of StepChecker.
 #ifndef LOCKSTEP_SIM_MULTI_REPLICA_CHECKER_H_
 #define LOCKSTEP_SIM_MULTI_REPLICA_CHECKER_H_
 
@@ -13,8 +13,9 @@ namespace lockstep::sim::multi {
 
 class ReplicaChecker final : public StepChecker {
  public:
-  // These callbacks notify the Host when the replica takes a step or stops, so that the Host can run its own checks.
+  // These callbacks notify the Host when the replica starts, takes a step or stops.
   struct Events {
+    std::function<void()> started;
     std::function<void(const Input&, const EffectSink&)> stepped;
     std::function<void(const absl::Status&)> stopped;
   };
@@ -24,14 +25,10 @@ class ReplicaChecker final : public StepChecker {
 
   void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override;
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
-  void OnRoleChanged(const effect::RoleChanged& changed) override;
-  void OnConfigurationChanged(const ConfigurationEntry& entry) override;
   void OnStopped(const absl::Status& why) override;
   void OnDiverged(NodeId node, const absl::Status& why) override;
 
  private:
-  void Log(const std::string& text) const;
-
   Context& context_;
   GroupRecord& group_;
   const Events events_;
