@@ -133,6 +133,11 @@ std::string LogAudit::CompareLog(const State& state) {
   for (Index index = first; index <= durable; ++index) {
     const EntryMeta& there = index_.At(index).meta;
     if (there == log.At(index)) {
+      const bool has_configuration = there.kind == EntryKind::kConfiguration && index > index_.base().index &&
+                                     index_.floor().index <= index_.base().index;
+      if (has_configuration && index_.ToStoredLog().log.ConfigurationAt(index) != log.ConfigurationAt(index)) {
+        return absl::StrCat("at entry ", index, " the disk has another configuration");
+      }
       if (std::string problem = CompareData(index); !problem.empty()) return problem;
       continue;
     }

@@ -25,8 +25,10 @@ TEST_P(GroupTracesTest, ATraceHasEveryStepWithItsGroupAndServer) {
   for (uint64_t seed = 1; seed <= 20 && groups.size() < 2; ++seed) {
     groups.clear();
     traces::Narrator narrator;
+    uint64_t operations = 0;
     const auto take = [&](const traces::proto::Record& record) {
       narrator.Line(record);
+      operations += record.has_operation() && record.operation().answer() == traces::proto::ANSWER_PENDING;
       if (!record.has_step()) return;
       groups.insert(record.group());
       EXPECT_LE(narrator.ServerOf(record.group(), record.step().node()), kServersMax);
@@ -35,6 +37,7 @@ TEST_P(GroupTracesTest, ATraceHasEveryStepWithItsGroupAndServer) {
     const Scenario scenario = DrawScenario(seed, {.stack = GetParam(), .servers = 3, .faults = faults});
     const auto result = RecordRun(scenario, Choices::Seeded(seed), {.run = RunAnyStack}, path, take);
     ASSERT_EQ(result.status(), absl::OkStatus());
+    EXPECT_GT(operations, 0U);
     const auto check = CheckRecordedSteps(path);
     ASSERT_EQ(check.status(), absl::OkStatus());
     EXPECT_EQ(check->steps, result->steps);

@@ -8,7 +8,8 @@ namespace {
 
 void RestartWithAnyEngine(Context& context, Host& host) {
   if (!host.can_be_stopped()) return;
-  if (context.tuning.disk_engine_ppm != 0) host.command_line().uses_disk_engine = context.world.choices.Below(2) != 0;
+  bool& uses_disk_engine = host.command_line().uses_disk_engine;
+  if (context.tuning.disk_engine_ppm != 0 && context.world.choices.Below(4) != 0) uses_disk_engine = !uses_disk_engine;
   host.Stop();
 }
 
@@ -28,13 +29,16 @@ void BeginOutage(Context& context, Host& host, bool is_down) {
 void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
                  const std::function<void(const Host&)>& plan_service) {
   const std::vector<Host*> members = fleet.Members();
-  for (int64_t outages = context.world.choices.Between(1, 3); outages > 0; --outages) {
+  for (int64_t outages = context.world.choices.Between(2, 3); outages > 0; --outages) {
     std::vector<Host*> majority = members;
     while (majority.size() > members.size() / 2 + 1) std::erase(majority, context.Pick(majority));
     steps.Do([&context, members, majority] {
       for (Host* host : members) BeginOutage(context, *host, /*is_down=*/std::ranges::count(majority, host) == 0);
     });
     for (const Host* host : majority) plan_service(*host);
+    // After these writes, the members that are down need a snapshot.
+    const uint64_t writes = context.world.scenario.options.snapshot_interval_entries * context.world.choices.Below(3);
+    for (uint64_t i = 0; i < writes && majority != members && outages > 1; ++i) plan_service(*context.Pick(majority));
     if (majority != members) steps.Do([&context] { context.Reach(Goal::kMajorityServed); });
     steps.Sleep(context.DrawDuration());
   }

@@ -14,8 +14,22 @@ Answer AnswerOf(Outcome outcome) {
 
 Operation::Operation(Context& context, GroupRecord& group, const Command& command, std::function<void(bool)> done)
     : context_(context), group_(group), command_(command), done_(std::move(done)), timer_(context.tasks) {
-  ++context.world.counters.operations_invoked;
+  if (context.world.observer != nullptr) Report(Answer::kPending, "");
   group.history.Begin(command.client, command);
+}
+
+void Operation::Report(Answer answer, const std::string& response) const {
+  std::string words = absl::StrCat(ToString(command_.kind), " ", KeyName(command_.key), " of group ", group_.id);
+  if (command_.kind == OperationKind::kCompareAndSet) absl::StrAppend(&words, " from ", command_.expected);
+  if (command_.kind != OperationKind::kRead) absl::StrAppend(&words, " to ", command_.argument);
+  if (!response.empty()) absl::StrAppend(&words, ": ", response);
+  context_.world.observer->OnClient({.time_micros = context_.world.now,
+                                     .client = command_.client,
+                                     .sequence = sequence_,
+                                     .kind = command_.kind,
+                                     .key = command_.key,
+                                     .answer = answer,
+                                     .words = words});
 }
 
 void Operation::End(Answer answer, uint64_t result, const absl::Status& status) {
@@ -26,11 +40,7 @@ void Operation::End(Answer answer, uint64_t result, const absl::Status& status) 
      : answer == Answer::kFailed ? counters.operations_failed
                                  : counters.operations_unknown);
   world.digest.Add(result << 8 | static_cast<uint64_t>(answer));
-  if (world.observer != nullptr) {
-    context_.Log(0, absl::StrCat("group ", group_.id, ": client ", command_.client, ": ", ToString(command_.kind), " ",
-                                 KeyName(command_.key), " ", command_.argument, ": ",
-                                 status.ok() ? absl::StrCat(result) : status.ToString()));
-  }
+  if (world.observer != nullptr) Report(answer, status.ok() ? absl::StrCat(result) : status.ToString());
   if (answer == Answer::kOk && command_.kind == OperationKind::kWrite) group_.is_written = true;
   group_.history.End(command_.client, answer, result);
   if (world.checks.history && group_.history.verdict() == History::Verdict::kNotLinearizable) {

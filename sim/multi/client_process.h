@@ -34,9 +34,12 @@ class Operation {
   runtime::Timer& timer() { return timer_; }
 
  private:
+  void Report(Answer answer, const std::string& response) const;
+
   Context& context_;
   GroupRecord& group_;
   const Command command_;
+  const uint64_t sequence_ = ++context_.world.counters.operations_invoked;
   std::function<void(bool)> done_;
   runtime::Timer timer_;
 };

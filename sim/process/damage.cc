@@ -27,7 +27,9 @@ std::string DrawFile(StackContext& context, const std::vector<std::string>& file
 
 std::string DrawPath(StackContext& context, const std::vector<std::string>& files, int depth_min) {
   std::string path = DrawFile(context, files);
-  while (std::ranges::count(path, '/') > depth_min && context.world.choices.Below(3) == 2) path.erase(path.rfind('/'));
+  const uint32_t parent_ppm = context.Pick<uint32_t>({250'000, 750'000});
+  while (std::ranges::count(path, '/') > depth_min && context.world.choices.Chance(parent_ppm))
+    path.erase(path.rfind('/'));
   return path;
 }
 

@@ -41,8 +41,9 @@ void Connections::Schedule(const Connection& connection, size_t way, Packet pack
 
 void Connections::Post(Connection& connection, size_t way, Packet packet) {
   if (connection.broken) return;
+  const auto stream = world_.DrawAsLink(0, connection.server, 1 + way);
   // A connection carries many packets, and takes all of them with it.
-  if (world_.faults_on && world_.choices.Chance(world_.scenario.fault_ppm[Fault::kLoss] / 8)) {
+  if (world_.faults_on && world_.Strikes(Fault::kLoss, world_.scenario.fault_ppm[Fault::kLoss] / 8)) {
     world_.Inject(Fault::kLoss, FaultPhase::kOnce, {connection.server, 0});
     return Break(connection);
   }
