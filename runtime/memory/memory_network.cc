@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/buffer_budget.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -34,6 +35,7 @@ struct MemoryLink {
     size_t unsent = 0;                     // Bytes written here that have not arrived.
     size_t held = 0;                       // Counts the deliveries that wait until this side reads.
     bool is_paused = false;
+    bool input_ends = false;  // The other side has half-closed, which this one learns after the last byte.
     bool lingers = false;  // This side has closed, which the other learns after the last byte.
   };
   const uint64_t number = 0;
@@ -41,7 +43,7 @@ struct MemoryLink {
   bool cut = false;  // Nothing arrives any more.
 };
 
-class MemoryConnection final : public Connection {
+class MemoryConnection final : public Connection, public HalfClosable {
  public:
   MemoryConnection(std::shared_ptr<MemoryLink> link, size_t side) : link_(std::move(link)), side_(side) {}
   ~MemoryConnection() override {
@@ -77,6 +79,15 @@ class MemoryConnection final : public Connection {
     mine.unsent += bytes.size();
     theirs.arriving.push_back(std::move(bytes));
     theirs.host->RunAfter(*delay + transfer, [link = link_, to = 1 - side_] { MemoryHost::Deliver(link, to); });
+  }
+
+  void EndOutput() override {
+    MemoryLink::Side& theirs = link_->sides[1 - side_];
+    if (link_->cut || theirs.host == nullptr) return;
+    theirs.input_ends = true;
+    if (theirs.arriving.empty()) {
+      theirs.host->RunAfter(0, [link = link_, to = 1 - side_] { MemoryHost::Deliver(link, to); });
+    }
   }
 
   size_t unsent_bytes() const override {
@@ -173,12 +184,18 @@ absl::StatusOr<std::unique_ptr<Listener>> MemoryHost::Listen(const std::string& 
 
 void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   MemoryLink::Side& side = link->sides[to];
-  if (side.arriving.empty() || side.host == nullptr) return;
+  if ((side.arriving.empty() && !side.input_ends) || side.host == nullptr) return;
   MemoryLink::Side& from = link->sides[1 - to];
   if (!link->cut && (side.handler == nullptr || side.is_paused)) {
     ++side.held;
     if (from.lingers && side.is_paused) Break(link, 0, ClosedByPeer());
     return;
+  }
+  if (side.arriving.empty()) {
+    side.input_ends = false;
+    if (link->cut) return;
+    auto* const handler = dynamic_cast<HalfCloseHandler*>(side.handler);
+    return handler == nullptr ? Break(link, 0, ClosedByPeer()) : handler->OnInputEnded();
   }
   SharedBytes bytes = std::move(side.arriving.front());
   side.arriving.pop_front();
@@ -191,6 +208,7 @@ void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
     bytes = Join(side.arriving);
     side.arriving.clear();
   }
+  if (side.input_ends && side.arriving.empty()) side.host->RunAfter(0, [link, to] { Deliver(link, to); });
   from.unsent -= bytes.size();
   std::string_view left = bytes.view();
   while (!left.empty() && !link->cut && side.handler != nullptr) {

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "runtime/buffer_budget.h"
 #include "runtime/posix/system_calls.h"
 #include "runtime/posix/unix_socket.h"
 
@@ -83,6 +84,8 @@ void TcpConnection::WatchFor(bool writing) {
 
 void TcpConnection::UpdateWatch() {
   uint32_t events = read_paused_ ? EPOLLRDHUP : EPOLLIN;
+  // A handler that outlasts the end of the input learns of it by reading, after all the bytes before it.
+  if (has_input_ended_ || (read_paused_ && dynamic_cast<HalfCloseHandler*>(handler_) != nullptr)) events = 0;
   if (watching_write_) events |= EPOLLOUT;
   loop_.ChangeWatch(fd_, events);
 }
@@ -102,7 +105,9 @@ void TcpConnection::OnEvents(uint32_t events) {
   if ((events & EPOLLOUT) != 0) Flush();
   if (!*alive || stage_ != Stage::kUp) return;
   const bool is_closed = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
-  if (read_paused_ && is_closed) return End(absl::UnavailableError("the other side closed the connection"));
+  if ((read_paused_ || has_input_ended_) && is_closed) {
+    return End(absl::UnavailableError("the other side closed the connection"));
+  }
   if (is_closed || (events & EPOLLIN) != 0) Read();
 }
 
@@ -146,11 +151,12 @@ void TcpConnection::Read() {
   const std::shared_ptr<const bool> alive = lifetime_.alive();
   const int64_t until_micros = loop_.ReadMonotonic().micros + kReadMicrosMax;
   for (int i = 0; i < kReadsMax; ++i) {
-    if (stage_ != Stage::kUp || handler_ == nullptr || read_paused_) return;
+    if (stage_ != Stage::kUp || handler_ == nullptr || read_paused_ || has_input_ended_) return;
     const std::span<char> space = handler_->SpaceForBytes();
     size_t count = 0;
     if (tls_ != nullptr) {
       const auto read = tls_->Read(space);
+      if (absl::IsOutOfRange(read.status())) return EndInput(read.status());
       if (!read.ok()) return End(read.status());
       count = read->bytes;
       if (count == 0) return;
@@ -158,7 +164,7 @@ void TcpConnection::Read() {
       const ssize_t result = loop_.calls().Recv(fd_, space.data(), space.size(), 0);
       if (result < 0 && (errno == EAGAIN || errno == EINTR)) return;
       if (result < 0) return End(SocketStatus(errno, "read"));
-      if (result == 0) return End(absl::UnavailableError("the other side closed the connection"));
+      if (result == 0) return EndInput(absl::UnavailableError("the other side closed the connection"));
       count = static_cast<size_t>(result);
     }
     handler_->OnBytes(count);
@@ -268,6 +274,14 @@ void TcpConnection::Sent(size_t bytes) {
     sent_of_first_ -= out_.front().size();
     out_.pop_front();
   }
+}
+
+void TcpConnection::EndInput(const absl::Status& why) {
+  auto* const handler = dynamic_cast<HalfCloseHandler*>(handler_);
+  if (handler == nullptr) return End(why);
+  has_input_ended_ = true;
+  UpdateWatch();
+  handler->OnInputEnded();
 }
 
 void TcpConnection::End(const absl::Status& why) {

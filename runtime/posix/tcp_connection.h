@@ -61,6 +61,7 @@ class TcpConnection final : public Connection {
   void Sent(size_t bytes);
   void WatchFor(bool writing);
   void UpdateWatch();
+  void EndInput(const absl::Status& why);
   void End(const absl::Status& why);
   void CloseSocket();
 
@@ -77,6 +78,7 @@ class TcpConnection final : public Connection {
   size_t sent_of_first_ = 0;
   size_t unsent_ = 0;
   bool read_paused_ = false;
+  bool has_input_ended_ = false;
   bool read_scheduled_ = false;
   bool flush_scheduled_ = false;
   bool watching_write_ = false;
