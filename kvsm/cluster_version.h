@@ -24,8 +24,10 @@ inline constexpr uint32_t kClusterVersionChecks = 3;
 // Version 4 adds the ZooKeeper command (kZnodes). Once a cluster has applied such a command, the cluster version cannot
 // be lowered again.
 inline constexpr uint32_t kClusterVersionZnodes = 4;
+// Version 5 adds ZooKeeper's ACL scheme "sasl" (znodes::kSaslAllowed).
+inline constexpr uint32_t kClusterVersionSasl = 5;
 // This program supports all cluster versions up to and including this one.
-inline constexpr uint32_t kClusterVersionMax = kClusterVersionZnodes;
+inline constexpr uint32_t kClusterVersionMax = kClusterVersionSasl;
 
 // Returns the first cluster version in which commands of this `kind` may be proposed. `kind` may include the flag bit
 // that AddAsker sets when it attaches the sending user to a command.

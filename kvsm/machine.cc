@@ -464,7 +464,7 @@ Error Machine::RunSetClusterVersion(const Command& command) {
   proto::SetClusterVersion request;
   if (!Parse(command.body, request)) return kMalformed;
   // The first batch may have overtaken a downgrade that the leader had accepted.
-  if (znodes() != nullptr && request.version() < kClusterVersionZnodes) return Error::kInvalidDowngradeTargetVersion;
+  if (znodes() != nullptr && request.version() < recorded_version_) return Error::kInvalidDowngradeTargetVersion;
   RecordClusterVersion(request.version(), request.is_downgraded());
   return Error::kNone;
 }

@@ -115,6 +115,8 @@ TEST_P(ZnodeHostTest, ADowngradeAfterABatchHasNoEffect) {
   EXPECT_EQ(SetVersion(kClusterVersionChecks, /*is_downgraded=*/true), Error::kInvalidDowngradeTargetVersion);
   EXPECT_EQ(machine_->cluster_version(), kClusterVersionZnodes);
   EXPECT_FALSE(machine_->is_downgraded());
+  ASSERT_EQ(SetVersion(kClusterVersionSasl, /*is_downgraded=*/false), Error::kNone);
+  EXPECT_EQ(SetVersion(kClusterVersionZnodes, /*is_downgraded=*/true), Error::kInvalidDowngradeTargetVersion);
 }
 
 TEST_P(ZnodeHostTest, AMemberThatHasForgottenTheClusterVersionDoesNotDiverge) {

@@ -1,5 +1,6 @@
 #include "kvsm/znodes/acl.h"
 
+#include <algorithm>
 #include <tuple>
 
 #include "absl/container/btree_set.h"
@@ -12,7 +13,13 @@ namespace {
 constexpr int32_t kEveryPermission = -1;
 
 // A client's IP address is an identity too, but it does not count as a login.
-bool IsLogin(const Id& identity) { return identity.scheme == "digest" || identity.scheme == "x509"; }
+bool IsLogin(const Id& identity) {
+  return identity.scheme == "digest" || identity.scheme == "x509" || identity.scheme == "sasl";
+}
+
+bool MayName(const Id& id, Identities identities) {
+  return IsValidId(id) && (id.scheme != "sasl" || std::ranges::count(identities, kSaslAllowed) > 0);
+}
 
 }  // namespace
 
@@ -49,7 +56,7 @@ bool ResolveAcl(std::span<const Acl> requested, Identities identities, std::stri
       for (const Id& identity : identities) {
         if (IsLogin(identity)) append(entry.permissions, identity);
       }
-    } else if (IsValidId(entry.id)) {
+    } else if (MayName(entry.id, identities)) {
       append(entry.permissions, entry.id);
     }
     if (count == count_before || encoded.size() > kAclBytesMax) return false;

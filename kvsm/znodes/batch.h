@@ -28,7 +28,7 @@ namespace lockstep::znodes {
 using OwnerId = int64_t;
 
 struct BatchHeader {
-  bool no_space = false;  // The leader's disk is full, so requests that add data fail with kQuotaExceeded.
+  bool no_space = false;  // The leader's disk is full, so requests that add data fail with kNoSpace.
   OwnerId owner = 0;
   int64_t sequence = 0;  // The sending server recognizes its own batch by this number. The state machine ignores it.
   int32_t lease_millis = 0;

@@ -71,7 +71,7 @@ Error Planner::PlanCreate(const Operation& operation, Step& step) {
   // Reject nodes below /zookeeper/quota. ZooKeeper's tools create them to set a quota, and accepting them would promise
   // a limit that nothing enforces.
   if (IsBelowQuotaPath(path)) return Error::kBadArguments;
-  if (options_.no_space) return Error::kQuotaExceeded;
+  if (options_.no_space) return Error::kNoSpace;
 
   step.kind = *kind;
   step.parent = parent->node;
@@ -109,7 +109,7 @@ Error Planner::PlanSetDataOrCheck(const Operation& operation, Step& step) {
   if (!IsPermitted(facts->acl, is_check ? kPermitRead : kPermitWrite)) return Error::kNoAuth;
   if (!IsVersionMatch(operation.version, facts->version)) return Error::kBadVersion;
   if (is_check) return Error::kOk;
-  if (options_.no_space) return Error::kQuotaExceeded;
+  if (options_.no_space) return Error::kNoSpace;
 
   step.node = facts->node;
   facts->version = NextVersion(facts->version);
@@ -126,7 +126,7 @@ Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   if (step.node == nullptr) return Error::kNoNode;
   if (!IsPermitted(step.node->acl.list(), kPermitAdmin)) return Error::kNoAuth;
   if (!IsVersionMatch(operation.version, step.node->aversion)) return Error::kBadVersion;
-  if (options_.no_space && step.acl.encoded().size() > step.node->acl.encoded().size()) return Error::kQuotaExceeded;
+  if (options_.no_space && step.acl.encoded().size() > step.node->acl.encoded().size()) return Error::kNoSpace;
   return Error::kOk;
 }
 

@@ -63,9 +63,13 @@ enum class Error : int32_t {
   kSessionExpired = -112,
   kInvalidAcl = -114,
   kAuthFailed = -115,
+  kNotReadOnly = -119,
   kNoWatcher = -121,
   kReconfigDisabled = -123,
+  kAuthRequired = -124,
   kQuotaExceeded = -125,
+  // A full store answers with this code. Clients from before ZooKeeper 3.7 do not survive kQuotaExceeded.
+  kNoSpace = kSystemError,
 };
 
 // These are the values of a create request's `flags`.
@@ -117,8 +121,12 @@ struct Id {
 };
 
 // Identities are the principals as which a connection is authenticated: its address ("ip"), its certificate's subject
-// ("x509") and its logins ("digest"). An identity with the scheme "super" passes every permission check.
+// ("x509") and its logins ("digest", "sasl"). An identity with the scheme "super" passes every permission check.
 using Identities = std::span<const Id>;
+
+// A write may put the scheme "sasl" into an ACL only if this marker is among its identities. Servers add it from
+// cluster version 5 on, so a write in an older log still fails when it is replayed.
+inline constexpr Id kSaslAllowed = {"allowed", "sasl"};
 
 struct Acl {
   int32_t permissions = 0;

@@ -44,8 +44,9 @@ std::optional<uint32_t> FieldsOf(OpCode op) {
     case OpCode::kCloseSession:
     case OpCode::kWhoAmI:
     case OpCode::kReconfig:
-    case OpCode::kSasl:
       return 0;
+    case OpCode::kSasl:
+      return kData;
     default:
       return std::nullopt;
   }

@@ -16,7 +16,7 @@ namespace lockstep::znodes {
 struct Operation {
   OpCode op = OpCode::kPing;
   std::string_view path;  // For getEphemerals, `path` holds the prefix.
-  // Holds the znode's data, which may be null as well as empty. For an auth request, it holds the credential.
+  // Holds the znode's data, which may be null as well as empty. For kAuth and kSasl, it holds the credential.
   std::optional<std::string_view> data;
   std::vector<Acl> acl;
   int32_t mode = 0;  // Holds a CreateMode, AddWatchMode or WatcherType that has not been validated.
@@ -55,7 +55,7 @@ bool IsCreate(OpCode op);
 
 // Decodes `body` into `request`, whose views then point into `body`. Returns kUnimplemented for an unknown opcode, and
 // kMarshallingError for a malformed body or for a step that its kind of multi does not allow. As in ZooKeeper, bytes
-// after the last field are allowed. The bodies of kReconfig and kSasl are not decoded.
+// after the last field are allowed. The body of kReconfig is not decoded.
 Error DecodeRequest(OpCode op, std::string_view body, Request& request);
 
 // Appends the body that DecodeRequest decodes into `request`.

@@ -39,6 +39,7 @@ TEST(ZnodeSchemes, AcceptWellFormedIds) {
                                       {"ip", "1.2.3.4/0"},
                                       {"ip", "::1"},
                                       {"ip", "fe80::/10"},
+                                      {"sasl", "a/b@C"},
                                       {"x509", "CN=a\\,b, O=\"c,d\""}}) {
     EXPECT_TRUE(IsValidId(id)) << id.id;
   }
@@ -51,7 +52,7 @@ TEST(ZnodeSchemes, AcceptWellFormedIds) {
                                       {"ip", "host"},
                                       {"x509", "a"},
                                       {"super", ""},
-                                      {"sasl", "a"}}) {
+                                      {"sasl", "a@b@C"}}) {
     EXPECT_FALSE(IsValidId(id)) << id.id;
   }
 }
@@ -231,8 +232,8 @@ TEST_F(ZnodeRequests, WithoutSpaceClientsCanStillConnectAndDelete) {
   Create("/a");
   no_space = true;
   Connect(2);
-  EXPECT_EQ(Create("/b"), Error::kQuotaExceeded);
-  EXPECT_EQ(SetData("/a", ""), Error::kQuotaExceeded);
+  EXPECT_EQ(Create("/b"), Error::kNoSpace);
+  EXPECT_EQ(SetData("/a", ""), Error::kNoSpace);
   EXPECT_EQ(Delete("/a"), Error::kOk);
 }
 

@@ -128,12 +128,19 @@ bool IsValidDistinguishedName(std::string_view text) {
   }
 }
 
+// A name with a realm must have the form of a Kerberos principal, "user@REALM" or "service/host@REALM".
+bool IsValidSaslName(std::string_view name) {
+  const size_t at = name.find('@');
+  return at == kNotFound || (name.find_first_of("/@", at + 1) == kNotFound && std::ranges::count(name, '/') <= 1);
+}
+
 }  // namespace
 
 bool IsValidId(const Id& id) {
   if (id.scheme == "digest") return IsValidDigest(id.id);
   if (id.scheme == "ip") return ParseIpNetwork(id.id).has_value();
   if (id.scheme == "x509") return IsValidDistinguishedName(id.id);
+  if (id.scheme == "sasl") return IsValidSaslName(id.id);
   return id == kAnyone;
 }
 

@@ -8,7 +8,7 @@ namespace lockstep::znodes {
 
 inline constexpr Id kAnyone = {"world", "anyone"};
 
-// Returns true if a client may put `id` into an ACL. The schemes are world, digest, ip and x509.
+// Returns true if a client may put `id` into an ACL. The schemes are world, digest, ip, x509 and sasl.
 bool IsValidId(const Id& id);
 
 // Returns true if the ACL's `id` names `identity`. For the scheme ip, `id` may be a network such as 10.0.0.0/8.

@@ -55,7 +55,7 @@ class State {
   // then keeps its remaining time.
 
   // Applies a batch with the log timestamp `log_millis`. If `no_space` or BatchHeader::no_space is set, every create
-  // and setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
+  // and setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kNoSpace,
   // unless the request would have failed anyway with another error. A malformed batch has no effect.
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                  Observer* observer);

@@ -24,7 +24,7 @@ expect 'the version is our own' 'Lockstep Version: 0.' "$lockstepd" --version
 start_cluster "$lockstepd" "$folder" 3 --storage-engine=disk --corrupt-check-time=200ms --bcrypt-cost=4
 await 'a write' OK ctl put secret value
 for number in 1 2 3; do
-  await "m$number is at the newest cluster version" '[4]' metric "$number" lockstep_cluster_version
+  await "m$number is at the newest cluster version" '[5]' metric "$number" lockstep_cluster_version
   await "m$number compares its state periodically" passed passed_twice "$number"
 done
 

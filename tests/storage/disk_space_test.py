@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from members import MemberTest, encode, files_below, skips, wait_for
-from znodes import QUOTA_EXCEEDED, Op, connect, resume, tree, with_zookeeper
+from znodes import NO_SPACE, Op, connect, resume, tree, with_zookeeper
 
 NAMESPACE = ['unshare', '--map-root-user', '--mount']
 VALUE_BYTES = 500_000
@@ -99,7 +99,7 @@ class DiskSpaceTest(MemberTest):
             self.fill_disk(disk)
             written = next(number for number in range(1, 1000) if create(number))
             # Together, these 50 refused writes are larger than the disk space that is reserved for the log.
-            self.assertEqual([create(written) for _ in range(50)], [QUOTA_EXCEEDED] * 50)
+            self.assertEqual([create(written) for _ in range(50)], [NO_SPACE] * 50)
             self.assertEqual(session.call(Op.DELETE, '/large0').error, 0)
             connect(member).close()
             (disk / 'filler').unlink()

@@ -8,10 +8,10 @@ from members import HOST, wait_for
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'zookeeper'))
 from wire import EPHEMERAL, Connection, Op, Request, four_letter_word  # noqa: E402
 
-__all__ = ['EPHEMERAL', 'Op', 'QUOTA_EXCEEDED', 'Request', 'connect', 'resume', 'srvr', 'try_connect', 'tree',
+__all__ = ['EPHEMERAL', 'Op', 'NO_SPACE', 'Request', 'connect', 'resume', 'srvr', 'try_connect', 'tree',
            'with_zookeeper']
 
-QUOTA_EXCEEDED = -125
+NO_SPACE = -1
 
 
 def address(member):

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from members import BEYOND_THE_LOG, HOST, PROGRAM, MemberTest, peer_url, wait_for
-from znodes import EPHEMERAL, QUOTA_EXCEEDED, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
+from znodes import EPHEMERAL, NO_SPACE, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
 
 NODES = 200
 
@@ -127,7 +127,7 @@ class ZnodesTest(MemberTest):
             self.assertEqual(session.call(Op.CREATE, '/large', data=bytes(200_000)).error, 0)
             self.assertGreater(int(member.must('maintenance/status')['dbSize']), 200_000)
             alarm = wait_for(lambda: member.must('maintenance/alarm').get('alarms'), 'the alarm')[0]
-            self.assertEqual(session.call(Op.CREATE, '/small').error, QUOTA_EXCEEDED)
+            self.assertEqual(session.call(Op.CREATE, '/small').error, NO_SPACE)
             self.assertEqual(session.call(Op.DELETE, '/large').error, 0)
             member.must('maintenance/alarm', action='DEACTIVATE', **alarm)
             self.assertEqual(session.call(Op.CREATE, '/small').error, 0)

@@ -67,7 +67,7 @@ downgrade() { # REQUEST
 expect_upgraded() {
   local number
   for number in 1 2 3; do
-    await "m$number is at cluster version 4" '[4]' metric "$number" lockstep_cluster_version
+    await "m$number is at cluster version 5" '[5]' metric "$number" lockstep_cluster_version
     await "m$number passes a corruption check" 'not [0]' metric "$number" lockstep_state_checks_passed_total
   done
   expect 'there is no alarm' 'not CORRUPT' ctl 1 alarm list
@@ -105,14 +105,12 @@ count_agreeing() {
   echo "[$(cat "$cluster_folder"/m?/member/testimonies | grep -cxF "$(roster_of 1 | grep '^group [1-9]')")]"
 }
 
-# The third release has the same cluster version, so a rollback to it needs no downgrade.
 for engine in memory disk; do
   begin "from-77c0248-$engine" "$third" --storage-engine="$engine"
   roll upgraded "$current" 1 2 3
   expect_identities
-  roll 'rolled back' "$third" 1 2 3
-  roll 'upgraded again' "$current" 3 2 1
   expect_upgraded
+  roll_back_and_forth "$third" 4
   expect_identities
 done
 

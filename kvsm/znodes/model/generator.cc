@@ -50,7 +50,8 @@ constexpr std::array kOddPaths = {""sv,
                                   "/zookeeper/quota/a"sv,
                                   "/zookeeper/quotas"sv};
 
-constexpr std::array kClientIds = {Id{"digest", "ann:1"}, Id{"digest", "bob:2"}, Id{"x509", "CN=ann,O=Example"}};
+constexpr std::array kClientIds = {Id{"digest", "ann:1"}, Id{"digest", "bob:2"}, Id{"x509", "CN=ann,O=Example"},
+                                   Id{"sasl", "ann"}, kSaslAllowed};
 constexpr std::array kClientAddresses = {"10.1.2.3"sv, "10.129.0.1"sv, "127.0.0.1"sv, "2001:db8:0:0:0:0:0:1"sv};
 
 constexpr std::array kUsualIds = {
@@ -59,6 +60,7 @@ constexpr std::array kUsualIds = {
     Id{"ip", "0.0.0.0/0"},  Id{"ip", "10.1.2.2/31"}};
 constexpr std::array kOddIds = {Id{"world", "ann"},     Id{"", ""},
                                 Id{"super", ""},        Id{"sasl", "ann"},
+                                Id{"sasl", "a/b@C"},    Id{"sasl", "a@b/c"},
                                 Id{"auth", "ann"},      Id{"digest", "ann"},
                                 Id{"digest", "ann:"},   Id{"digest", ":1"},
                                 Id{"digest", "ann:1:"}, Id{"digest", "ann::1"},

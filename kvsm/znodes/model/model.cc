@@ -160,7 +160,7 @@ Error Model::Create(const Operation& create, Call& call) {
   if (nodes_.contains(path)) return Error::kNodeExists;
   if (parent.stat.ephemeral_owner != 0) return Error::kNoChildrenForEphemerals;
   if (path.starts_with("/zookeeper/quota/")) return Error::kBadArguments;
-  if (call.moment.no_space) return Error::kQuotaExceeded;
+  if (call.moment.no_space) return Error::kNoSpace;
 
   const Zxid zxid = call.moment.zxid;
   Node& node = nodes_[path];
@@ -206,7 +206,7 @@ Error Model::SetDataOrCheck(const Operation& operation, Call& call) {
   if (!Allows(node.acl, is_check ? kPermitRead : kPermitWrite, call.identities)) return Error::kNoAuth;
   if (operation.version != -1 && operation.version != node.stat.version) return Error::kBadVersion;
   if (is_check) return Error::kOk;
-  if (call.moment.no_space) return Error::kQuotaExceeded;
+  if (call.moment.no_space) return Error::kNoSpace;
   StoreData(node, operation.data, call.moment);
   node.stat.version = VersionAfter(node.stat.version);
   call.outcome.events.push_back({EventType::kDataChanged, path, call.moment.zxid, node.acl});
@@ -223,7 +223,7 @@ Error Model::SetAcl(const Operation& operation, Call& call) {
   Node& node = nodes_.at(path);
   if (!Allows(node.acl, kPermitAdmin, call.identities)) return Error::kNoAuth;
   if (operation.version != -1 && operation.version != node.stat.aversion) return Error::kBadVersion;
-  if (call.moment.no_space && EncodeAcl(*acl).size() > EncodeAcl(node.acl).size()) return Error::kQuotaExceeded;
+  if (call.moment.no_space && EncodeAcl(*acl).size() > EncodeAcl(node.acl).size()) return Error::kNoSpace;
   node.acl = *acl;
   node.stat.aversion = VersionAfter(node.stat.aversion);
   JuteWriter(call.outcome.body).NodeStat(node.stat);

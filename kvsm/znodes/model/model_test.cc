@@ -335,7 +335,7 @@ TEST(ZnodeModel, RandomCommandsReachEveryErrorAndInterruptTransactions) {
   }
   EXPECT_EQ(errors, (std::set{Error::kOk, Error::kMarshallingError, Error::kUnimplemented, Error::kBadArguments,
                               Error::kNoNode, Error::kNoAuth, Error::kBadVersion, Error::kNoChildrenForEphemerals,
-                              Error::kNodeExists, Error::kNotEmpty, Error::kInvalidAcl, Error::kQuotaExceeded}));
+                              Error::kNodeExists, Error::kNotEmpty, Error::kInvalidAcl, Error::kNoSpace}));
   EXPECT_GE(interrupted, 5);
 }
 

@@ -121,6 +121,11 @@ bool IsLegalId(const Id& id) {
   if (id.scheme == "world") return id.id == "anyone";
   if (id.scheme == "ip") return NetworkBits(id.id).has_value();
   if (id.scheme == "x509") return IsDistinguishedName(id.id);
+  if (id.scheme == "sasl") {
+    const Texts halves = Split(id.id, "@");
+    return halves.size() < 2 ||
+           (halves.size() == 2 && Split(halves[0], "/").size() <= 2 && Split(halves[1], "/").size() <= 1);
+  }
   Texts parts = Split(id.id, ":");
   while (!parts.empty() && parts.back().empty()) parts.pop_back();
   return id.scheme == "digest" && parts.size() == 2;
@@ -155,9 +160,11 @@ std::optional<std::vector<Grant>> StoredAcl(const std::vector<Acl>& requested, I
   for (auto entry = requested.begin(); entry != requested.end(); ++entry) {
     if (std::find(requested.begin(), entry, *entry) != entry) continue;
     std::vector<Id> ids;
+    if (entry->id.scheme == "sasl" && std::ranges::count(identities, kSaslAllowed) == 0) return std::nullopt;
     if (IsLegalId(entry->id)) ids.push_back(entry->id);
     for (const Id& identity : identities) {
-      if (entry->id.scheme == "auth" && (identity.scheme == "digest" || identity.scheme == "x509")) {
+      if (entry->id.scheme == "auth" &&
+          (identity.scheme == "digest" || identity.scheme == "x509" || identity.scheme == "sasl")) {
         ids.push_back(identity);
       }
     }

@@ -124,7 +124,10 @@ bool ClusterVersions::ShouldRaise() const {
 void ClusterVersions::TryToRaise() {
   if (!ShouldRaise()) return;
   raise_.Set(context_.options.election_timeout_micros / kPollsPerElectionTimeout, [this] { TryToRaise(); });
-  const uint32_t version = context_.options.cluster_version_max;
+  uint32_t version = context_.options.cluster_version_max;
+  // Members of different releases that all know znodes must be able to use them.
+  while (version > kvsm::kClusterVersionZnodes && FindMemberBelow(version).has_value()) --version;
+  if (version <= context_.keys().cluster_version()) return;
   if (is_proposing_ || !context_.duties.has_begun() || FindMemberBelow(version).has_value()) return;
   is_proposing_ = true;
   Propose(version, /*is_downgraded=*/false, [this](const RpcStatus&, const kvsm::Reply&) { is_proposing_ = false; });
@@ -169,7 +172,7 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
   } else if (keys.znodes() != nullptr) {
     return done({RpcCode::kFailedPrecondition,
                  absl::StrCat("lockstep: the cluster holds ZooKeeper data, which needs cluster version ",
-                              kvsm::kClusterVersionZnodes, ", so it cannot be downgraded")},
+                              keys.cluster_version(), ", so it cannot be downgraded")},
                 "");
   } else {
     const uint32_t lowest = keys.auth().was_used() ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionFirst;

@@ -109,7 +109,7 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
   StartAll();
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "etcdserver: no inflight downgrade job");
   EXPECT_EQ(AddRole(1), "");
-  for (const char* const version : {"1", "4", "3.4", ""}) {
+  for (const char* const version : {"1", "5", "3.4", ""}) {
     EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, version), "etcdserver: invalid downgrade target version") << version;
   }
   EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "2"), "");
@@ -153,7 +153,7 @@ TEST(UnknownCommandTest, ASnapshotOfANewerVersionIsRefused) {
   KvMachine newer;
   std::string reply;
   newer.state()->Apply(kvsm::EncodeCommand(CommandKind::kSetClusterVersion, 0, raise.SerializeAsString()), reply);
-  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 5"));
+  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 6"));
 }
 
 TEST_F(DivergenceTest, EqualStatesPassEveryCheck) {

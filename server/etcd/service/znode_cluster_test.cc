@@ -96,6 +96,19 @@ TEST_F(ZnodeClusterTest, BatchesWaitForTheOldestMember) {
   EXPECT_TRUE(Submit(batch));
 }
 
+TEST_F(ZnodeClusterTest, AMemberWithoutSaslHoldsBackOnlyThatVersion) {
+  for (const uint32_t node : {1, 2}) cluster_.Start(node);
+  cluster_.clock().Advance(5 * kSecondMicros);
+  cluster_.options.cluster_version_max = kvsm::kClusterVersionZnodes;
+  Start();
+  EXPECT_TRUE(Submit(writer_.Batch()));
+  EXPECT_EQ(cluster_.keys(leader_).cluster_version(), kvsm::kClusterVersionZnodes);
+  cluster_.Stop(3);
+  cluster_.options.cluster_version_max = kvsm::kClusterVersionMax;
+  Start();
+  EXPECT_EQ(cluster_.keys(leader_).cluster_version(), kvsm::kClusterVersionMax);
+}
+
 TEST_F(ZnodeClusterTest, ZnodesAndADowngradeExcludeEachOther) {
   Start();
   EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE), "");
