@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <limits>
-#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/jute.h"
@@ -15,21 +14,8 @@ using znodes::NodeKind;
 
 // An ephemeral node whose session is unknown gets a session with the longest timeout that ZooKeeper grants by default.
 constexpr int32_t kUnknownSessionTimeoutMillis = 40'000;
-constexpr std::string_view kKnownSchemes[] = {"world", "digest", "ip", "x509"};
+constexpr znodes::Acl kClosedAcl[] = {{0, {"world", "anyone"}}};
 constexpr std::string_view kLimitsSuffix = "/zookeeper_limits";
-
-// Affected counts the znodes to which one import warning applies.
-struct Affected {
-  void Add(std::string_view path) {
-    if (count++ == 0) example = path;
-  }
-  void Report(const std::string& warning, std::vector<std::string>& warnings) const {
-    if (count > 0) warnings.push_back(absl::StrCat(warning, " (nodes: ", count, ", for example ", example, ")"));
-  }
-
-  uint64_t count = 0;
-  std::string example;
-};
 
 // Recomputes the usage of each quota, as ZooKeeper does at startup. The stored usage may be stale, because
 // ZooKeeper updates it without logging a transaction.
@@ -110,7 +96,7 @@ znodes::Password PasswordOf(znodes::SessionId session) {
   return password;
 }
 
-absl::StatusOr<Converted> Convert(Recovered recovered) {
+absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limits) {
   const auto zxid = NextEpochStart(recovered);
   if (!zxid.ok()) return zxid.status();
   Converted result{.zxid = *zxid, .warnings = std::move(recovered.warnings)};
@@ -120,17 +106,23 @@ absl::StatusOr<Converted> Convert(Recovered recovered) {
   znodes::EncodeRows(znodes::HeadRow{.zxid = *zxid}, add_row);
 
   recovered.tree.AddBuiltInNodes();
+  const SharedAcl closed_acl = recovered.tree.Share(kClosedAcl);
   DataTree::Sessions sessions = recovered.tree.sessions();
   DataTree::Nodes nodes = std::move(recovered.tree).TakeNodes();
   ClearConfig(nodes.at(kConfigPath));
   RecountQuotas(nodes).Report("the quotas below /zookeeper/quota are kept, but not enforced", result.warnings);
 
-  std::map<std::string, Affected> unknown_schemes;
+  CompatibilityCheck compatibility(limits);
+  Affected closed;
   Affected orphans;
   DataTree::Sessions unknown_sessions;
   // Each node is freed as soon as it has been encoded.
   for (auto next = nodes.begin(); next != nodes.end(); next = nodes.erase(next)) {
-    const auto& [path, node] = *next;
+    auto& [path, node] = *next;
+    if (node.acl == nullptr && recovered.lacks_writes) {
+      node.acl = closed_acl;
+      closed.Add(path);
+    }
     if (node.acl == nullptr) {
       return absl::DataLossError(absl::StrCat(recovered.snapshot_path, ": the ACL of ", path,
                                               " is neither in this snapshot nor in the log that follows it. Import "
@@ -149,16 +141,14 @@ absl::StatusOr<Converted> Convert(Recovered recovered) {
         orphans.Add(path);
       }
     }
-    const auto unknown = std::ranges::find_if(
-        row.acl, [](const znodes::Acl& entry) { return std::ranges::count(kKnownSchemes, entry.id.scheme) == 0; });
-    if (unknown != row.acl.end()) unknown_schemes[std::string(unknown->id.scheme)].Add(path);
+    compatibility.AddNode(row, node.acl->size());
     znodes::EncodeRows(row, add_row);
     ++result.nodes;
   }
-  for (const auto& [scheme, affected] : unknown_schemes) {
-    affected.Report(absl::StrCat("ACL entries with the scheme '", scheme, "' are kept, but no client can match them"),
-                    result.warnings);
-  }
+  for (const auto& [id, timeout_millis] : sessions) compatibility.AddSession(timeout_millis);
+  compatibility.Report(result.warnings);
+  closed.Report("some ACLs are missing from the files, so only a super user can use their nodes or set new ones",
+                result.warnings);
   orphans.Report("ephemeral nodes of unknown sessions will be deleted unless their clients reconnect", result.warnings);
 
   sessions.merge(unknown_sessions);

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/files/compatibility.h"
 #include "server/zookeeper/files/recovery.h"
 
 namespace lockstep::zookeeper::files {
@@ -31,9 +32,9 @@ struct Converted {
 // Returns the password of a ZooKeeper session. ZooKeeper does not store it, but derives it from the id.
 znodes::Password PasswordOf(znodes::SessionId session);
 
-// Converts a recovered ZooKeeper state to key-value rows.
+// Converts a recovered ZooKeeper state to key-value rows. `limits` affect only the warnings.
 // Errors: DataLoss if the ACL of a node is unknown, or if the epoch number of the zxids would overflow.
-absl::StatusOr<Converted> Convert(Recovered recovered);
+absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limits = {});
 
 }  // namespace lockstep::zookeeper::files
 

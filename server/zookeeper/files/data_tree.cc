@@ -104,9 +104,9 @@ void DataTree::Create(const Change& change, const Transaction& transaction) {
                           .pzxid = zxid};
   const SharedAcl acl = Share(change.acl);
   if (!AddNode(change.path, {std::optional<std::string>(change.data), acl, stat})) {
-    // The fuzzy snapshot already contains the node, and the parent's counters include it. Only the ACL is set here,
-    // because the snapshot may lack it.
-    return Modify(change.path, [&acl](Node& node) { node.acl = acl; });
+    // The fuzzy snapshot already contains the node. Only its ACL is set here, because the snapshot may lack it.
+    Modify(change.path, [&acl](Node& node) { node.acl = acl; });
+    if (!change.recounts_parent) return;
   }
   Modify(ParentOf(change.path), [&](Node& parent) {
     const int64_t created = change.version == -1 ? int64_t{parent.stat.cversion} + 1 : change.version;

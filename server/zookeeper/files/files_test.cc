@@ -64,6 +64,12 @@ std::string ErrorOf(const FileContents& files, const RecoveryOptions& options = 
   return Import(files, options).status().ToString();
 }
 
+// Returns the warnings of an import that succeeds but is known to lack writes.
+std::string LossOf(const FileContents& files, const RecoveryOptions& options = kOneDirectory) {
+  const auto recovered = RecoverDirectory(MemoryFileSystem(files), options);
+  return recovered.ok() && recovered->lacks_writes ? absl::StrJoin(Import(files, options).value().warnings, "\n") : "";
+}
+
 // Formats one znode as a line of served.txt, the test data file that lists what a real ZooKeeper server served.
 std::string Line(const std::string& path, std::optional<std::string_view> data, std::span<const znodes::Acl> acl,
                  const znodes::Stat& s) {
@@ -237,17 +243,17 @@ TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
   EXPECT_THAT(Import(without(effective), {"data", "log", true})->warnings, Contains(HasSubstr("are missing")));
 }
 
-TEST(RealFiles, AnOlderSnapshotReplacesADamagedOneOnlyIfTheLogCoversIt) {
+TEST(RealFiles, AnOlderSnapshotReplacesADamagedOneWithoutLossIfTheLogCoversIt) {
   FileContents files = TestData("standalone");
   const auto [zxid, path] = *Numbered(files, "snapshot.").rbegin();
   files[path].resize(files[path].size() / 2);
   EXPECT_EQ(Served(Import(files)), files["served.txt"]);
   EXPECT_THAT(Import(files)->warnings, Contains(AllOf(HasSubstr(path), HasSubstr("snapshot is ignored"))));
   files["data/version-2/snapshot.10000"] = files[path];
-  EXPECT_THAT(ErrorOf(files), AllOf(HasSubstr("snapshot.10000, "), HasSubstr("log lacks transaction 0x10000")));
+  EXPECT_THAT(LossOf(files), AllOf(HasSubstr("snapshot.10000, "), HasSubstr("log lacks transaction 0x10000")));
 }
 
-TEST(RealFiles, AFuzzySnapshotNeedsItsLogUnlessItIsImportedAlone) {
+TEST(RealFiles, AFuzzySnapshotWithoutItsLogLacksWrites) {
   const FileContents files = TestData("standalone");
   for (const auto& [zxid, path] : Numbered(files, "snapshot.")) {
     const FileInput input = FileInput::Of(files.at(path));
@@ -259,7 +265,7 @@ TEST(RealFiles, AFuzzySnapshotNeedsItsLogUnlessItIsImportedAlone) {
     if (snapshot->newest_zxid <= zxid) continue;
     EXPECT_EQ(alone->warnings.size(), snapshot->matches_digest ? 1 : 2);
     const FileContents few = {{path, files.at(path)}, {"data/version-2/log.1", FileHeader("ZKLG")}};
-    EXPECT_THAT(ErrorOf(few), HasSubstr("but the log ends at"));
+    EXPECT_THAT(LossOf(few), HasSubstr("but the log ends at"));
   }
   EXPECT_FALSE(IsSnapshot(FileInput::Of(files.at("data/version-2/log.1"))));
   EXPECT_FALSE(IsSnapshot(FileInput::Of(CompressWithGzip("another file"))));
@@ -494,6 +500,60 @@ TEST(WrittenFiles, AnOwnerIsASessionAContainerOrATtl) {
 
 TEST(WrittenFiles, ANodeWhoseAclIsUnknownIsRefused) {
   EXPECT_THAT(ImportAlone(SnapshotWith(7, 0, 5)).status().ToString(), HasSubstr("backup: the ACL of /a is neither"));
+}
+
+TEST(WrittenFiles, AFailedMultiHasNoEffectWhicheverStepsWereRelabelled) {
+  std::string create;
+  JuteWriter(create).String("/a").String("").Acls({}).Bool(false).Int(1);
+  for (const auto& [first, second] : {std::pair(1, 1), std::pair(-1, 1), std::pair(-1, -1)}) {
+    std::string multi = TransactionHeader(1, 1, 14);
+    JuteWriter(multi).Int(3).Int(first).String(create).Int(second).String(create).Int(-1).String("code");
+    EXPECT_EQ(Served(Import({{"data/log.1", FileHeader("ZKLG") + LogRecord(multi)}})),
+              Served(Import({{"data/log.1", LogOf({1})}})));
+  }
+}
+
+TEST(WrittenFiles, ARepeatedCreateRecountsItsParentAsInZooKeeper) {
+  for (const auto& [type, count] : {std::pair(1, 7), std::pair(15, 0)}) {
+    std::string create = TransactionHeader(1, 1, type);
+    JuteWriter(create).String("/a").String("").Acls({}).Bool(false).Int(7);
+    const FileContents files = {{"data/snapshot.0", SnapshotWith(7, 0)},
+                                {"data/log.1", FileHeader("ZKLG") + LogRecord(create)}};
+    EXPECT_EQ(RecoverDirectory(MemoryFileSystem(files), kOneDirectory)->tree.nodes().at("/").stat.cversion, count);
+  }
+}
+
+TEST(WrittenFiles, TheOperatorCanAcceptTheLossesThatZooKeeperOverlooks) {
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/log.3", LogOf({3})}}, {"data", "", true}),
+              HasSubstr("are missing"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1}) + std::string(50, '\0') + "x"}}, {"data", "", true}),
+              HasSubstr("is damaged"));
+  EXPECT_THAT(LossOf({{"data/snapshot.5", SnapshotWith(7, 0, 5)}}, {"data", "data"}),
+              AllOf(HasSubstr("no transaction log"), HasSubstr("ACLs are missing")));
+}
+
+TEST(WrittenFiles, ALiveLogEndsAtARecordThatLooksDamagedOnlyOnce) {
+  const FileContents files = {{"data/log.1", LogOf({1, 2, 3})}};
+  const std::string racing = LogOf({1, 2, 3}).replace(LogOf({1}).size(), 20, 20, '\0');
+  for (const int bad_reads : {1, 2}) {
+    FileSystem file_system = MemoryFileSystem(files);
+    int reads = 0;
+    file_system.open = [&](const std::string& path) {
+      return FileInput::Of(++reads <= bad_reads ? racing : files.at(path));
+    };
+    EXPECT_EQ(RecoverDirectory(file_system, {.data_dir = "data", .is_live = true}).ok(), bad_reads == 1);
+  }
+}
+
+TEST(WrittenFiles, DataBeyondTheLimitsOfTheNewClusterIsReported) {
+  const std::string snapshot = SnapshotWith(7, 0, -1, std::string(2000, 'x'));
+  const auto warnings = [&snapshot](const ServingLimits& limits) {
+    return Convert({.tree = ReadSnapshot("file", FileInput::Of(snapshot))->tree}, limits)->warnings;
+  };
+  EXPECT_THAT(warnings({.request_bytes_max = 2022, .session_timeout_millis_max = 5000, .quota_bytes = 3000}),
+              IsEmpty());
+  EXPECT_THAT(warnings({.request_bytes_max = 2021, .session_timeout_millis_max = 4999, .quota_bytes = 2500}),
+              ElementsAre(HasSubstr("for example /a"), HasSubstr("to 5000ms"), HasSubstr("exceeds the quota")));
 }
 
 TEST(WrittenFiles, AFieldMaySpanManyPiecesOfAStream) {

@@ -76,17 +76,18 @@ absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& d
   return listing;
 }
 
-absl::Status CheckListings(const Listing& data, const Listing& log) {
+absl::Status CheckListings(const Listing& data, const Listing& log, bool names_log_directory) {
   if (!log.unknown_logs.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat(log.PathOf(log.unknown_logs.front()),
                      ": this is not the name of a transaction log. Give the file its original name, or move it away"));
   }
-  if (log.logs.empty()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        log.directory,
-        " has no transaction log, so the latest writes would be missing. Give ZooKeeper's dataLogDir as "
-        "--zookeeper-data-log-dir. To import a snapshot without the log, restore the snapshot file itself"));
+  // A server that has just received a snapshot from its leader has no log.
+  if (log.logs.empty() && (!names_log_directory || data.snapshots.empty())) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(log.directory,
+                     " has no transaction log, so the latest writes would be missing. Give ZooKeeper's dataLogDir as "
+                     "--zookeeper-data-log-dir, or its dataDir if the server really has no log"));
   }
   if (!std::ranges::includes(log.logs, data.logs, std::less())) {
     return absl::FailedPreconditionError(absl::StrCat("both ", data.directory, " and ", log.directory,
@@ -140,23 +141,32 @@ class Recovery {
   }
 
   absl::Status ReplayLogs(const Listing& log) {
+    if (log.logs.empty()) {
+      if (result_.snapshot_path.empty()) return Explain("there is neither a valid snapshot nor a transaction log");
+      WarnOfLostWrites(absl::StrCat(log.directory, " has no transaction log"));
+    }
     size_t first = 0;
     while (first + 1 < log.logs.size() && log.logs[first + 1].zxid - 1 <= snapshot_zxid_) ++first;
     for (const NumberedFile& file : std::span(log.logs).subspan(first)) {
       const std::string path = log.PathOf(file.name);
       // Even an empty log file proves that all transactions before the zxid in its name existed.
       if (absl::Status status = CheckNoGapBefore(file.zxid); !status.ok()) {
-        return Explain(absl::StrCat(path, ": ", status.message()));
+        if (status = RefuseOrWarn(absl::StrCat(path, ": ", status.message())); !status.ok()) return status;
       }
       auto input = file_system_.open(path);
       if (!input.ok()) return input.status();
       bool is_first = true;
+      absl::Status replayed;
       const auto end = ReadLog(path, *std::move(input), [&](const Transaction& transaction) {
-        return Replay(transaction, path, std::exchange(is_first, false));
+        return replayed = Replay(transaction, path, std::exchange(is_first, false));
       });
-      if (absl::IsDataLoss(end.status())) return Explain(std::string(end.status().message()));
+      if (absl::IsDataLoss(end.status())) {
+        if (options_.is_live && replayed.ok() && !FailsAgain(path, end.status())) break;
+        if (absl::Status status = RefuseOrWarn(std::string(end.status().message())); !status.ok()) return status;
+        continue;
+      }
       if (!end.ok()) return end.status();
-      if (end->torn_record_offset.has_value()) {
+      if (end->torn_record_offset.has_value() && !options_.is_live) {
         Warn(absl::StrCat(path, ", offset ", *end->torn_record_offset,
                           ": the last record is incomplete, and is ignored. This is normal if ZooKeeper was killed"));
       }
@@ -172,21 +182,21 @@ class Recovery {
       const bool is_covered = snapshot.zxid == snapshot_zxid_ ||
                               (CounterOf(snapshot.zxid) == 0 ? last > snapshot.zxid : WasReplayed(snapshot.zxid));
       if (!is_covered) {
-        return absl::DataLossError(absl::StrCat(snapshot.error, ". The log lacks transaction ", Hex(snapshot.zxid),
-                                                ", so no older snapshot can replace this one", kUseAnotherServer));
+        WarnOfLostWrites(absl::StrCat(snapshot.error, ". The log lacks transaction ", Hex(snapshot.zxid)));
+        continue;
       }
       Warn(absl::StrCat(snapshot.error, ". This snapshot is ignored, because the log has its transactions"));
     }
     if (unexplained_gap_.has_value()) {
-      if (!options_.skip_digest_check) return Explain(*unexplained_gap_ + kSkipAdvice);
-      Warn(*unexplained_gap_);
+      if (absl::Status status = RefuseOrWarn(*unexplained_gap_); !status.ok()) return status;
     } else if (gaps_in_files_ > 0) {
       Warn(absl::StrCat("the log skips zxids in ", gaps_in_files_,
                         " places. ZooKeeper's digests show that no node is affected"));
     }
     if (newest_snapshot_zxid_ > last) {
-      return Explain(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
-                                  ", but the log ends at ", Hex(last)));
+      result_.current_epoch = EpochOf(newest_snapshot_zxid_) + 1;
+      WarnOfLostWrites(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
+                                    ", but the log ends at ", Hex(last)));
     }
     if (result_.snapshot_path.empty()) {
       Warn("there is no valid snapshot, so the whole log was replayed");
@@ -209,6 +219,30 @@ class Recovery {
   };
 
   void Warn(std::string warning) { result_.warnings.push_back(std::move(warning)); }
+
+  // A server applies a transaction once a majority has logged it, so its snapshots can be ahead of its own log.
+  // ZooKeeper starts from such files, and gets the rest from its leader.
+  void WarnOfLostWrites(const std::string& finding) {
+    result_.lacks_writes = true;
+    if (options_.is_live) return Warn(finding + ". This is normal while ZooKeeper is writing");
+    Warn(absl::StrCat(finding,
+                      ". The import has what ZooKeeper would recover, which may lack committed writes or parts of them",
+                      kUseAnotherServer, " if one has a higher last-zxid"));
+  }
+
+  absl::Status RefuseOrWarn(const std::string& finding) {
+    if (!options_.skip_digest_check) return Explain(finding + kSkipAdvice);
+    result_.lacks_writes = true;
+    Warn(finding);
+    return absl::OkStatus();
+  }
+
+  // A record that was read while it was being written looks damaged only once.
+  bool FailsAgain(const std::string& path, const absl::Status& error) const {
+    auto input = file_system_.open(path);
+    return !input.ok() ||
+           ReadLog(path, *std::move(input), [](const Transaction&) { return absl::OkStatus(); }).status() == error;
+  }
 
   absl::Status Explain(const std::string& error) const {
     const std::string cause =
@@ -243,12 +277,16 @@ class Recovery {
       // Some versions of ZooKeeper log the same transactions twice when a follower synchronizes with a new leader.
       ++repeated_;
       if (WasReplayed(zxid)) return absl::OkStatus();
+      if (options_.skip_digest_check) {
+        result_.tree.Apply(transaction);
+        return absl::OkStatus();
+      }
       return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
     }
     if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) {
       // A gap within a log file may be harmless, because ZooKeeper skips a zxid if a multi has a null path. Such a gap
       // is recorded here, and accepted if a later digest matches.
-      if (is_first_in_file) return status;
+      if (is_first_in_file && !options_.skip_digest_check) return status;
       ++gaps_in_files_;
       if (!unexplained_gap_.has_value()) unexplained_gap_ = absl::StrCat(path, ": ", status.message());
     }
@@ -314,7 +352,7 @@ absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const 
   if (!data.ok()) return data.status();
   const auto log = options.data_log_dir.empty() ? data : List(file_system, options.data_log_dir);
   if (!log.ok()) return log.status();
-  if (absl::Status status = CheckListings(*data, *log); !status.ok()) return status;
+  if (absl::Status status = CheckListings(*data, *log, !options.data_log_dir.empty()); !status.ok()) return status;
   const auto current_epoch = ReadCurrentEpoch(file_system, *data);
   if (!current_epoch.ok()) return current_epoch.status();
 
@@ -322,7 +360,7 @@ absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const 
   if (absl::Status status = recovery.LoadNewestValidSnapshot(*data); !status.ok()) return status;
   if (absl::Status status = recovery.ReplayLogs(*log); !status.ok()) return status;
   auto result = std::move(recovery).Finish();
-  if (result.ok()) result->current_epoch = *current_epoch;
+  if (result.ok()) result->current_epoch = std::max(result->current_epoch, *current_epoch);
   return result;
 }
 

@@ -25,11 +25,11 @@ struct RecoveryOptions {
   // The two paths are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
-  // ZooKeeper logs a digest of its data tree with its transactions. If this is true, two findings are warnings
-  // instead of errors. One is that the logged digests stop matching the rebuilt tree at the start of an epoch. The
-  // other is a gap in the zxids within a log file, with no matching digest after it to show that no change was
-  // lost.
+  // If true, a gap in the log is a warning instead of an error, whether the zxids or the logged digests reveal it. So
+  // is a damaged record, at which its file then ends.
   bool skip_digest_check = false;
+  // If true, ZooKeeper may be appending to the log. The recovery then ends at the record that is being written.
+  bool is_live = false;
 };
 
 struct Recovered {
@@ -41,6 +41,8 @@ struct Recovered {
   std::string snapshot_path;  // The path is empty if no snapshot was used.
   uint64_t replayed_transactions = 0;
   std::vector<std::string> warnings;
+  // If true, the server had applied transactions that its log lacks.
+  bool lacks_writes = false;
 };
 
 // Returns true if `directory` or its subdirectory version-2 has a file with the name of a snapshot or a log.

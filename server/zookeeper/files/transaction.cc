@@ -28,6 +28,7 @@ Change DecodeCreate(OpCode type, znodes::SessionId session, JuteReader& in) {
   } else if (type != OpCode::kCreateTtl && in.Bool()) {
     change.owner = session;
   }
+  change.recounts_parent = type == OpCode::kCreate;
   change.version = type == OpCode::kCreate && in.rest().empty() ? -1 : in.Int();
   if (type == OpCode::kCreateTtl) {
     const int64_t ttl = in.Long();
@@ -67,7 +68,9 @@ absl::Status DecodeMulti(JuteReader& in, Transaction& transaction) {
     JuteReader step(in.String());
     if (!in.ok()) break;
     if (absl::Status status = DecodeStep(type, step, transaction); !status.ok()) return status;
-    if (!step.ok() || !step.rest().empty()) in.Fail();
+    // Applying a failed multi relabels all its steps as errors, but keeps their bodies. A server whose log is behind
+    // writes the transaction in that form.
+    if (!step.ok() || (type != OpCode::kError && !step.rest().empty())) in.Fail();
     has_failed |= type == OpCode::kError;
   }
   // A failed multi has no effect, although ZooKeeper logs the steps before the failed one as if they had succeeded.

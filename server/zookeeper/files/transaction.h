@@ -42,6 +42,8 @@ struct Change {
   // Holds the node's new data version or ACL version. For kCreate, it holds the number of children that have been
   // created below the parent, or -1 in the logs of ZooKeeper 3.3.
   int32_t version = 0;
+  // For the opcode create, unlike its later variants, ZooKeeper updates the parent even if the node already exists.
+  bool recounts_parent = false;
 };
 
 struct Transaction {
