@@ -27,6 +27,8 @@
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
+#include "server/lockstepd/zoo_config.h"
+#include "server/lockstepd/zookeeper_flags.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore.h"
@@ -134,10 +136,23 @@ int Main(const std::vector<std::string>& arguments) {
   auto output = OpenLogOutputs(settings->log_outputs, settings->log_rotation);
   if (!output.ok()) return refuse(output.status());
   const LogLines log(*level, *output);
+  // An import checks its data against the ZooKeeper flags, even without a port.
+  if (line->backup.has_value()) {
+    std::erase_if(settings->remarks, [](const std::string& remark) { return remark.ends_with(kNeedsZooKeeperPort); });
+  }
   TellOfFlags(*flags, *settings, log);
   if (!line->backup.has_value()) {
     const absl::Status chosen = ChooseDataDirectory(*flags, *settings, log);
     return chosen.ok() ? Serve(*settings, log, *output) : refuse(chosen);
+  }
+  if (const std::string path = flags->Text("zookeeper-config"); !path.empty()) {
+    const auto text = ReadWhole(SystemCalls::Kernel(), path);
+    if (!text.ok()) return refuse(text.status());
+    if (std::fputs(TranslateZooConfig(*text).c_str(), stdout) < 0 || std::fflush(stdout) != 0) return 1;
+  }
+  if (flags->Switch("dry-run")) {
+    const absl::Status rehearsed = RehearseZooKeeperImport(*line->backup, line->restore, *settings, log);
+    return rehearsed.ok() ? 0 : refuse(rehearsed);
   }
   EventLoop loop;
   PosixEnvironment env(loop, log);

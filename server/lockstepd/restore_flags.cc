@@ -10,8 +10,8 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr const char* kRestoreFlags[] = {"bump-revision", "mark-compacted", "skip-hash-check",
-                                         "zookeeper-data-log-dir"};
+constexpr const char* kRestoreFlags[] = {"bump-revision",          "mark-compacted",   "skip-hash-check",
+                                         "zookeeper-data-log-dir", "zookeeper-config", "dry-run"};
 
 // Returns the table's entry for an argument such as "--name" or "-name=value", or null.
 const Flag* FlagOf(std::string_view argument) {

@@ -1,16 +1,22 @@
 #include "server/lockstepd/zookeeper_flags.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/codec/frame.h"
+#include "runtime/posix/file_calls.h"
 #include "runtime/posix/socket_address.h"
+#include "server/lockstepd/jaas_file.h"
+#include "server/lockstepd/kerberos.h"
 #include "server/member/posix/memory_limit.h"
+#include "server/zookeeper/hashes.h"
 #include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
@@ -100,29 +106,66 @@ absl::Status ReadFourLetterWords(const FlagValues& flags, zookeeper::Options& op
   return status.ok() ? status : BadZooKeeperFlag("zookeeper-4lw-commands-whitelist", std::string(status.message()));
 }
 
-// Reads --zookeeper-super-digest. The error message omits an invalid value, because it may be a password.
+// Reads the digest algorithm and the super digest. The error message omits an invalid digest, because it may be a
+// password.
 absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& options) {
-  constexpr size_t kSha1Bytes = 20;
+  options.digest_algorithm = flags.Text("zookeeper-digest-algorithm");
+  const size_t hash_bytes = zookeeper::HashOf(options.digest_algorithm, "").size();
+  if (hash_bytes == 0)
+    return BadZooKeeperFlag("zookeeper-digest-algorithm", "must be a name such as SHA1, SHA-256 or SHA3-256");
   options.super_digest = flags.Text("zookeeper-super-digest");
   if (options.super_digest.empty()) return absl::OkStatus();
   const size_t colon = options.super_digest.find(':');
   const std::string encoded = colon == std::string::npos ? "" : options.super_digest.substr(colon + 1);
   std::string hash;
-  if (absl::Base64Unescape(encoded, &hash) && hash.size() == kSha1Bytes && absl::Base64Escape(hash) == encoded) {
+  if (absl::Base64Unescape(encoded, &hash) && hash.size() == hash_bytes && absl::Base64Escape(hash) == encoded) {
     return absl::OkStatus();
   }
   return BadZooKeeperFlag("zookeeper-super-digest",
                           "must be USER:HASH, where HASH is the output of "
-                          "'printf USER:PASSWORD | openssl dgst -sha1 -binary | base64'");
+                          "'printf USER:PASSWORD | openssl dgst -" +
+                              absl::AsciiStrToLower(options.digest_algorithm) + " -binary | base64 -w0'");
+}
+
+absl::Status ReadSasl(const FlagValues& flags, zookeeper::Options& options) {
+  options.sasl_super_users = flags.List("zookeeper-sasl-super-users");
+  const std::string path = flags.Text("zookeeper-jaas-file");
+  if (path.empty()) return absl::OkStatus();
+  const auto refuse = [&path](const absl::Status& why) {
+    return BadZooKeeperFlag("zookeeper-jaas-file", absl::StrCat(path, ": ", why.message()));
+  };
+  const auto text = ReadWhole(SystemCalls::Kernel(), path);
+  if (!text.ok()) return BadZooKeeperFlag("zookeeper-jaas-file", std::string(text.status().message()));
+  const auto server = ParseJaasFile(*text);
+  if (!server.ok()) return refuse(server.status());
+  options.sasl_passwords = server->passwords;
+  if (!server->has_kerberos) return absl::OkStatus();
+  auto kerberos = OpenKerberos({server->keytab, server->principal, flags.Switch("zookeeper-kerberos-remove-host"),
+                                flags.Switch("zookeeper-kerberos-remove-realm")});
+  if (!kerberos.ok()) return refuse(kerberos.status());
+  options.start_kerberos = *std::move(kerberos);
+  return absl::OkStatus();
+}
+
+absl::Status ReadRequiredSchemes(const FlagValues& flags, Settings& settings) {
+  const std::string flag = "zookeeper-enforce-auth-schemes";
+  zookeeper::Options& options = settings.zookeeper.options;
+  options.required_schemes = flags.List(flag);
+  if (std::ranges::count(options.required_schemes, "sasl") > 0 && !options.has_sasl())
+    return BadZooKeeperFlag(flag, "sasl needs --zookeeper-jaas-file");
+  if (std::ranges::count(options.required_schemes, "x509") > 0 &&
+      (settings.zookeeper.secure_address.empty() || settings.client_tls.files.authority.empty())) {
+    return BadZooKeeperFlag(flag, "x509 needs --zookeeper-secure-client-port and --trusted-ca-file");
+  }
+  const absl::Status status = zookeeper::CheckOptions({.required_schemes = options.required_schemes});
+  return status.ok() ? status : BadZooKeeperFlag(flag, std::string(status.message()));
 }
 
 void RemarkOnUnusedZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   for (const Flag& flag : AllFlags()) {
     if (!flag.name.starts_with("zookeeper-") || flags.Text(flag.name) == flag.fallback) continue;
     if (flag.help.starts_with("Restore only")) continue;
-    settings.remarks.push_back(
-        absl::StrCat("--", std::string(flag.name),
-                     " has no effect without --zookeeper-client-port or --zookeeper-secure-client-port"));
+    settings.remarks.push_back(absl::StrCat("--", std::string(flag.name), kNeedsZooKeeperPort));
   }
 }
 
@@ -135,7 +178,11 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   status.Update(ReadZooKeeperRequestLimit(flags, settings));
   status.Update(ReadFourLetterWords(flags, options));
   status.Update(ReadSuperDigest(flags, options));
+  status.Update(ReadSasl(flags, options));
+  status.Update(ReadRequiredSchemes(flags, settings));
   if (!status.ok()) return status;
+  options.skips_acls = flags.Switch("zookeeper-skip-acl");
+  options.allows_read_only = flags.Switch("zookeeper-read-only-mode");
   options.connections_per_address_max = flags.Number("zookeeper-max-client-connections");
   DeriveZooKeeperLimits(settings);
   if (!settings.zookeeper.is_enabled()) RemarkOnUnusedZooKeeperFlags(flags, settings);

@@ -8,6 +8,10 @@
 
 namespace lockstep::runtime {
 
+// The remark about a ZooKeeper flag of a member without a ZooKeeper port ends with this text.
+inline constexpr const char* kNeedsZooKeeperPort =
+    " has no effect without --zookeeper-client-port or --zookeeper-secure-client-port";
+
 // Requires: the client TLS and the memory limits of `settings` have their final values.
 // Errors: InvalidArgument, which names the flag.
 absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings);

@@ -7,6 +7,8 @@
 
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/flags.h"
+#include "server/lockstepd/jaas_file.h"
+#include "server/lockstepd/zoo_config.h"
 #include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
@@ -82,6 +84,8 @@ TEST(ZooKeeperFlagsTest, LimitsFollowTheMembersOtherFlags) {
   EXPECT_EQ(options.response_bytes_max, 10'000'000u);
   EXPECT_EQ(options.watch_bytes_max, 5'000'000u);
   EXPECT_EQ(options.connection_watch_bytes_max, 5'000'000u);
+  EXPECT_EQ(SettingsOfArguments({"--max-watch-bytes=4000000000"})->zookeeper.options.connection_watch_bytes_max,
+            4'000'000'000u);
 
   const auto large_nodes =
       SettingsOfArguments({"--max-response-bytes=2000000", "--zookeeper-max-request-bytes=3000000"});
@@ -128,6 +132,35 @@ TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
     EXPECT_TRUE(message.starts_with(flag)) << arguments.back() << ": " << message;
     EXPECT_EQ(message.find("hunter22"), std::string::npos);
   }
+}
+
+TEST(JaasFileTest, OnlyTheSectionServerCounts) {
+  const auto server = ParseJaasFile(R"(// A comment.
+      QuorumServer { a.Digest required user_peer="p"; };
+      Server { a.Digest required /* user_old="o" */ user_ann = "a;\"//" user_bob=b;
+               a.Krb5LoginModule required keyTab="/k" principal='z/h@R'; };)");
+  ASSERT_TRUE(server.ok()) << server.status();
+  EXPECT_EQ(server->passwords, (std::map<std::string, std::string>{{"ann", "a;\"//"}, {"bob", "b"}}));
+  EXPECT_EQ(server->keytab + server->principal, "/kz/h@R");
+}
+
+TEST(JaasFileTest, EveryTruncationIsRefusedWithoutThePassword) {
+  const std::string text = R"(Server { a.Digest required user_ann="secret\\"; /**/ };)";
+  for (size_t size = 0; size < text.size(); ++size) {
+    const absl::Status status = ParseJaasFile(text.substr(0, size)).status();
+    EXPECT_TRUE(!status.ok() && status.message().find("secret") == std::string::npos) << size;
+  }
+}
+
+TEST(ZooConfigTest, EachSettingBecomesAFlagOrIsNamed) {
+  EXPECT_EQ(TranslateZooConfig("# A comment.\r\ntickTime = 1000\r\nmaxSessionTimeout: 90000\nzookeeper.skipACL=yes\n"
+                               "server.1=[::1]:2888:3888;2182\nserver.2=b\\:2888\\:3888\njute.maxbuffer=0x1000\n"
+                               "4lw.commands.whitelist=ruok, \\\n *\nsessionRequireClientSASLAuth=true\nother=secret"),
+            "--initial-cluster='m1=http://[::1]:2888,m2=http://b:2888'\n--zookeeper-client-port=2182\n"
+            "--zookeeper-client-address=0.0.0.0\n--zookeeper-4lw-commands-whitelist='ruok,*'\n"
+            "--zookeeper-max-request-bytes=4096\n--zookeeper-min-session-timeout=2000ms\n"
+            "--zookeeper-max-session-timeout=90000ms\n--zookeeper-skip-acl=true\n"
+            "--zookeeper-enforce-auth-schemes=sasl\n# other has no flag.\n");
 }
 
 }  // namespace

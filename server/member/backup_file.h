@@ -16,6 +16,7 @@
 namespace lockstep::runtime {
 
 class EtcdState;
+struct Settings;
 
 // The referenced objects must outlive any SnapshotSource that is opened with this context.
 struct RestoreContext {
@@ -26,6 +27,8 @@ struct RestoreContext {
   const LogLines& log;
   // Names ZooKeeper's dataLogDir, if a ZooKeeper server is imported and its transaction log is not in its dataDir.
   std::string zookeeper_data_log_dir;
+  // If this is not null, an import from ZooKeeper warns of the data that does not suit these settings.
+  const Settings* settings = nullptr;
 };
 
 // Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; file I/O errors.

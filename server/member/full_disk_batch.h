@@ -10,7 +10,7 @@
 
 namespace lockstep::runtime {
 
-// Returns a batch (kvsm/znodes/batch.h) in which every create and setData fails with kQuotaExceeded and has lost its
+// Returns a batch (kvsm/znodes/batch.h) in which every create and setData fails with kNoSpace and has lost its
 // data, and all other records are unchanged. Returns nothing if `batch` has no such request or is malformed.
 std::optional<std::string> RefuseNewData(std::string_view batch);
 

@@ -94,7 +94,8 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   }
 
   RestoreProgress progress(env.clock(), log);
-  const auto plan = Stage(env, path, open, settings, options, {files, progress, log, options.zookeeper_data_log_dir});
+  const auto plan =
+      Stage(env, path, open, settings, options, {files, progress, log, options.zookeeper_data_log_dir, &settings});
   RemoveScratchKeys(env, settings);
   if (!plan.ok()) {
     // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.

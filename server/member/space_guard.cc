@@ -36,7 +36,7 @@ bool AddsData(std::string_view bytes) {
 }
 
 // If `bytes` is a batch of ZooKeeper requests that adds data, returns a copy to propose instead while space is
-// short. In the copy, each create and setData has no data and fails with kQuotaExceeded. Returns nothing for any
+// short. In the copy, each create and setData has no data and fails with kNoSpace. Returns nothing for any
 // other command.
 std::optional<std::string> ReplaceZnodeWrites(std::string_view bytes) {
   const std::optional<kvsm::Command> command = kvsm::DecodeCommand(bytes);

@@ -6,7 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/image.h"
 #include "server/etcd/restore/restored_image.h"
+#include "server/member/settings.h"
 #include "server/zookeeper/files/conversion.h"
+#include "server/zookeeper/hashes.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -52,14 +54,30 @@ BboltInput ReportingReads(BboltInput input, uint64_t& bytes, RestoreProgress& pr
   return input;
 }
 
+zookeeper::files::ServingLimits ServingLimitsOf(const Settings* settings) {
+  if (settings == nullptr) return {};
+  const zookeeper::Options& options = settings->zookeeper.options;
+  return {.digest_hash_bytes = zookeeper::HashOf(options.digest_algorithm, "").size(),
+          .has_sasl = options.has_sasl(),
+          .has_client_certificates =
+              !settings->zookeeper.secure_address.empty() && !settings->client_tls.files.authority.empty(),
+          .skips_acls = options.skips_acls,
+          .request_bytes_max = options.request_bytes_max,
+          .session_timeout_millis_min = options.session_timeout_millis_min,
+          .session_timeout_millis_max = options.session_timeout_millis_max,
+          .quota_bytes = settings->quota_bytes};
+}
+
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper::files::Recovered> recovered,
-                                                        bool is_complete, const LogLines& log) {
+                                                        bool is_complete, const Settings* settings,
+                                                        const LogLines& log) {
   if (!recovered.ok()) return recovered.status();
+  is_complete = is_complete && !recovered->lacks_writes;
   std::vector<LogLines::Field> fields = {
       {"snapshot", recovered->snapshot_path.empty() ? "none" : recovered->snapshot_path},
       {"transactions-from-log", absl::StrCat(recovered->replayed_transactions)},
       {"last-zxid", zookeeper::files::Hex(recovered->last_zxid)}};
-  auto converted = zookeeper::files::Convert(*std::move(recovered));
+  auto converted = zookeeper::files::Convert(*std::move(recovered), ServingLimitsOf(settings));
   if (!converted.ok()) return converted.status();
   for (const std::string& warning : converted->warnings) log.Warn(warning);
   fields.emplace_back("new-zxid", zookeeper::files::Hex(converted->zxid));
@@ -87,14 +105,19 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
   };
   const zookeeper::files::RecoveryOptions options{directory, context.zookeeper_data_log_dir, skip_hash_check};
   return ImageOf(zookeeper::files::RecoverDirectory({file_system.list, open}, options),
-                 /*is_complete=*/!skip_hash_check, context.log);
+                 /*is_complete=*/!skip_hash_check, context.settings, context.log);
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
                                                                       const RestoreContext& context) {
   uint64_t bytes = 0;
   return ImageOf(zookeeper::files::RecoverSnapshot(path, ReportingReads(std::move(input), bytes, context.progress)),
-                 /*is_complete=*/false, context.log);
+                 /*is_complete=*/false, context.settings, context.log);
+}
+
+absl::Status ReportZooKeeperImport(zookeeper::files::Recovered recovered, const Settings& settings,
+                                   const LogLines& log) {
+  return ImageOf(std::move(recovered), /*is_complete=*/true, &settings, log).status();
 }
 
 }  // namespace lockstep::runtime

@@ -24,6 +24,10 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
                                                                       const RestoreContext& context);
 
+// Logs the summary and the warnings that an import of `recovered` would log. Errors: those of Convert.
+absl::Status ReportZooKeeperImport(zookeeper::files::Recovered recovered, const Settings& settings,
+                                   const LogLines& log);
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
+#include "server/telemetry/metrics.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -41,6 +44,31 @@ zookeeper::Mode ModeOf(const State& state) {
   return is_alone ? zookeeper::Mode::kStandalone : zookeeper::Mode::kLeader;
 }
 
+// Anyone can get a digest or ip identity, so only the other schemes keep strangers out.
+bool ProtectsZooKeeper(const Settings& settings) {
+  if (settings.zookeeper.address.empty() && !settings.client_tls.files.authority.empty()) return true;
+  const std::vector<std::string>& schemes = settings.zookeeper.options.required_schemes;
+  return !schemes.empty() &&
+         std::ranges::all_of(schemes, [](const auto& scheme) { return scheme == "sasl" || scheme == "x509"; });
+}
+
+// Returns true if no client without a certificate can connect to etcd's API.
+bool ProtectsEtcdPorts(const Settings& settings) {
+  return std::ranges::all_of(settings.listen_clients, [&settings](const Url& url) {
+    return url.is_secure && !settings.client_tls.files.authority.empty();
+  });
+}
+
+std::optional<int64_t> FindGauge(const std::string& metrics, const char* name) {
+  const std::string prefix = absl::StrCat("\n", name, " ");
+  const size_t line = metrics.find(prefix);
+  if (line == std::string::npos) return std::nullopt;
+  const size_t start = line + prefix.size();
+  double value = 0;
+  if (!absl::SimpleAtod(metrics.substr(start, metrics.find('\n', start) - start), &value)) return std::nullopt;
+  return static_cast<int64_t>(std::min<double>(value, INT32_MAX));
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member& member, ClientServers& clients) {
@@ -55,7 +83,8 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
   options.configuration_lines.insert(
       options.configuration_lines.begin(),
       {"clientPort=" + PortOrNone(clients.zookeeper_address()),
-       "secureClientPort=" + PortOrNone(clients.secure_zookeeper_address()), "dataDir=" + member.settings.data_dir});
+       "secureClientPort=" + PortOrNone(clients.secure_zookeeper_address()), "dataDir=" + member.settings.data_dir,
+       "dataLogDir=" + member.settings.data_dir, absl::StrCat("tickTime=", member.settings.heartbeat_micros / 1000)});
   port->StartServer(options);
   return port;
 }
@@ -71,6 +100,32 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report);
   member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
   member_.services.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
+  poll_timer_.Set(0, [this] { Poll(); });
+}
+
+void ZooKeeperPort::Poll() {
+  poll_timer_.Set(member_.settings.election_timeout_micros, [this] { Poll(); });
+  const State& state = member_.node.state();
+  earlier_round_ =
+      std::exchange(last_round_, {state.current_term, state.role == Role::kLeader ? state.leading.round : 0});
+  // Whether etcd's authentication is on is known only once the member has caught up.
+  if (member_.publication.is_done()) WarnIfHalfProtected();
+}
+
+void ZooKeeperPort::WarnIfHalfProtected() {
+  const Settings& settings = member_.settings;
+  const bool protects_etcd = member_.machine.state()->auth().enabled() || ProtectsEtcdPorts(settings);
+  const bool differs = !settings.listen_clients.empty() && protects_etcd != ProtectsZooKeeper(settings);
+  if (std::exchange(is_half_protected_, differs) || !differs) return;
+  member_.seldom.Warn("only one of the two client protocols requires authentication",
+                      {{"why", protects_etcd ? "anyone who reaches the ZooKeeper port can fill the quota: set "
+                                               "--zookeeper-enforce-auth-schemes to sasl or x509"
+                                             : "anyone who reaches etcd's client URLs can back up all znodes and "
+                                               "change the cluster: run 'etcdctl auth enable'"}});
+}
+
+uint32_t ZooKeeperPort::needed_cluster_version() const {
+  return member_.settings.zookeeper.options.has_sasl() ? kvsm::kClusterVersionSasl : kvsm::kClusterVersionZnodes;
 }
 
 ZooKeeperPort::~ZooKeeperPort() {
@@ -87,9 +142,10 @@ std::string ZooKeeperPort::WhyUnavailable() const {
   }
   if (member_.node.state().leader == kNoNode) return "this member has no leader";
   if (!member_.publication.is_done() || !member_.services.is_open()) return "this member is catching up";
-  if (machine.cluster_version() >= kvsm::kClusterVersionZnodes) return "";
-  return absl::StrCat("ZooKeeper's protocol needs cluster version ", kvsm::kClusterVersionZnodes,
-                      ", but the cluster is at version ", machine.cluster_version(),
+  if (machine.cluster_version() >= needed_cluster_version()) return "";
+  return absl::StrCat("ZooKeeper's protocol", member_.settings.zookeeper.options.has_sasl() ? " with SASL" : "",
+                      " needs cluster version ", needed_cluster_version(), ", but the cluster is at version ",
+                      machine.cluster_version(),
                       machine.is_downgraded() ? ": cancel the downgrade"
                                               : ": upgrade and start every member, or remove those that are gone");
 }
@@ -99,7 +155,30 @@ zookeeper::ReplicaStatus ZooKeeperPort::status() const {
   return {.why_unavailable = WhyUnavailable(),
           .is_corrupt = member_.machine.state()->HasAlarm(etcdserverpb::CORRUPT),
           .mode = ModeOf(state),
-          .server_id = state.id.number};
+          .server_id = state.id.number,
+          .allows_sasl = member_.machine.state()->cluster_version() >= kvsm::kClusterVersionSasl,
+          .is_readable = member_.publication.is_done()};
+}
+
+zookeeper::ReplicaHealth ZooKeeperPort::health() const {
+  const State& state = member_.node.state();
+  const kvsm::Machine& machine = *member_.machine.state();
+  MetricsText process;
+  member_.env.AddProcessMetrics(process);
+  zookeeper::ReplicaHealth health{.voters = static_cast<int64_t>(state.configuration().voters.size()),
+                                  .is_full = machine.HasAlarm(etcdserverpb::NOSPACE) || !member_.has_disk_space(),
+                                  .store_bytes = machine.bytes(),
+                                  .quota_bytes = member_.settings.quota_bytes,
+                                  .open_files = FindGauge(process.text(), "process_open_fds"),
+                                  .open_files_max = FindGauge(process.text(), "process_max_fds")};
+  if (state.role != Role::kLeader) return health;
+  for (const auto& [id, progress] : state.leading.peers) {
+    if (progress.acked_round == 0 || std::pair(state.current_term, progress.acked_round) < earlier_round_) continue;
+    ++health.active_peers;
+    if (progress.mode != ProgressMode::kReplicate) continue;
+    ++(state.configuration().learners.contains(id) ? health.synced_learners : health.synced_voters);
+  }
+  return health;
 }
 
 void ZooKeeperPort::Submit(std::string batch, std::function<void(bool is_applied)> done) {

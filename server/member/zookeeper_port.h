@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "runtime/driver/consensus.h"
@@ -36,6 +37,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
     Services& services;
     const Consensus& node;
     const Publication& publication;
+    std::function<bool()> has_disk_space;
   };
 
   // Listens on the ZooKeeper addresses of the settings. `clients` keeps the sockets, and must be closed before this
@@ -53,17 +55,27 @@ class ZooKeeperPort final : public zookeeper::Replica {
   // The following methods implement zookeeper::Replica.
   const znodes::State* state() const override { return member_.machine.state()->znodes(); }
   zookeeper::ReplicaStatus status() const override;
+  zookeeper::ReplicaHealth health() const override;
   void Submit(std::string batch, std::function<void(bool is_applied)> done) override;
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
 
  private:
-  explicit ZooKeeperPort(const Member& member) : member_(member) {}
+  explicit ZooKeeperPort(const Member& member) : member_(member), poll_timer_(member.env.scheduler()) {}
 
   void StartServer(const zookeeper::Options& options);
+  // Runs once per election timeout.
+  void Poll();
+  void WarnIfHalfProtected();
+  uint32_t needed_cluster_version() const;
   // Returns the reason why new connections are refused, or an empty string.
   std::string WhyUnavailable() const;
 
   const Member member_;
+  Timer poll_timer_;
+  // These hold the term and the leader's heartbeat round at the last poll, and at the one before it.
+  std::pair<Term, uint64_t> last_round_;
+  std::pair<Term, uint64_t> earlier_round_;
+  bool is_half_protected_ = false;
   Lifetime lifetime_;
   std::unique_ptr<zookeeper::Server> server_;
 };

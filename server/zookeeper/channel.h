@@ -17,7 +17,7 @@
 
 namespace lockstep::zookeeper {
 
-class Channel final : private runtime::ConnectionHandler {
+class Channel final : public runtime::ConnectionHandler, public runtime::HalfCloseHandler {
  public:
   // The methods of a Handler may call the channel, but must not destroy it.
   class Handler {
@@ -30,6 +30,8 @@ class Channel final : private runtime::ConnectionHandler {
     virtual void OnFrame(std::string_view frame) = 0;
     // Called after all frames of one socket read have been passed to OnFrame, and when output has been sent.
     virtual void OnTransfer() = 0;
+    // Called after the last frame if the client has closed its sending half.
+    virtual void OnInputEnded() = 0;
     // Called when the connection must be closed. `why` is OK if the client has closed it.
     virtual void OnBroken(const absl::Status& why) = 0;
   };
@@ -60,6 +62,7 @@ class Channel final : private runtime::ConnectionHandler {
   std::span<char> SpaceForBytes() override { return read_space_; }
   void OnBytes(size_t count) override;
   void OnProgress() override;
+  void OnInputEnded() override { handler_.OnInputEnded(); }
   void OnClosed(const absl::Status& why) override;
 
   // Passes the complete frames at the front of `input` to the handler, and returns the rest.

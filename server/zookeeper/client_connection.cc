@@ -1,5 +1,7 @@
 #include "server/zookeeper/client_connection.h"
 
+#include <openssl/crypto.h>
+
 #include <algorithm>
 #include <cstring>
 #include <optional>
@@ -34,6 +36,16 @@ znodes::Password DrawPassword(runtime::Entropy& entropy) {
   return password;
 }
 
+// A session that was opened in read-only mode has this password, by which every member recognizes it. The password
+// protects nothing, because such a session owns nothing.
+constexpr znodes::Password kReadOnlyPassword = {'r', 'e', 'a', 'd', '-', 'o', 'n', 'l', 'y'};
+
+bool HasSaslAcl(const znodes::Operation& operation) {
+  return std::ranges::any_of(operation.acl, [](const znodes::Acl& entry) { return entry.id.scheme == "sasl"; });
+}
+
+bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
+
 }  // namespace
 
 ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection)
@@ -41,7 +53,7 @@ ClientConnection::ClientConnection(Context& context, ConnectionId id, std::uniqu
       id_(id),
       address_(connection->peer_address()),
       accepted_wall_millis_(context.clock.ReadWallMillis()),
-      credentials_(address_, connection->peer_subject()),
+      credentials_(address_, connection->peer_subject(), context.options),
       channel_(std::move(connection), context.read_space, context.options, context.buffers, *this),
       deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
 
@@ -64,10 +76,17 @@ void ClientConnection::OnFrame(std::string_view frame) {
   OnRequest(frame);
 }
 
+void ClientConnection::OnInputEnded() {
+  has_input_ended_ = true;
+  Resume();
+}
+
 void ClientConnection::OnConnectRequest(std::string_view frame) {
   const std::optional<ConnectRequest> request = DecodeConnectRequest(frame);
   if (!request.has_value()) return Close(absl::InvalidArgumentError("the client's connect request is malformed"));
-  if (const std::string why = context_.owner.WhyUnavailable(); !why.empty()) return Close(absl::UnavailableError(why));
+  session_.is_read_only = request->accepts_read_only && context_.owner.IsReadOnly();
+  const std::string why = context_.owner.WhyUnavailable();
+  if (!why.empty() && !is_read_only()) return Close(absl::UnavailableError(why));
 
   const Options& options = context_.options;
   session_.timeout_millis =
@@ -85,9 +104,28 @@ void ClientConnection::OnConnectRequest(std::string_view frame) {
     stage_ = Stage::kOpening;
     return OnOpened(0);
   }
+  if (is_read_only()) return OpenReadOnly();
   if (!IsBehindClient()) return SubmitOpen();
   stage_ = Stage::kCatchingUp;
   context_.owner.AwaitFresh(id_);
+}
+
+// The local state may be old, so a session that it lacks is not reported as expired. The client tries another member.
+void ClientConnection::OpenReadOnly() {
+  if (IsBehindClient() || IsInTransaction()) {
+    return Close(absl::UnavailableError("this member has no majority, and is too far behind for a read-only client"));
+  }
+  if (is_new_session_) session_.password = kReadOnlyPassword;
+  if (session_.password != kReadOnlyPassword) {
+    const std::optional<znodes::SessionRow> known = context_.replica.state()->FindSession(session_.session);
+    if (!known.has_value() ||
+        CRYPTO_memcmp(known->password.data(), session_.password.data(), session_.password.size()) != 0) {
+      return Close(absl::UnavailableError("this member has no majority, and cannot verify the client's session"));
+    }
+  }
+  AppendConnectResponse(session_, has_read_only_flag_, channel_.output());
+  CountLatency(0);
+  stage_ = Stage::kServing;
 }
 
 bool ClientConnection::IsBehindClient() const {
@@ -129,6 +167,8 @@ void ClientConnection::OnRequest(std::string_view frame) {
   if (queued.op == OpCode::kAuth && queued.refusal != Error::kOk) {
     return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
   }
+  if (is_read_only() && queued.refusal == Error::kOk && NeedsMajority(queued.op)) queued.refusal = Error::kNotReadOnly;
+  queued.has_sasl_acl = HasSaslAcl(request) || std::ranges::any_of(request.steps, HasSaslAcl);
   if (queued.op == OpCode::kPing) queued.xid = znodes::kPingXid;
   if (queued.op == OpCode::kSync && queued.refusal == Error::kOk) {
     queued.number = ++last_sync_;
@@ -177,7 +217,13 @@ void ClientConnection::Advance() {
     queue_.Pop();
   }
   if (stage_ != Stage::kServing) return;
+  if (!queue_.empty() && LacksLogin(queue_.front())) return Execute(queue_.front(), {});
   queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); });
+}
+
+bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
+  return !credentials_.is_admitted() && request.op != OpCode::kAuth && request.op != OpCode::kSasl &&
+         request.op != OpCode::kCloseSession;
 }
 
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
@@ -191,7 +237,15 @@ bool ClientConnection::CanExecute(const QueuedRequest& request) {
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
   const znodes::State& state = *context_.replica.state();
   CountResponse(queued);
-  if (queued.refusal == Error::kUnimplemented) {
+  const bool is_local_session = is_read_only() && session_.password == kReadOnlyPassword;
+  if (LacksLogin(queued)) {
+    Respond(queued.xid, 0, Error::kAuthRequired);
+    Drain(absl::UnauthenticatedError("the client has not logged in as --zookeeper-enforce-auth-schemes requires"));
+  } else if (queued.op == OpCode::kCloseSession) {
+    // Only a read-only connection answers this request itself.
+    Respond(queued.xid, state.zxid(), is_local_session ? Error::kOk : Error::kNotReadOnly);
+    Drain(absl::OkStatus());
+  } else if (queued.refusal == Error::kUnimplemented) {
     Respond(queued.xid, kUnknownZxid, queued.refusal);
     Drain(absl::UnimplementedError(absl::StrCat("the client sent the unknown opcode ", static_cast<int>(queued.op))));
   } else if (queued.refusal != Error::kOk || queued.op == OpCode::kPing) {
@@ -199,14 +253,15 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
   } else if (queued.op == OpCode::kReconfig) {
     Respond(queued.xid, state.zxid(), Error::kReconfigDisabled);
   } else if (queued.op == OpCode::kSasl) {
-    Respond(queued.xid, 0, Error::kAuthFailed);
-    Drain(absl::UnimplementedError("the client asked for SASL, which is not supported; use a digest login or TLS"));
+    StepSasl(queued.xid, request);
   } else if (queued.op == OpCode::kAuth) {
     Login(queued.xid, request);
   } else {
-    const Requester requester{id_, session_.session, credentials_.identities(), context_.options.response_bytes_max};
+    const Requester requester{id_, is_local_session ? 0 : session_.session, credentials_.identities(),
+                              context_.options.response_bytes_max};
     if (!ExecuteLocally(queued.xid, request, requester, state, context_.watches, channel_.output())) {
-      return Close(absl::ResourceExhaustedError("the client's watches exceed the memory limit for watches"));
+      return Close(absl::ResourceExhaustedError(
+          "the client's watches exceed the memory limit for watches; raise --max-watch-bytes"));
     }
     channel_.Charge(queue_.bytes());
   }
@@ -215,17 +270,26 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
 void ClientConnection::Login(int32_t xid, const znodes::Request& request) {
   absl::Status status = absl::UnauthenticatedError("the client sent a digest login without a user and password");
   if (request.data.has_value() || request.scheme != "digest") {
-    status = credentials_.Login(request.scheme, request.data.value_or(""), context_.options.super_digest);
+    status = credentials_.Login(request.scheme, request.data.value_or(""));
   }
   Respond(xid, 0, status.ok() ? Error::kOk : Error::kAuthFailed);
   if (!status.ok()) Drain(std::move(status));
 }
 
+void ClientConnection::StepSasl(int32_t xid, const znodes::Request& request) {
+  const auto token = credentials_.StepSasl(request.data.value_or(""), context_.entropy);
+  if (token.ok()) return AppendSaslResponse(xid, Error::kOk, *token, channel_.output());
+  AppendSaslResponse(xid, Error::kAuthFailed, std::nullopt, channel_.output());
+  Drain(token.status());
+}
+
 int64_t ClientConnection::Submit(const QueuedRequest& write) {
+  const bool is_marked = write.has_sasl_acl && context_.replica.status().allows_sasl;
+  const std::string marked = is_marked ? credentials_.EncodeWith(znodes::kSaslAllowed) : "";
   return context_.batcher.Add(znodes::Write{.session = session_.session,
                                             .epoch = epoch_,
                                             .number = write.number,
-                                            .identities = credentials_.encoded(),
+                                            .identities = is_marked ? marked : credentials_.encoded(),
                                             .op = write.op,
                                             .body = write.body});
 }
@@ -307,6 +371,8 @@ void ClientConnection::Resume() {
   // Update the buffer budget with the current buffer sizes. If output has been sent, this may end the backpressure.
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Advance();
+  if (has_input_ended_ && queue_.empty() && (stage_ == Stage::kAccepted || stage_ == Stage::kServing))
+    Drain(absl::OkStatus());
   if (is_shutting_down_ && stage_ < Stage::kDraining && queue_.empty()) Drain(absl::OkStatus());
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Flush();
@@ -343,6 +409,15 @@ void ClientConnection::Shutdown() {
 }
 
 void ClientConnection::CheckDeadline(int64_t now_micros) {
+  if (stage_ == Stage::kServing && is_read_only()) {
+    if (is_active_) deadline_micros_ = now_micros + int64_t{session_.timeout_millis} * 1000;
+    if (now_micros >= deadline_micros_) return Close(absl::OkStatus());
+  }
+  // A client may take any time to read its last responses, as long as it keeps reading.
+  if (stage_ == Stage::kDraining &&
+      channel_.unsent_bytes() < std::exchange(undrained_bytes_, channel_.unsent_bytes())) {
+    deadline_micros_ = now_micros + kDeadlineMicros;
+  }
   if (stage_ == Stage::kServing || now_micros < deadline_micros_) return;
   Close(absl::DeadlineExceededError(stage_ == Stage::kDraining ? "the client did not read its last response"
                                                                : "the client got no session within ten seconds"));

@@ -64,7 +64,11 @@ class ClientConnection final : private Channel::Handler {
   bool TakeActivity();
 
   // Returns true from the client's connect request until its session ends or the connection closes.
-  bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing; }
+  bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing && !is_read_only(); }
+  // A read-only connection is unknown to the log. It neither needs the server's lease nor keeps a session alive.
+  bool is_read_only() const { return session_.is_read_only; }
+  // Returns true if the client has closed its sending half. It may have closed the whole connection.
+  bool has_input_ended() const { return has_input_ended_; }
   // Returns the session id, or 0 before the session has been opened and after the client has closed it.
   znodes::SessionId session() const { return epoch_ != 0 ? session_.session : 0; }
   int32_t timeout_millis() const { return session_.timeout_millis; }
@@ -79,9 +83,11 @@ class ClientConnection final : private Channel::Handler {
   bool OnFirstBytes(std::string_view bytes) override;
   void OnFrame(std::string_view frame) override;
   void OnTransfer() override { Resume(); }
+  void OnInputEnded() override;
   void OnBroken(const absl::Status& why) override { Close(why); }
 
   void OnConnectRequest(std::string_view frame);
+  void OpenReadOnly();
   bool IsBehindClient() const;
   void SubmitOpen();
   void OnRequest(std::string_view frame);
@@ -94,6 +100,9 @@ class ClientConnection final : private Channel::Handler {
   bool CanExecute(const QueuedRequest& request);
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
   void Login(int32_t xid, const znodes::Request& request);
+  void StepSasl(int32_t xid, const znodes::Request& request);
+  // Returns true if the client must log in before it may send `request`.
+  bool LacksLogin(const QueuedRequest& request) const;
   int64_t Submit(const QueuedRequest& write);
   void Respond(int32_t xid, znodes::Zxid zxid, znodes::Error error, std::string_view body = {});
   void CountResponse(const QueuedRequest& request);
@@ -115,9 +124,10 @@ class ClientConnection final : private Channel::Handler {
   Traffic traffic_;
 
   Stage stage_ = Stage::kAccepted;
-  int64_t deadline_micros_;  // The connection is closed at this time, unless its stage is kServing.
+  int64_t deadline_micros_;  // The connection is closed at this time, unless it serves a session of the log.
   std::string command_;
   absl::Status drain_reason_;
+  size_t undrained_bytes_ = 0;  // Holds the size of the unsent output at the last CheckDeadline in the stage kDraining.
 
   ConnectResponse session_;
   bool is_new_session_ = false;
@@ -133,6 +143,7 @@ class ClientConnection final : private Channel::Handler {
 
   bool is_active_ = false;
   bool is_resume_scheduled_ = false;
+  bool has_input_ended_ = false;
   bool is_shutting_down_ = false;
 };
 

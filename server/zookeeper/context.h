@@ -27,6 +27,8 @@ class ConnectionOwner {
 
   // Returns why the server opens no sessions now, or an empty string if it does.
   virtual std::string WhyUnavailable() const = 0;
+  // Returns true if the server is unavailable, but serves the clients that accept read-only mode.
+  virtual bool IsReadOnly() const = 0;
   // Returns the output of a four-letter word, such as "stat". Requires: no transaction is partly applied.
   virtual std::string RunCommand(std::string_view word) = 0;
 

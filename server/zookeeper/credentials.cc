@@ -1,14 +1,13 @@
 #include "server/zookeeper/credentials.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/jute.h"
+#include "server/zookeeper/digest_md5.h"
+#include "server/zookeeper/hashes.h"
 
 namespace lockstep::zookeeper {
 
@@ -17,30 +16,23 @@ std::string_view HostOf(std::string_view address) {
   return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
 }
 
-std::string DigestOf(std::string_view user_and_password) {
-  std::array<unsigned char, SHA_DIGEST_LENGTH> hash;
-  SHA1(reinterpret_cast<const unsigned char*>(user_and_password.data()), user_and_password.size(), hash.data());
+std::string DigestOf(std::string_view user_and_password, const std::string& algorithm) {
   const std::string user(user_and_password.substr(0, user_and_password.find(':')));
-  return absl::StrCat(user, ":", absl::Base64Escape(std::string(hash.begin(), hash.end())));
+  return absl::StrCat(user, ":", absl::Base64Escape(HashOf(algorithm, user_and_password)));
 }
 
-Credentials::Credentials(std::string_view address, std::string_view subject) {
+Credentials::Credentials(std::string_view address, std::string_view subject, const Options& options)
+    : options_(options), is_admitted_(options.required_schemes.empty()) {
   znodes::JuteWriter(encoded_).Ids({});
   if (!address.empty()) Add({"ip", HostOf(address)});
   if (!subject.empty()) Add({"x509", subject});
+  if (options.skips_acls) Add(kAclsSkipped);
 }
 
-absl::Status Credentials::Login(std::string_view scheme, std::string_view secret, std::string_view super_digest) {
+absl::Status Credentials::Login(std::string_view scheme, std::string_view secret) {
   if (scheme == "digest") {
-    const std::string digest = DigestOf(secret);
-    const znodes::Id id{"digest", digest};
-    if (std::ranges::find(identities_, id) != identities_.end()) return absl::OkStatus();
-    if (encoded_.size() + digest.size() > kBytesMax) {
-      return absl::UnauthenticatedError(absl::StrCat("the connection's logins exceed ", kBytesMax, " bytes"));
-    }
-    Add(id);
-    if (digest == super_digest) Add({"super", ""});
-    return absl::OkStatus();
+    const std::string digest = DigestOf(secret, options_.digest_algorithm);
+    return AddLogin({"digest", digest}, digest == options_.super_digest);
   }
   // An ip or x509 login adds no identity, because the connection got those identities when it was accepted.
   const bool has_certificate = std::ranges::any_of(identities_, [](const auto& id) { return id.scheme == "x509"; });
@@ -49,7 +41,47 @@ absl::Status Credentials::Login(std::string_view scheme, std::string_view secret
       "the client tried to log in with a scheme other than digest, ip, or x509 with a client certificate");
 }
 
+absl::StatusOr<std::optional<std::string>> Credentials::StepSasl(std::string_view token, runtime::Entropy& entropy) {
+  // The protocol does not name the mechanism, but only DIGEST-MD5 begins with an empty token.
+  if (sasl_ == nullptr && token.empty() && !options_.sasl_passwords.empty()) {
+    sasl_ = StartDigestMd5(options_.sasl_passwords, entropy);
+  } else if (sasl_ == nullptr && !token.empty() && options_.start_kerberos != nullptr) {
+    sasl_ = options_.start_kerberos();
+  } else if (sasl_ == nullptr) {
+    return absl::UnauthenticatedError(
+        absl::StrCat("the client asked for SASL with ", token.empty() ? "DIGEST-MD5" : "Kerberos",
+                     ", which this member does not offer; configure it in --zookeeper-jaas-file"));
+  }
+  const absl::StatusOr<SaslStep> step = sasl_->Step(token);
+  if (step.ok() && !step->user.has_value()) return step->token;
+  sasl_.reset();
+  if (!step.ok()) return step.status();
+  const bool is_super = std::ranges::count(options_.sasl_super_users, *step->user) > 0;
+  if (absl::Status status = AddLogin({"sasl", *step->user}, is_super); !status.ok()) return status;
+  return step->token;
+}
+
+absl::Status Credentials::AddLogin(const znodes::Id& id, bool is_super) {
+  if (std::ranges::find(identities_, id) != identities_.end()) return absl::OkStatus();
+  if (encoded_.size() + id.id.size() > kBytesMax) {
+    return absl::UnauthenticatedError(absl::StrCat("the connection's logins exceed ", kBytesMax, " bytes"));
+  }
+  Add(id);
+  if (is_super) Add({"super", ""});
+  return absl::OkStatus();
+}
+
+std::string Credentials::EncodeWith(const znodes::Id& marker) const {
+  std::string encoded = encoded_;
+  znodes::JuteWriter(encoded)
+      .String(marker.scheme)
+      .String(marker.id)
+      .PatchInt(0, static_cast<int32_t>(identities_.size() + 1));
+  return encoded;
+}
+
 void Credentials::Add(const znodes::Id& id) {
+  is_admitted_ = is_admitted_ || std::ranges::count(options_.required_schemes, id.scheme) > 0;
   identities_.push_back(id);
   std::string encoded;
   znodes::JuteWriter(encoded).Ids(identities_);

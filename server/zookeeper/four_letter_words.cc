@@ -78,7 +78,13 @@ class Report {
   std::string Take() { return std::move(out_); }
 
   void AreYouOk() { out_ = "imok"; }
-  void IsReadOnly() { out_ = context_.owner.WhyUnavailable().empty() ? "rw" : "null"; }
+  void IsReadOnly() {
+    if (context_.owner.WhyUnavailable().empty()) {
+      out_ = context_.replica.health().is_full ? "ro" : "rw";
+    } else {
+      out_ = context_.owner.IsReadOnly() ? "ro" : "null";
+    }
+  }
   void Unsupported() { out_ = "This command is not supported by Lockstep.\n"; }
 
   void Environment() {
@@ -127,6 +133,26 @@ class Report {
     line("approximate_data_size", statistics_.bytes);
     line("global_sessions", statistics_.sessions);
     line("uptime", uptime_millis_);
+    const ReplicaHealth health = context_.replica.health();
+    if (health.open_files.has_value()) line("open_file_descriptor_count", *health.open_files);
+    if (health.open_files_max.has_value()) line("max_file_descriptor_count", *health.open_files_max);
+    line("lockstep_store_full", health.is_full ? 1 : 0);
+    line("lockstep_store_bytes", health.store_bytes);
+    line("lockstep_quota_bytes", health.quota_bytes);
+    const Mode mode = context_.replica.status().mode;
+    if (mode == Mode::kStandalone) return;
+    line("quorum_size", health.voters);
+    if (mode != Mode::kLeader)
+      return line("peer_state", mode == Mode::kFollower ? "following - broadcast" : "observing - broadcast");
+    line("peer_state", "leading - broadcast");
+    // ZooKeeper 3.6 renamed "followers" to "learners", and tools read either.
+    line("followers", health.active_peers);
+    line("learners", health.active_peers);
+    line("synced_followers", health.synced_voters);
+    line("synced_observers", health.synced_learners);
+    // A member without a vote is always an observer, and a sync waits on the client's member instead of the leader.
+    line("synced_non_voting_followers", 0);
+    line("pending_syncs", 0);
   }
 
   void ResetServer() {
@@ -212,6 +238,7 @@ class Report {
                     traffic.packets_sent, connections_.size(), requests_in_flight_);
     StrAppendFormat(&out_, "Zxid: 0x%x\nMode: %s\nNode count: %d\n", state_ == nullptr ? 0 : state_->zxid(),
                     NameOf(context_.replica.status().mode), statistics_.nodes);
+    if (context_.replica.health().is_full) out_ += "Store: full\n";
   }
 
   void AppendConnections(bool is_brief) {

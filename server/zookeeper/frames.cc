@@ -25,6 +25,7 @@ std::optional<ConnectRequest> DecodeConnectRequest(std::string_view frame) {
   request.session = in.Long();
   request.password = in.String();
   request.has_read_only_flag = !in.rest().empty();
+  request.accepts_read_only = request.has_read_only_flag && in.Bool();
   if (!in.ok()) return std::nullopt;
   return request;
 }
@@ -34,7 +35,7 @@ void AppendConnectResponse(const ConnectResponse& response, bool has_read_only_f
   znodes::JuteWriter writer(out);
   writer.Int(0).Int(kProtocolVersion).Int(response.timeout_millis).Long(response.session);
   writer.String({response.password.data(), response.password.size()});
-  if (has_read_only_flag) writer.Bool(false);
+  if (has_read_only_flag) writer.Bool(response.is_read_only);
   PatchLength(offset, out);
 }
 
@@ -42,6 +43,12 @@ void AppendEvent(znodes::EventType type, std::string_view path, znodes::Zxid zxi
   const size_t offset = BeginResponse(znodes::kEventXid, zxid, out);
   znodes::JuteWriter(out).Int(static_cast<int32_t>(type)).Int(kStateSyncConnected).String(path);
   EndResponse(offset, znodes::Error::kOk, out);
+}
+
+void AppendSaslResponse(int32_t xid, znodes::Error error, std::optional<std::string_view> token, std::string& out) {
+  const size_t offset = BeginResponse(xid, 0, out);
+  znodes::JuteWriter(out).Buffer(token).PatchInt(offset + kErrorOffset, static_cast<int32_t>(error));
+  PatchLength(offset, out);
 }
 
 size_t BeginResponse(int32_t xid, znodes::Zxid zxid, std::string& out) {

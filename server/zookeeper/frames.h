@@ -28,6 +28,7 @@ struct ConnectRequest {
   znodes::SessionId session = 0;  // A client sends 0 to get a new session.
   std::string_view password;
   bool has_read_only_flag = false;  // Old clients omit the flag, and expect a response without it.
+  bool accepts_read_only = false;
 };
 
 // A response with the default field values means that the client's session has expired.
@@ -35,6 +36,7 @@ struct ConnectResponse {
   int32_t timeout_millis = 0;
   znodes::SessionId session = 0;
   znodes::Password password{};
+  bool is_read_only = false;
 };
 
 // Returns nullopt if `frame`, which excludes the length prefix, is malformed.
@@ -43,6 +45,9 @@ std::optional<ConnectRequest> DecodeConnectRequest(std::string_view frame);
 void AppendConnectResponse(const ConnectResponse& response, bool has_read_only_flag, std::string& out);
 
 void AppendEvent(znodes::EventType type, std::string_view path, znodes::Zxid zxid, std::string& out);
+
+// Appends the response to a SASL request. It has a token even after an error, because the Java client reads one.
+void AppendSaslResponse(int32_t xid, znodes::Error error, std::optional<std::string_view> token, std::string& out);
 
 // Appends the header of a response, and returns the frame's offset. The caller appends the body and calls EndResponse.
 size_t BeginResponse(int32_t xid, znodes::Zxid zxid, std::string& out);

@@ -1,9 +1,11 @@
 #include "server/zookeeper/local_requests.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 
 #include "kvsm/znodes/jute.h"
+#include "server/zookeeper/credentials.h"
 #include "server/zookeeper/frames.h"
 
 namespace lockstep::zookeeper {
@@ -120,8 +122,10 @@ class Execution {
 
   Error WhoAmI() {
     JuteWriter writer(out_);
-    writer.Int(static_cast<int32_t>(requester_.identities.size()));
+    writer.Int(static_cast<int32_t>(std::ssize(requester_.identities) -
+                                    std::ranges::count(requester_.identities, kAclsSkipped)));
     for (const znodes::Id& id : requester_.identities) {
+      if (id == kAclsSkipped) continue;
       writer.String(id.scheme).String(id.scheme == "digest" ? id.id.substr(0, id.id.find(':')) : id.id);
     }
     return Error::kOk;

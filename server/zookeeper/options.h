@@ -4,10 +4,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace lockstep::zookeeper {
+
+class SaslExchange;
 
 struct Options {
   // The session timeout that a client asks for is clamped to this range.
@@ -42,10 +47,27 @@ struct Options {
 
   // Lists the enabled four-letter words, or "*" for all of them. "srvr" is always enabled.
   std::vector<std::string> four_letter_words;
-  // A client that logs in as this digest identity ("user:base64(sha1(user:password))") passes every permission check.
+  // A client that logs in as this digest identity ("user:base64(hash(user:password))") passes every permission check.
   std::string super_digest;
   // The four-letter word "conf" prints these "name=value" lines before those of the options above.
   std::vector<std::string> configuration_lines;
+
+  // Digest identities use this hash function. The name is Java's, such as "SHA1", "SHA-256" or "SHA3-256".
+  std::string digest_algorithm = "SHA1";
+  // Maps each user of SASL's mechanism DIGEST-MD5 to the password.
+  std::map<std::string, std::string> sasl_passwords;
+  // Starts an exchange of SASL's mechanism GSSAPI (sasl.h). If it is null, Kerberos logins fail.
+  std::function<std::shared_ptr<SaslExchange>()> start_kerberos;
+  // These SASL identities pass every permission check.
+  std::vector<std::string> sasl_super_users;
+  // If this list is not empty, a connection is served only once it has an identity of one of these schemes.
+  std::vector<std::string> required_schemes;
+  // If true, every connection passes every permission check.
+  bool skips_acls = false;
+  // If true, a server without a majority serves reads to the clients that ask for read-only mode.
+  bool allows_read_only = true;
+
+  bool has_sasl() const { return !sasl_passwords.empty() || start_kerberos != nullptr; }
 };
 
 }  // namespace lockstep::zookeeper

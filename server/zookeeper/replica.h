@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "kvsm/znodes/state.h"
@@ -19,7 +20,23 @@ struct ReplicaStatus {
   // If true, the member's data is known to be wrong, so the server also closes its existing connections.
   bool is_corrupt = false;
   Mode mode = Mode::kFollower;
-  uint64_t server_id = 0;  // Holds the N of the member's "server.N" line in /zookeeper/config.
+  uint64_t server_id = 0;    // Holds the N of the member's "server.N" line in /zookeeper/config.
+  bool allows_sasl = false;  // If true, every member knows the ACL scheme "sasl".
+  bool is_readable = false;  // If true, the state may serve read-only clients while the member is unavailable.
+};
+
+// ReplicaHealth holds what only the four-letter words report.
+struct ReplicaHealth {
+  int64_t voters = 1;
+  // A leader counts the other members that respond, and those of them that receive new entries as they are appended.
+  int64_t active_peers = 0;
+  int64_t synced_voters = 0;
+  int64_t synced_learners = 0;
+  bool is_full = false;  // The quota or this member's disk is exhausted.
+  int64_t store_bytes = 0;
+  int64_t quota_bytes = 0;
+  std::optional<int64_t> open_files;
+  std::optional<int64_t> open_files_max;
 };
 
 // All calls are made on the scheduler's thread. Submit and AwaitFresh are never called from a callback of
@@ -32,6 +49,7 @@ class Replica {
   // was restored.
   virtual const znodes::State* state() const = 0;
   virtual ReplicaStatus status() const = 0;
+  virtual ReplicaHealth health() const { return {}; }
 
   // Proposes a batch (kvsm/znodes/batch.h), which enters the Raft log at most once. Batches may be reordered.
   // `done` receives true if the leader has applied the batch, and false if it was refused or its outcome is unknown.

@@ -12,7 +12,7 @@ using znodes::OpCode;
 size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
 // Returns true if later writes must not be submitted ahead of `request`. That applies to a login, which changes
-// the identities that later writes carry, and to SASL and unimplemented requests, which close the connection. It
+// the identities that later writes carry, and to an unimplemented request, which closes the connection. It
 // also applies to a sync request that still waits for this member to catch up: the reads behind it wait too, and
 // would wrongly see a later write that was applied in the meantime.
 bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {

@@ -27,6 +27,7 @@ struct QueuedRequest {
   // first submitted, and a sync when it arrives.
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
+  bool has_sasl_acl = false;
 
   bool is_write() const;
 };

@@ -13,6 +13,7 @@
 #include "server/zookeeper/client_connection.h"
 #include "server/zookeeper/context.h"
 #include "server/zookeeper/four_letter_words.h"
+#include "server/zookeeper/hashes.h"
 #include "server/zookeeper/owned_sessions.h"
 
 namespace lockstep::zookeeper {
@@ -66,6 +67,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
  private:
   // The following methods implement ConnectionOwner.
   std::string WhyUnavailable() const override;
+  bool IsReadOnly() const override;
   std::string RunCommand(std::string_view word) override;
   void ResumeSoon(ConnectionId connection) override;
   void ResumeWithLease(ConnectionId connection) override { awaiting_lease_.insert(connection); }
@@ -83,6 +85,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
 
   void StartTicking();
   void Tick();
+  void CloseReadOnlyConnections();
   void CheckLease(int64_t now);
   void ExpireSilentSessions(int64_t now);
 
@@ -204,6 +207,12 @@ void Server::Parts::CloseSessionConnections(const absl::Status& why) {
   }
 }
 
+void Server::Parts::CloseReadOnlyConnections() {
+  for (const auto& [id, connection] : connections_) {
+    if (connection->is_read_only()) connection->Close(absl::OkStatus());
+  }
+}
+
 void Server::Parts::Shutdown() {
   is_shut_down_ = true;
   for (const auto& [id, connection] : connections_) connection->Shutdown();
@@ -232,7 +241,7 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
     // If the client has abandoned this connection, it may still be using the session on another member. That member
     // can keep answering the client until its lease, the period for which it may assume that its sessions are alive,
     // runs out. In that case, start the session's timeout one lease period later.
-    const bool is_abandoned = connection == nullptr || !connection->needs_session();
+    const bool is_abandoned = connection == nullptr || !connection->needs_session() || connection->has_input_ended();
     const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
     sessions_.Set(open.session, {.epoch = epoch,
                                  .timeout_micros = ToMicros(open.timeout_millis),
@@ -269,6 +278,7 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
 // Closes all session connections after a snapshot has been installed. The server has not seen the individual
 // changes in the snapshot, so it can send neither their watch events nor the responses to their writes.
 void Server::Parts::OnStateReplaced() {
+  CloseReadOnlyConnections();
   CloseSessionConnections(absl::UnavailableError("this member fell behind, and has installed a snapshot"));
   sessions_.Clear();
   if (const znodes::State* const state = replica_.state()) {
@@ -298,6 +308,7 @@ void Server::Parts::StartTicking() {
 
 void Server::Parts::Tick() {
   const int64_t now = now_micros();
+  if (!IsReadOnly()) CloseReadOnlyConnections();
   bool needs_lease = !sessions_.empty();
   for (const auto& [id, connection] : connections_) {
     connection->CheckDeadline(now);
@@ -348,6 +359,12 @@ std::string Server::Parts::WhyUnavailable() const {
   return is_cut_off ? "this member cannot commit to the log: it is cut off from the leader, or far behind" : "";
 }
 
+bool Server::Parts::IsReadOnly() const {
+  if (!context_.options.allows_read_only || replica_.state() == nullptr || WhyUnavailable().empty()) return false;
+  const ReplicaStatus status = replica_.status();
+  return status.is_readable && !status.is_corrupt;
+}
+
 std::string Server::Parts::RunCommand(std::string_view word) {
   std::vector<ConnectionSummary> summaries;
   summaries.reserve(connections_.size());
@@ -370,7 +387,8 @@ ServerStatistics Server::Parts::statistics() const {
                               .packets_received = context_.traffic.packets_received,
                               .packets_sent = context_.traffic.packets_sent,
                               .connections_dropped = connections_dropped_,
-                              .sessions_expired = sessions_expired_};
+                              .sessions_expired = sessions_expired_,
+                              .is_shut_down = is_shut_down_};
   for (const auto& [id, connection] : connections_) {
     statistics.requests_in_flight += static_cast<int64_t>(connection->requests_in_flight());
   }
@@ -398,10 +416,20 @@ absl::Status CheckOptions(const Options& options) {
       return absl::InvalidArgumentError(absl::StrCat("the whitelist has the unknown four-letter word '", word, "'"));
     }
   }
+  for (const std::string& scheme : options.required_schemes) {
+    if (scheme != "sasl" && scheme != "x509" && scheme != "digest" && scheme != "ip") {
+      return absl::InvalidArgumentError(absl::StrCat("the scheme '", scheme, "' is not sasl, x509, digest or ip"));
+    }
+  }
+  if (HashOf(options.digest_algorithm, "").empty()) {
+    return absl::InvalidArgumentError(absl::StrCat("the digest algorithm '", options.digest_algorithm,
+                                                   "' is unknown; use a name such as SHA1, SHA-256 or SHA3-256"));
+  }
   const size_t colon = options.super_digest.find(':');
   if (!options.super_digest.empty() &&
-      (colon == std::string::npos || options.super_digest.size() - colon != DigestOf("").size())) {
-    return absl::InvalidArgumentError("the super digest must have the form user:base64(sha1(user:password))");
+      (colon == std::string::npos ||
+       options.super_digest.size() - colon != DigestOf("", options.digest_algorithm).size())) {
+    return absl::InvalidArgumentError("the super digest must have the form user:base64(hash(user:password))");
   }
   return absl::OkStatus();
 }

@@ -31,6 +31,7 @@ struct ServerStatistics {
   // as an exceeded connection limit. Normal closes are not counted.
   int64_t connections_dropped = 0;
   int64_t sessions_expired = 0;  // Counts the sessions that this server has expired.
+  bool is_shut_down = false;
 };
 
 // Returns InvalidArgument, naming the option, if the server cannot run with `options`.

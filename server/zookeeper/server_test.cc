@@ -395,6 +395,65 @@ TEST(ZooKeeperServerTest, BadFramesAndRefusedFeaturesNeverReachTheLog) {
   EXPECT_EQ(test.batches_applied, batches);
 }
 
+TEST(ZooKeeperServerTest, ASaslAclNeedsTheClusterVersion) {
+  TestServer test;
+  const auto client = test.Open();
+  Request multi = Make(OpCode::kMulti);
+  multi.steps = {{.op = OpCode::kCreate, .path = "/a", .acl = {{znodes::kPermitAll, {"sasl", "ann"}}}}};
+  for (const bool allows_sasl : {false, true}) {
+    test.replica_status.allows_sasl = allows_sasl;
+    client->Send(multi);
+    test.Run();
+    EXPECT_EQ(test.tree.Find("/a").has_value(), allows_sasl);
+  }
+}
+
+TEST(ZooKeeperServerTest, NothingPassesAnUnfinishedOrMalformedSaslLogin) {
+  TestServer test({.sasl_passwords = {{"ann", "secret"}}, .required_schemes = {"sasl"}});
+  for (const std::string& token :
+       {std::string(), std::string("a=\"\\"), std::string("username=ann,response="), std::string(5000, ',')}) {
+    const auto failing = test.Open(), unfinished = test.Open();
+    for (const auto& client : {failing, unfinished}) client->Send(Make(OpCode::kSasl, "", ""));
+    failing->Send(Make(OpCode::kSasl, "", token));
+    for (const auto& client : {failing, unfinished}) client->Send(Make(OpCode::kCreate, "/a"));
+    test.Run();
+    EXPECT_THAT(Received(*failing), ElementsAre("1:0", "2:-115"));
+    EXPECT_THAT(Received(*unfinished), ElementsAre("1:0", "2:-124"));
+  }
+  EXPECT_FALSE(test.tree.Find("/a").has_value());
+}
+
+TEST(ZooKeeperServerTest, ReadOnlyModeLastsWhileTheMajorityIsMissingAndTheClientSpeaks) {
+  TestServer test;
+  const ConnectResponse session = test.Open()->session;
+  test.is_cut_off = true;
+  test.replica_status = {.why_unavailable = "no leader", .is_readable = true};
+  const auto connect = [&test](const ConnectResponse& wanted, znodes::Zxid zxid = 0) {
+    auto client = test.Connect();
+    std::string frame = ConnectFrame(wanted, zxid);
+    frame.back() = 1;
+    client->Send(frame);
+    test.Run();
+    return client;
+  };
+  EXPECT_EQ(test.Open()->handler, nullptr);
+  EXPECT_EQ(connect({.session = session.session})->received, "");
+  EXPECT_EQ(connect(session, 1000)->received, "");
+  const auto client = connect(session), silent = connect({});
+  EXPECT_EQ(client->TakeFrame().value().back(), 1);
+  for (const OpCode op : {OpCode::kGetData, OpCode::kSetData, OpCode::kSync, OpCode::kExists}) {
+    client->Send(Make(op, "/"));
+    test.Run(3000);
+  }
+  EXPECT_THAT(Received(*client), ElementsAre("1:0", "2:-119", "3:-119", "4:0"));
+  EXPECT_EQ(silent->handler, nullptr);
+  client->Send(Make(OpCode::kPing));
+  test.is_cut_off = false;
+  test.replica_status = {};
+  test.Run(2000);
+  EXPECT_EQ(client->handler, nullptr);
+}
+
 TEST(ZooKeeperServerTest, AClientThatDoesNotReadGetsBackpressure) {
   TestServer test({.requests_in_flight_max = 100});
   const auto client = test.Open();

@@ -347,16 +347,22 @@ lockstep_library(lockstep.server.telemetry.telemetry
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.kvsm
     lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.server.zookeeper.hashes
+  DIRECTORY server/zookeeper
+  SOURCES hashes.cc
+  PARTS 1
+  LINKS pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.server
   DIRECTORY server/zookeeper
-  SOURCES batcher.cc channel.cc client_connection.cc credentials.cc four_letter_words.cc frames.cc local_requests.cc
-    owned_sessions.cc request_queue.cc server.cc watch_table.cc
+  SOURCES batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc four_letter_words.cc frames.cc
+    local_requests.cc owned_sessions.cc request_queue.cc server.cc watch_table.cc
   PARTS 2
-  LINKS absl::function_ref absl::status absl::str_format absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes
-    lockstep.runtime.runtime pkg:libcrypto)
+  LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
+    lockstep.kvsm.znodes.znodes lockstep.runtime.runtime lockstep.server.zookeeper.hashes pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.files.files
   DIRECTORY server/zookeeper/files
-  SOURCES conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc transaction.cc
+  SOURCES compatibility.cc conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc
+    transaction.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.kvsm.znodes.znodes
     lockstep.server.etcd.files.files pkg:snappy pkg:zlib)
@@ -376,8 +382,8 @@ lockstep_library(lockstep.server.member.member
     lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
     lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
     lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.server
-    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
+    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
@@ -786,100 +792,101 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h server/telemetry/write_times.h
     server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
     server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
-    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/four_letter_words.cc
-    server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
+    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
+    server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
+    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
     server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
     server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/replica.h
-    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/server.cc
-    server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
-    server/zookeeper/watch_table.h server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h
-    server/zookeeper/files/data_tree.cc server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc
-    server/zookeeper/files/log_reader.h server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h
-    server/zookeeper/files/snapshot_reader.cc server/zookeeper/files/snapshot_reader.h
-    server/zookeeper/files/stream.cc server/zookeeper/files/stream.h server/zookeeper/files/transaction.cc
-    server/zookeeper/files/transaction.h server/zookeeper/files/testing/ensemble.cc
-    server/zookeeper/files/testing/ensemble.h server/zookeeper/files/testing/file_writer.cc
-    server/zookeeper/files/testing/file_writer.h server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc
-    sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
-    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc
-    sim/event_queue.h sim/faults.cc sim/faults.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h
-    sim/links.h sim/liveness.cc sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/observer.h
-    sim/operators.cc sim/pool.h sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc
-    sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc
-    sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc
-    sim/world.h sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc
-    sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc
-    sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc sim/full/atlas.h
-    sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc sim/full/convergence.h
-    sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
-    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
-    sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
-    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
-    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
-    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
-    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
-    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
-    sim/full/removal_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
-    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
-    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
-    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
-    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
-    sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
-    sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
-    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
-    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
-    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
-    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
-    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
-    sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc
-    sim/member/process.h sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc
-    sim/member/rpc_response.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc
-    sim/member/stalled_client.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
-    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
-    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
-    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
-    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
-    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
-    sim/member/zookeeper_import.h sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
-    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
-    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
-    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h
-    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
-    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
-    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
-    sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
-    sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
-    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
-    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
-    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
-    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
-    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
-    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
-    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
-    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc sim/service/client_calls.h
-    sim/service/client_generated.cc sim/service/client_generated.h sim/service/client_keys.cc
-    sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc
-    sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc
-    sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc
-    sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h sim/service/connections.cc
-    sim/service/connections.h sim/service/disk_application.cc sim/service/disk_application.h sim/service/goals.cc
-    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
-    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
-    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/not_built.cc
-    sim/service/plain_history.cc sim/service/plain_history.h sim/service/request_generator.cc
-    sim/service/request_generator.h sim/service/service_application.cc sim/service/service_application.h
-    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
-    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
-    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
+    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
+    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
+    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
+    server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
+    server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
+    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
+    server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
+    server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
+    server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
+    server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h
+    sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc sim/disk_runner.cc
+    sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h sim/faults.cc sim/faults.h
+    sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/membership.cc
+    sim/membership.h sim/nemesis.cc sim/nemesis.h sim/observer.h sim/operators.cc sim/pool.h sim/rare_moments.cc
+    sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h
+    sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc
+    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc
+    sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc
+    sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc sim/core/store.cc sim/core/store.h
+    sim/full/application.h sim/full/atlas.cc sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h
+    sim/full/convergence.cc sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h
+    sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
+    sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/goals.cc
+    sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc
+    sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc
+    sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc
+    sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc
+    sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h
+    sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h
+    sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h
+    sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h
+    sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h
+    sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc
+    sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc sim/member/administrator.h
+    sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h sim/member/bad_requests.cc
+    sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h sim/member/command_line.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/etcd_wal.cc sim/member/etcd_wal.h
+    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
+    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
+    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
+    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
+    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
+    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
+    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
+    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
+    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
+    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
+    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/file_mistakes.cc
+    sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
+    sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
+    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
+    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
+    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
+    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
+    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
+    sim/process/field_count.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
+    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
+    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
+    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
+    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
+    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
+    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
+    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
+    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc
+    sim/service/client_calls.h sim/service/client_generated.cc sim/service/client_generated.h
+    sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h
+    sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h
+    sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h
+    sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h
+    sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
+    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
+    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
+    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
+    sim/service/ledger.h sim/service/not_built.cc sim/service/plain_history.cc sim/service/plain_history.h
+    sim/service/request_generator.cc sim/service/request_generator.h sim/service/service_application.cc
+    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
+    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
+    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
     sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
     sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
     sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
@@ -1174,7 +1181,7 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
   PARTS 2
   LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
     lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.sim)
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes lockstep.sim.sim)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc command_line.cc context.cc
@@ -1206,13 +1213,13 @@ lockstep_program(lockstep-fuzz
   LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.sim.member.member)
 lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc log_file.cc plain_text.cc restore_flags.cc
-    zookeeper_flags.cc
+  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi.cc jaas_file.cc kerberos.cc log_file.cc
+    plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.posix.posix lockstep.server.member.member lockstep.server.member.posix.posix
-    lockstep.server.member.settings lockstep.server.telemetry.telemetry lockstep.server.zookeeper.server
-    pkg:nlohmann_json pkg:yaml-cpp)
+  LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
+    lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member
+    lockstep.server.member.posix.posix lockstep.server.member.settings lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server pkg:nlohmann_json pkg:yaml-cpp)
 lockstep_library(lockstep.server.lockstepd.main
   DIRECTORY server/lockstepd
   SOURCES main.cc

@@ -113,6 +113,21 @@ absl::StatusOr<BboltInput> OpenForReading(const std::string& path) {
   return InputOfFile(*std::move(file), path);
 }
 
+absl::StatusOr<zookeeper::files::Recovered> RecoverLive(const std::string& path, const RestoreOptions& options) {
+  const zookeeper::files::FileSystem file_system{ListDirectory, OpenForReading};
+  std::error_code error;
+  if (std::filesystem::is_regular_file(path, error)) {
+    auto input = OpenForReading(path);
+    if (!input.ok()) return input.status();
+    if (zookeeper::files::IsSnapshot(*input)) return zookeeper::files::RecoverSnapshot(path, *std::move(input));
+  } else if (zookeeper::files::IsDataDirectory(file_system, path)) {
+    return zookeeper::files::RecoverDirectory(
+        file_system, {path, options.zookeeper_data_log_dir, options.skip_hash_check, /*is_live=*/true});
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, ": --dry-run needs ZooKeeper's dataDir or one of its snapshot files"));
+}
+
 }  // namespace
 
 absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
@@ -144,6 +159,14 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& pa
       absl::StrCat(path,
                    ": this is not a data directory of etcd, which has the file member/snap/db, or of ZooKeeper, which "
                    "has snapshots or logs in version-2"));
+}
+
+absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptions& options, const Settings& settings,
+                                     const LogLines& log) {
+  auto recovered = RecoverLive(path, options);
+  // A running ZooKeeper may purge, truncate or add a file while the directory is being read.
+  for (int retries = 2; retries > 0 && !recovered.ok(); --retries) recovered = RecoverLive(path, options);
+  return recovered.ok() ? ReportZooKeeperImport(*std::move(recovered), settings, log) : recovered.status();
 }
 
 }  // namespace lockstep::runtime

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/posix/file_calls.h"
 #include "server/member/backup_file.h"
+#include "server/member/restore_options.h"
 
 namespace lockstep::runtime {
 
@@ -19,6 +20,11 @@ absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, c
 // Errors: FailedPrecondition with advice for the operator; DataLoss with the location of the damage; file errors.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
                                                            const RestoreContext& context);
+
+// Logs what an import of ZooKeeper's dataDir or snapshot at `path` would log, and writes nothing. ZooKeeper may be
+// running. Errors: those of OpenBackup.
+absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptions& options, const Settings& settings,
+                                     const LogLines& log);
 
 }  // namespace lockstep::runtime
 

@@ -56,12 +56,11 @@ void ScaleLimitsToMemory(Settings& settings) {
 }
 
 void DeriveZooKeeperLimits(Settings& settings) {
-  const zookeeper::Options defaults;
   zookeeper::Options& options = settings.zookeeper.options;
   options.buffer_bytes_max = settings.client_buffer_bytes_max;
   options.connections_max = settings.client_connections_max;
   options.watch_bytes_max = settings.watch_bytes_max;
-  options.connection_watch_bytes_max = std::min<uint64_t>(defaults.connection_watch_bytes_max, options.watch_bytes_max);
+  options.connection_watch_bytes_max = options.watch_bytes_max;
   // The limit on a response's size must leave room for the largest znode, but must stay below 1 GiB.
   const uint64_t wanted = std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4);
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);

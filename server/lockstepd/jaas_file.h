@@ -1,0 +1,25 @@
+// Reads the section Server of a JAAS file, in which a ZooKeeper installation keeps its SASL credentials.
+#ifndef LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_
+#define LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+
+namespace lockstep::runtime {
+
+struct JaasServer {
+  std::map<std::string, std::string> passwords;  // Holds the options user_NAME="PASSWORD".
+  bool has_kerberos = false;                     // The section has a Krb5LoginModule, with the next two options.
+  std::string keytab;
+  std::string principal;
+};
+
+// Errors: InvalidArgument, with the line. No message quotes the file, because it holds passwords.
+absl::StatusOr<JaasServer> ParseJaasFile(std::string_view text);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_

@@ -1,0 +1,159 @@
+#include "server/lockstepd/kerberos.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/lockstepd/gssapi.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using zookeeper::SaslStep;
+
+// Acceptor holds the server's credentials, which all exchanges share.
+struct Acceptor {
+  Acceptor(const Gssapi& library, KerberosOptions given) : gss(library), options(std::move(given)) {}
+  Acceptor(const Acceptor&) = delete;
+  Acceptor& operator=(const Acceptor&) = delete;
+  ~Acceptor() {
+    Gssapi::Code minor = 0;
+    gss.release_cred(&minor, &credentials);
+  }
+
+  // Take and TakeName copy a result of the library, and release it.
+  std::string Take(Gssapi::Buffer& buffer) const {
+    std::string bytes(std::string_view(static_cast<const char*>(buffer.data), buffer.size));
+    Gssapi::Code minor = 0;
+    gss.release_buffer(&minor, &buffer);
+    return bytes;
+  }
+  std::string TakeName(Gssapi::Handle name) const {
+    Gssapi::Code minor = 0;
+    Gssapi::Buffer text;
+    gss.display_name(&minor, name, &text, nullptr);
+    gss.release_name(&minor, &name);
+    return Take(text);
+  }
+
+  absl::Status ErrorOf(const char* what, Gssapi::Code major, Gssapi::Code minor) const {
+    std::string message = absl::StrCat("Kerberos cannot ", what);
+    for (const auto& [code, kind] : {std::pair(major, Gssapi::kMajorCode), std::pair(minor, Gssapi::kMinorCode)}) {
+      if (code == 0) continue;
+      Gssapi::Code unused = 0;
+      uint32_t position = 0;
+      Gssapi::Buffer text;
+      gss.display_status(&unused, code, kind, nullptr, &position, &text);
+      absl::StrAppend(&message, ": ", Take(text));
+    }
+    return absl::UnauthenticatedError(message);
+  }
+
+  const Gssapi gss;
+  const KerberosOptions options;
+  Gssapi::Handle credentials = nullptr;
+};
+
+class KerberosExchange final : public zookeeper::SaslExchange {
+ public:
+  explicit KerberosExchange(std::shared_ptr<const Acceptor> acceptor)
+      : acceptor_(std::move(acceptor)), gss_(acceptor_->gss) {}
+  KerberosExchange(const KerberosExchange&) = delete;
+  KerberosExchange& operator=(const KerberosExchange&) = delete;
+  ~KerberosExchange() override { gss_.delete_sec_context(&minor_, &context_, nullptr); }
+
+  absl::StatusOr<SaslStep> Step(std::string_view token) override {
+    const Gssapi::Buffer input{token.size(), token.data()};
+    if (!is_established_) return Accept(input);
+    return has_offered_ ? Finish(input) : Offer();
+  }
+
+ private:
+  static constexpr char kNoSecurityLayer = 1;
+
+  absl::StatusOr<SaslStep> Accept(const Gssapi::Buffer& input) {
+    Gssapi::Buffer output;
+    const Gssapi::Code major = gss_.accept_sec_context(&minor_, &context_, acceptor_->credentials, &input, nullptr,
+                                                       nullptr, nullptr, &output, nullptr, nullptr, nullptr);
+    std::string reply = acceptor_->Take(output);
+    is_established_ = major == Gssapi::kComplete;
+    if (!is_established_ && major != Gssapi::kContinueNeeded)
+      return acceptor_->ErrorOf("accept the client's ticket", major, minor_);
+    if (is_established_ && reply.empty()) return Offer();
+    return SaslStep{std::move(reply)};
+  }
+
+  // The offer is a mask of security layers, and three bytes for the size of their buffer.
+  absl::StatusOr<SaslStep> Offer() {
+    has_offered_ = true;
+    constexpr char kOffer[] = {kNoSecurityLayer, 0, 0, 0};
+    const Gssapi::Buffer input{sizeof kOffer, kOffer};
+    Gssapi::Buffer output;
+    const Gssapi::Code major = gss_.wrap(&minor_, context_, 0, 0, &input, nullptr, &output);
+    if (major != Gssapi::kComplete) return acceptor_->ErrorOf("sign the server's offer", major, minor_);
+    return SaslStep{acceptor_->Take(output)};
+  }
+
+  absl::StatusOr<SaslStep> Finish(const Gssapi::Buffer& input) {
+    Gssapi::Buffer output;
+    Gssapi::Code major = gss_.unwrap(&minor_, context_, &input, &output, nullptr, nullptr);
+    const std::string choice = acceptor_->Take(output);
+    if (major != Gssapi::kComplete) return acceptor_->ErrorOf("verify the client's last token", major, minor_);
+    if (choice.size() < 4 || choice[0] != kNoSecurityLayer) {
+      return absl::UnauthenticatedError("the client asked for a SASL security layer; use TLS instead");
+    }
+    Gssapi::Handle client = nullptr;
+    Gssapi::Handle service = nullptr;
+    uint32_t flags = 0;
+    major = gss_.inquire_context(&minor_, context_, &client, &service, nullptr, nullptr, &flags, nullptr, nullptr);
+    if (major != Gssapi::kComplete) return acceptor_->ErrorOf("name the client", major, minor_);
+    std::string user = Shorten(acceptor_->TakeName(client), acceptor_->TakeName(service));
+    if (user.empty() || (flags & Gssapi::kAnonymousFlag) != 0)
+      return absl::UnauthenticatedError("the client's Kerberos ticket is anonymous");
+    return SaslStep{.user = std::move(user)};
+  }
+
+  // A principal of another realm keeps its whole name, so that it cannot pass for a local one.
+  std::string Shorten(const std::string& client, const std::string& service) const {
+    const size_t at = client.find('@');
+    if (at == std::string::npos || !service.ends_with(client.substr(at))) return client;
+    const KerberosOptions& options = acceptor_->options;
+    return client.substr(0, options.removes_host ? std::min(at, client.find('/')) : at) +
+           (options.removes_realm ? "" : client.substr(at));
+  }
+
+  const std::shared_ptr<const Acceptor> acceptor_;
+  const Gssapi& gss_;
+  Gssapi::Handle context_ = nullptr;
+  Gssapi::Code minor_ = 0;
+  bool is_established_ = false;
+  bool has_offered_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::function<std::shared_ptr<zookeeper::SaslExchange>()>> OpenKerberos(const KerberosOptions& options) {
+  const absl::StatusOr<Gssapi> gss = LoadGssapi();
+  if (!gss.ok()) return gss.status();
+  const auto acceptor = std::make_shared<Acceptor>(*gss, options);
+  Gssapi::Code minor = 0;
+  Gssapi::Handle name = nullptr;
+  if (!options.principal.empty() && options.principal != "*") {
+    const Gssapi::Buffer text{options.principal.size(), options.principal.data()};
+    const Gssapi::Code major = gss->import_name(&minor, &text, nullptr, &name);
+    if (major != Gssapi::kComplete) return acceptor->ErrorOf("parse the principal", major, minor);
+  }
+  const Gssapi::StoreEntry keytab{"keytab", options.keytab.c_str()};
+  const Gssapi::Store store{1, &keytab};
+  const Gssapi::Code major =
+      gss->acquire_cred_from(&minor, name, 0, nullptr, Gssapi::kAcceptOnly, options.keytab.empty() ? nullptr : &store,
+                             &acceptor->credentials, nullptr, nullptr);
+  const absl::Status status = major == Gssapi::kComplete
+                                  ? absl::OkStatus()
+                                  : acceptor->ErrorOf("use the options keyTab and principal", major, minor);
+  gss->release_name(&minor, &name);
+  if (!status.ok()) return status;
+  return [acceptor] { return std::make_shared<KerberosExchange>(acceptor); };
+}
+
+}  // namespace lockstep::runtime

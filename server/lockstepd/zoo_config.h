@@ -1,0 +1,16 @@
+// Translates ZooKeeper's configuration file, zoo.cfg, into flags of lockstepd.
+#ifndef LOCKSTEP_SERVER_LOCKSTEPD_ZOO_CONFIG_H_
+#define LOCKSTEP_SERVER_LOCKSTEPD_ZOO_CONFIG_H_
+
+#include <string>
+#include <string_view>
+
+namespace lockstep::runtime {
+
+// Returns one line for each flag, quoted for a shell, and a comment line for each setting that has no flag. It omits
+// the values of the latter, because they may be passwords.
+std::string TranslateZooConfig(std::string_view text);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_LOCKSTEPD_ZOO_CONFIG_H_
