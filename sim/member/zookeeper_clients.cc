@@ -12,6 +12,7 @@
 #include "core/check.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
+#include "server/member/zookeeper_port.h"
 #include "sim/member/process.h"
 #include "sim/zookeeper/ledger.h"
 #include "sim/zookeeper/lock_client.h"
@@ -33,9 +34,10 @@ class ZooKeeperClients::Parts {
             .options = context.tuning.zookeeper,
             .drift_ppm_max = context.tuning.drift_ppm_max,
             .first_goal = kOwnGoalNames.size(),
-            .pick_target = [this](const zk::Ledger* ledger) { return PickTarget(ledger); }},
+            .pick_target = [this](const zk::Ledger* ledger) { return PickTarget(ledger); },
+            .stamp_of = [this](uint32_t server) { return StampOf(fleet_[server]); }},
         generator_(zk_),
-        visitors_(zk_),
+        visitors_(zk_, generator_),
         visit_timer_(context.tasks),
         check_timer_(context.tasks) {}
 
@@ -64,6 +66,7 @@ class ZooKeeperClients::Parts {
     return {host.number(), ZooKeeperAddress(host.number(), *host.cluster()), &LedgerOf(*host.cluster())};
   }
   std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
+  static zk::PortStamp StampOf(const Host& host);
   void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
   void Visit();
   void ResumeInherited();
@@ -116,6 +119,15 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
   return TargetOf(*host);
 }
 
+zk::PortStamp ZooKeeperClients::Parts::StampOf(const Host& host) {
+  if (!HasPort(host) || host.process()->is_dead()) return std::nullopt;
+  const runtime::ZooKeeperPort* const port = host.server()->daemon()->zookeeper();
+  if (port == nullptr) return std::nullopt;
+  const zookeeper::ServerStatistics statistics = port->statistics();
+  if (statistics.is_shut_down) return std::nullopt;
+  return std::pair(host.process()->id(), statistics.connections_dropped);
+}
+
 void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
   // This check skips some hosts. A process that the simulator has killed keeps running until its current task ends,
   // but what it applies has no effect. A member that is expected to refuse to start does not have the cluster's
@@ -158,6 +170,7 @@ void ZooKeeperClients::Parts::Visit() {
   visit_timer_.Set(world_.choices.Between(100'000, 1'500'000), [this] {
     Visit();
     visitors_.Visit(clients_[world_.choices.Below(clients_.size())].session());
+    visitors_.VisitAsGuest();
   });
 }
 

@@ -50,6 +50,22 @@ void Connection::SendBadFrame(int32_t xid, std::string bytes, bool is_fatal) {
   callbacks_of_requests_.emplace_back();
 }
 
+void Connection::LogIn(const Login& login) {
+  znodes::Request auth{{.op = znodes::OpCode::kAuth, .data = login.credential}};
+  auth.scheme = "digest";
+  Send(auth, nullptr);
+}
+
+void Connection::LogInIfRequired() {
+  if (!context_.options.required_schemes.empty()) LogIn(kBob);
+}
+
+void Connection::HalfClose() {
+  Log("half-closes");
+  socket_.EndOutput();
+  judge_.OnHalfClose();
+}
+
 void Connection::Close() {
   if (std::exchange(is_closed_, true)) return;
   Log(socket_.is_open() ? "closes" : "is disconnected");
@@ -59,6 +75,7 @@ void Connection::Close() {
 
 void Connection::OnSocketChanged() {
   if (!socket_.is_open()) {
+    if (socket_.was_closed_by_peer()) judge_.OnClosedByServer();
     Close();
     if (callbacks_.closed != nullptr) callbacks_.closed();
     return;

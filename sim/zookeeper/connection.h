@@ -33,6 +33,11 @@ class Connection {
   // Send and SendBadFrame require is_established(). `done` may be null.
   void Send(const znodes::Request& request, Done done);
   void SendBadFrame(int32_t xid, std::string bytes, bool is_fatal);
+  // Closes the sending half. Nothing may be sent afterwards.
+  void HalfClose();
+  void LogIn(const Login& login);
+  // Logs in if the members serve no anonymous clients.
+  void LogInIfRequired();
   void Close();
 
   bool is_open() const { return socket_.is_open(); }

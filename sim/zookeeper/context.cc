@@ -20,6 +20,10 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   if (choices.Below(3) == 2) options.requests_in_flight_max = 1 + choices.Below(8);
   if (choices.Below(4) != 3) options.four_letter_words = {"*"};
   options.super_digest = kSuper.identity;
+  if (choices.Below(4) != 3) options.sasl_passwords.emplace(kCarol.identity, kCarol.credential);
+  if (choices.Below(4) == 3) options.required_schemes = {"digest", "sasl"};
+  options.skips_acls = choices.Below(12) == 11;
+  options.allows_read_only = choices.Below(8) != 7;
   return options;
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "runtime/clock.h"
 #include "runtime/memory/memory_network.h"
@@ -29,6 +30,7 @@ struct Login {
 inline constexpr Login kAlice{"alice:a", "alice:AIueg8ag5ALfqeEyKdLnva1Wvi0="};
 inline constexpr Login kBob{"bob:b", "bob:LcrmCNs/wfVD+i5a5yaz89GyjIM="};
 inline constexpr Login kSuper{"super:s", "super:BDYfsKZtexvW+zRgsJ2N0pMNlLY="};
+inline constexpr Login kCarol{"c", "carol"};  // This is a SASL user and her password.
 
 // Draws the options of all servers of a run. The timeouts and limits are small, so that a short run reaches them.
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
@@ -39,6 +41,10 @@ struct Target {
   std::string address;
   Ledger* ledger = nullptr;  // Points to the recorded znode history of the member's cluster.
 };
+
+// A PortStamp changes whenever a member has a reason of its own to close a connection. It holds the member's process,
+// and the number of connections that it has dropped with a report. It is empty if the member is down or stopping.
+using PortStamp = std::optional<std::pair<uint64_t, int64_t>>;
 
 struct Context {
   void Reach(Goal goal) { ++world.counters.service[first_goal + static_cast<size_t>(goal)]; }
@@ -65,6 +71,7 @@ struct Context {
   const size_t first_goal;
   // Returns the ZooKeeper port of a random member of the cluster of `ledger`, or of any cluster if `ledger` is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
+  const std::function<PortStamp(uint32_t server)> stamp_of;
   uint32_t addresses = 0;
 };
 

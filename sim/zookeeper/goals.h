@@ -47,6 +47,10 @@ enum class Goal : uint8_t {
   kSnapshotInstalled,
   kZnodesInherited,
   kInheritedSessionRefused,
+  kSaslLogin,
+  kLoginRequired,
+  kReadOnlyServed,
+  kHalfCloseAnswered,
   kRecovered,
 };
 
@@ -89,6 +93,10 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "zk: snapshot installed",
     "zk: znodes inherited",
     "zk: old session refused",
+    "zk: SASL login",
+    "zk: login required",
+    "zk: read-only mode",
+    "zk: half-close answered",
     "zk: recovered",
 });
 static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kRecovered) + 1);

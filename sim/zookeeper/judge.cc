@@ -24,6 +24,10 @@ znodes::Request Decoded(OpCode op, std::string_view body) {
   return request;
 }
 
+constexpr znodes::Id kSkipsAcls{"super", "skipACL"};
+
+bool IsLogin(OpCode op) { return op == OpCode::kAuth || op == OpCode::kSasl; }
+
 bool IsSetWatches(OpCode op) { return op == OpCode::kSetWatches || op == OpCode::kSetWatches2; }
 
 bool IsSequentialCreate(const znodes::Request& request) {
@@ -49,7 +53,10 @@ Judge::Judge(Context& context, const Target& target, std::string address, Handsh
       handshake_(std::move(request)),
       opened_micros_(context.world.now),
       address_(std::move(address)),
-      zxid_(handshake_.last_zxid) {}
+      stamp_(context.stamp_of(server_)),
+      zxid_(handshake_.last_zxid) {
+  if (const Ledger::Session* const session = ledger_.FindSession(handshake_.session)) earlier_opens_ = session->opens;
+}
 
 void Judge::Fail(std::string property, const std::string& evidence) {
   context_.world.Fail(std::move(property), {server_, 0}, absl::StrCat("connection from ", address_, ": ", evidence));
@@ -57,8 +64,10 @@ void Judge::Fail(std::string property, const std::string& evidence) {
 
 // ---- Requests.
 
-void Judge::LogIn(std::string_view auth_body, std::vector<znodes::Id>& identities) {
-  const znodes::Request auth = Decoded(OpCode::kAuth, auth_body);
+void Judge::LogIn(OpCode op, std::string_view body, std::vector<znodes::Id>& identities) {
+  const znodes::Request auth = Decoded(op, body);
+  // A wrong SASL password is sent as a bad frame, so every answer to a challenge that comes here is right.
+  if (op == OpCode::kSasl && auth.data != "") return identities.push_back({"sasl", kCarol.identity});
   for (const Login& login : {kAlice, kBob, kSuper}) {
     const znodes::Id identity{"digest", login.identity};
     if (auth.data != login.credential || std::ranges::count(identities, identity) != 0) continue;
@@ -68,9 +77,10 @@ void Judge::LogIn(std::string_view auth_body, std::vector<znodes::Id>& identitie
 }
 
 void Judge::OnRequest(int32_t xid, OpCode op, std::string body) {
-  if (op == OpCode::kAuth) LogIn(body, sent_identities_);
-  if (znodes::IsWrite(op)) stream_->sent.push_back({op, body, sent_identities_});
-  pending_.push_back({xid, op, std::move(body), context_.world.now, ledger_.zxid()});
+  if (IsLogin(op)) LogIn(op, body, sent_identities_);
+  if (znodes::IsWrite(op) && read_only_stream_ == nullptr) stream_->sent.push_back({op, body, sent_identities_});
+  pending_.push_back(
+      {xid, op, std::move(body), context_.world.now, ledger_.zxid(), /*is_fatal=*/false, context_.stamp_of(server_)});
 }
 
 void Judge::OnBadFrame(int32_t xid, bool is_fatal) { pending_.push_back({.xid = xid, .is_fatal = is_fatal}); }
@@ -84,6 +94,7 @@ void Judge::OnConnectResponse(const Handshake& response) {
     return Fail("SessionOrder", absl::StrCat("the client has seen zxid ", handshake_.last_zxid,
                                              ", and gets a response from a cluster at zxid ", ledger_.zxid()));
   }
+  if (response.is_read_only) return OnReadOnlyGranted();
   if (response.timeout_millis == 0 && response.session == 0) {
     const bool is_open = ledger_.tree().sessions().contains(handshake_.session);
     if (is_new || (is_open && session->password == handshake_.password)) {
@@ -107,15 +118,35 @@ void Judge::OnConnectResponse(const Handshake& response) {
   if (ledger_.IsInherited(response.session)) {
     return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(response.session), " survives its cluster"));
   }
-  stream_ = &ledger_.Establish(address_, response.session);
-  identities_ = sent_identities_ = {{"ip", stream_->address}};
+  Begin(ledger_.Establish(address_, response.session));
   // A member measures the timeout on its own clock, so a client must allow for the fastest clock of the run.
   timeout_micros_ = int64_t{response.timeout_millis} * 1000 * 1'000'000 / (1'000'000 + context_.drift_ppm_max);
   first_term_ = ledger_.term();
   Rely(opened_micros_);
 }
 
+void Judge::OnReadOnlyGranted() {
+  if (!handshake_.is_read_only || !context_.options.allows_read_only) {
+    return Fail("SessionIdentity", "the server grants read-only mode, which the client or the options do not allow");
+  }
+  const Ledger::Session* const session = ledger_.FindSession(handshake_.session);
+  if (handshake_.session != 0 && (session == nullptr || session->password != handshake_.password)) {
+    return Fail("SessionIdentity", "the server resumes a session in read-only mode without its password");
+  }
+  context_.Reach(Goal::kReadOnlyServed);
+  read_only_stream_ = std::make_shared<WriteStream>(WriteStream{handshake_.session, address_});
+  Begin(*read_only_stream_);
+}
+
+void Judge::Begin(WriteStream& stream) {
+  stream_ = &stream;
+  identities_ = {{"ip", stream.address}};
+  if (context_.options.skips_acls) identities_.push_back(kSkipsAcls);
+  sent_identities_ = identities_;
+}
+
 void Judge::Rely(int64_t sent_micros) {
+  if (read_only_stream_ != nullptr) return;
   // A member keeps its clients' sessions alive by renewing a lease through the Raft log, and learns of a renewal
   // only by applying the log. If it has applied nothing for a whole lease period, the session may be about to
   // expire, so the member must not answer.
@@ -163,6 +194,18 @@ void Judge::CheckEvents(const std::vector<Event>& expected, bool is_complete) {
   events_.clear();
 }
 
+// Neither a wrong password from another client nor a half-close is a reason to leave a request unanswered.
+void Judge::OnClosedByServer() {
+  if (stream_ == nullptr || read_only_stream_ != nullptr) return;
+  if (is_half_closed_ && pending_.empty()) return context_.Reach(Goal::kHalfCloseAnswered);
+  const bool may_have_ended =
+      context_.world.now >= safe_until_micros_ || !ledger_.tree().sessions().contains(stream_->session);
+  const bool has_moved = ledger_.FindSession(stream_->session)->opens > earlier_opens_ + 1;
+  if (may_have_ended || has_moved || !stamp_.has_value() || stamp_ != context_.stamp_of(server_)) return;
+  Fail("ConnectionKept", absl::StrCat("the member closes the connection of a live session without a reason, with ",
+                                      pending_.size(), " requests unanswered"));
+}
+
 void Judge::OnClosed() {
   // The watch events received since the last response are not checked if a setWatches or auth request is unanswered.
   // They depend on the zxid at which that request took effect, which is unknown.
@@ -189,13 +232,20 @@ void Judge::OnResponse(const Response& response) {
   pending_.pop_front();
   if (request.op == OpCode::kError) {
     is_after_bad_frame_ = request.is_fatal;
+    if (response.error == Error::kAuthRequired) context_.Reach(Goal::kLoginRequired);
     if (response.error == Error::kOk) Fail("BadFramesRefused", "the server reports success for a bad frame");
     return;
   }
   Rely(request.sent_micros);
-  if (request.op == OpCode::kAuth) {
-    LogIn(request.body, identities_);
-    return Compare(request, response, Error::kOk, "");
+  stamp_ = request.stamp;
+  if (IsLogin(request.op)) {
+    LogIn(request.op, request.body, identities_);
+    // The client itself checks the tokens of SASL.
+    return Compare(request, response, Error::kOk, request.op == OpCode::kSasl ? response.body : "");
+  }
+  if (read_only_stream_ != nullptr &&
+      (znodes::IsWrite(request.op) || request.op == OpCode::kSync || request.op == OpCode::kReconfig)) {
+    return Compare(request, response, Error::kNotReadOnly, "");
   }
   if (!CheckZxid(request, response)) return;
 
@@ -246,7 +296,7 @@ void Judge::CheckWrite(const Pending& request, const znodes::Request& write, con
   }
   Compare(request, response, applied.error, applied.body);
   if (applied.term > first_term_) context_.Reach(Goal::kElectionSurvived);
-  if (response.error == Error::kQuotaExceeded) context_.Reach(Goal::kNoSpace);
+  if (response.error == Error::kNoSpace) context_.Reach(Goal::kNoSpace);
   if (write.steps.size() > 1) {
     const bool has_failed = znodes::JuteReader(response.body).Int() == static_cast<int32_t>(OpCode::kError);
     context_.Reach(has_failed ? Goal::kMultiFailed : Goal::kMultiApplied);
@@ -264,8 +314,12 @@ Outcome Judge::Execute(const znodes::Request& request, const Model& tree) {
     case OpCode::kSync:
       body.String(request.path);
       break;
+    case OpCode::kReconfig:
+      outcome.error = Error::kReconfigDisabled;
+      break;
     case OpCode::kWhoAmI: {
       std::vector<znodes::Id> users = identities_;
+      std::erase(users, kSkipsAcls);
       for (znodes::Id& user : users) user.id = user.id.substr(0, user.id.find(':'));
       body.Ids(users);
       break;

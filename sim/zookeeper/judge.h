@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -28,12 +29,15 @@ class Judge {
   void OnRequest(int32_t xid, znodes::OpCode op, std::string body);
   // The server may answer a bad frame with an error, and must not answer anything after a fatal one.
   void OnBadFrame(int32_t xid, bool is_fatal);
+  void OnHalfClose() { is_half_closed_ = true; }
 
   // ---- What the client receives.
 
   void OnConnectResponse(const Handshake& response);
   void OnEvent(Event event);
   void OnResponse(const Response& response);
+  // Checks that the server had a reason to close the connection. OnClosed follows.
+  void OnClosedByServer();
   void OnClosed();
   void Fail(std::string property, const std::string& evidence);
 
@@ -51,11 +55,14 @@ class Judge {
     int64_t sent_micros = 0;
     znodes::Zxid committed_zxid = 0;  // Holds the cluster's newest zxid at the time when the request was sent.
     bool is_fatal = false;
+    PortStamp stamp;
   };
 
+  void OnReadOnlyGranted();
+  void Begin(WriteStream& stream);
   void Rely(int64_t sent_micros);
-  // Adds the identities that an auth request proves.
-  static void LogIn(std::string_view auth_body, std::vector<znodes::Id>& identities);
+  // Adds the identities that an auth or SASL request proves.
+  static void LogIn(znodes::OpCode op, std::string_view body, std::vector<znodes::Id>& identities);
   // Returns false if the response has a zxid that it must not have.
   bool CheckZxid(const Pending& request, const Response& response);
   // Returns the watch events that the connection must receive for zxids in (zxid(), `last`], and advances zxid().
@@ -75,6 +82,11 @@ class Judge {
   const int64_t opened_micros_;
   const std::string address_;
   WriteStream* stream_ = nullptr;  // A connect response that grants a session sets this.
+  // The ledger knows nothing of a read-only connection, so `stream_` then points to this stream, which stays empty.
+  std::shared_ptr<WriteStream> read_only_stream_;
+  PortStamp stamp_;  // Holds the member's stamp from when the last answered request was sent.
+  int64_t earlier_opens_ = 0;
+  bool is_half_closed_ = false;
   int64_t timeout_micros_ = 0;
   int64_t safe_until_micros_ = 0;
   Term first_term_ = 0;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/memory/memory_engine.h"
 #include "kvsm/znodes/jute.h"
@@ -193,9 +194,10 @@ void Ledger::OnOpen(znodes::OwnerId /*owner*/, const znodes::Open& open, int64_t
   if (context_.is_observed()) {
     context_.Log(0, absl::StrCat("zk log: session ", absl::Hex(open.session), " gets epoch ", epoch));
   }
+  if (!open.is_new && epoch != 0) ++sessions_[open.session].opens;
   // The connection's Judge checks the outcome of resuming a session.
   if (!open.is_new || epoch == 0) return;
-  if (!sessions_.try_emplace(open.session, Session{.password = TextOf(open.password)}).second) {
+  if (!sessions_.try_emplace(open.session, Session{.password = TextOf(open.password), .opens = 1}).second) {
     return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(open.session), " is created again"));
   }
   AddVersion(machine_->znodes()->zxid(), [&open](Model& model, const Moment& moment) {
@@ -234,8 +236,15 @@ void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::s
 
   znodes::Request request;
   LOCKSTEP_CHECK(znodes::DecodeRequest(sent.op, sent.body, request) == znodes::Error::kOk);
+  // A member with SASL users serves only once sasl ACLs are allowed. Another member may not have learned of that yet.
+  const bool is_marked = std::ranges::count(znodes::JuteReader(write.identities).Ids(), znodes::kSaslAllowed) > 0;
+  if (is_marked && machine_->cluster_version() < kvsm::kClusterVersionSasl) {
+    return Fail("ClusterVersion", "a write may set a sasl ACL, which the cluster version does not allow");
+  }
+  std::vector<znodes::Id> identities = sent.identities;
+  if (is_marked || context_.options.has_sasl()) identities.push_back(znodes::kSaslAllowed);
   AddVersion(new_zxid, [&](Model& model, const Moment& moment) {
-    znodes::model::Outcome outcome = model.Write(write.session, sent.identities, request, moment);
+    znodes::model::Outcome outcome = model.Write(write.session, identities, request, moment);
     stream->applied.push_back({new_zxid, term_, outcome.error, std::move(outcome.body)});
     return std::move(outcome.events);
   });

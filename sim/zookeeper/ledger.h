@@ -58,6 +58,7 @@ class Ledger final : private znodes::Observer {
     const WriteStream* newest_stream = nullptr;
     int64_t relied_on_until_micros = 0;
     std::optional<int64_t> expired_micros;
+    int64_t opens = 0;  // Counts the connections that have opened or resumed the session.
   };
 
   // `context` outlives the ledger.

@@ -62,6 +62,8 @@ void RandomClient::Act() {
     session_.Close();
   } else if (is_due() || is_due()) {
     LeaveSoon();
+  } else if (is_due()) {
+    session_.HalfClose();
   }
 }
 

@@ -11,9 +11,11 @@
 namespace lockstep::sim::zk {
 namespace {
 
+using znodes::AddWatchMode;
 using znodes::CreateMode;
 using znodes::OpCode;
 using znodes::Operation;
+using znodes::WatcherType;
 
 constexpr znodes::Id kAnyone{"world", "anyone"};
 // These are the relative frequencies of the cases in Draw.
@@ -53,7 +55,8 @@ znodes::Request RequestGenerator::Draw(const znodes::model::Model& tree) {
     case 6:
       return {{.op = OpCode::kSetAcl, .path = DrawPath(), .acl = DrawAcl(), .version = DrawVersion()}};
     default:
-      return {{.op = context_.Pick({OpCode::kPing, OpCode::kWhoAmI})}};
+      if (context_.OneIn(4)) return {{.op = OpCode::kCheck, .path = DrawPath(), .version = DrawVersion()}};
+      return {{.op = context_.Pick({OpCode::kPing, OpCode::kWhoAmI, OpCode::kReconfig})}};
   }
 }
 
@@ -120,7 +123,11 @@ Operation RequestGenerator::DrawRead() {
 Operation RequestGenerator::DrawWatchChange() {
   const OpCode op = context_.Pick(
       {OpCode::kAddWatch, OpCode::kRemoveWatches, OpCode::kAddWatch, OpCode::kRemoveWatches, OpCode::kCheckWatches});
-  const auto mode = static_cast<int32_t>(op == OpCode::kAddWatch ? choices_.Below(2) : 1 + choices_.Below(5));
+  const auto mode =
+      op == OpCode::kAddWatch
+          ? static_cast<int32_t>(context_.Pick({AddWatchMode::kPersistent, AddWatchMode::kPersistentRecursive}))
+          : static_cast<int32_t>(context_.Pick({WatcherType::kChildren, WatcherType::kData, WatcherType::kAny,
+                                                WatcherType::kPersistent, WatcherType::kPersistentRecursive}));
   return {.op = op, .path = context_.Pick({"/a", "/a", "/b", "/a/x", "/"}), .mode = mode};
 }
 
@@ -157,10 +164,13 @@ std::vector<znodes::Acl> RequestGenerator::DrawAcl() {
   for (uint64_t count = 1 + choices_.Below(3); count > 0; --count) {
     const int32_t permissions =
         context_.OneIn(2) ? static_cast<int32_t>(choices_.Below(znodes::kPermitAll)) : znodes::kPermitAll;
-    acl.push_back(
-        {permissions,
-         context_.Pick<znodes::Id>(
-             {kAnyone, {"digest", kAlice.identity}, {"digest", kBob.identity}, {"auth", ""}, {"ip", "0.1.0.0/16"}})});
+    acl.push_back({permissions, context_.Pick<znodes::Id>({kAnyone,
+                                                           {"digest", kAlice.identity},
+                                                           {"digest", kBob.identity},
+                                                           {"auth", ""},
+                                                           {"ip", "0.1.0.0/16"},
+                                                           {"sasl", kCarol.identity},
+                                                           {"x509", "CN=dave"}})});
   }
   return acl;
 }

@@ -76,7 +76,8 @@ void Session::OnAnswered(const Target& target, const Handshake& response) {
   server_ = target.server;
   safe_until_micros_ = connection_->judge().safe_until_micros();
   sent_micros_ = world_.now;
-  for (const Login& login : logins_) SendLogin(login);
+  connection_->LogInIfRequired();
+  for (const Login& login : logins_) connection_->LogIn(login);
   has_restored_watches_ = watches_.empty();
   if (!has_restored_watches_) {
     Send(watches_.ToRequest(handshake_.last_zxid), [this](const Response&) { has_restored_watches_ = true; });
@@ -106,15 +107,14 @@ void Session::Send(const znodes::Request& request, Connection::Done done) {
   connection_->Send(request, std::move(done));
 }
 
-void Session::SendLogin(const Login& login) {
-  znodes::Request auth{{.op = znodes::OpCode::kAuth, .data = login.credential}};
-  auth.scheme = "digest";
-  Send(auth, nullptr);
+void Session::HalfClose() {
+  is_closing_ = true;
+  connection_->HalfClose();
 }
 
 void Session::LogIn(const Login& login) {
   if (std::ranges::count(logins_, login.identity, &Login::identity) == 0) logins_.push_back(login);
-  SendLogin(login);
+  connection_->LogIn(login);
 }
 
 void Session::Close() {

@@ -34,6 +34,8 @@ class Session {
   // Sends closeSession. Nothing more is sent on this connection.
   void Close();
 
+  // Closes the sending half of the connection. The session is resumed once the server has closed the other half.
+  void HalfClose();
   // Drops the connection, and resumes the session on a random member.
   void Reconnect();
   // Sends nothing for the given time, as a client does during a long pause.
@@ -56,7 +58,6 @@ class Session {
   void Tick();
   void Connect();
   void OnAnswered(const Target& target, const Handshake& response);
-  void SendLogin(const Login& login);
   // Closes the connection, and saves the state that is needed to resume the session on the next connection.
   void Disconnect();
   void Forget();

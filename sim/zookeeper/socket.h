@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/buffer_budget.h"
 #include "runtime/memory/memory_network.h"
 #include "sim/zookeeper/context.h"
 
@@ -27,6 +28,13 @@ class Socket final : private runtime::ConnectionHandler {
 
   // Requires: is_open().
   void Write(std::string bytes) { connection_->Write({runtime::SharedBytes(std::move(bytes))}); }
+  // Closes the sending half, after the first bytes. Requires: is_open().
+  void EndOutput() {
+    has_output_ended_ = true;
+    if (first_bytes_.empty()) dynamic_cast<runtime::HalfClosable&>(*connection_).EndOutput();
+  }
+  // Returns true if the other side has closed the connection, and false if it is open or the network has broken it.
+  bool was_closed_by_peer() const { return was_closed_by_peer_; }
   void Close() { connection_.reset(); }
 
   bool is_open() const { return connection_ != nullptr; }
@@ -34,14 +42,18 @@ class Socket final : private runtime::ConnectionHandler {
   std::string& input() { return input_; }
 
  private:
-  void OnConnected() override { Write(std::move(first_bytes_)); }
+  void OnConnected() override {
+    Write(std::exchange(first_bytes_, {}));
+    if (has_output_ended_) EndOutput();
+  }
   std::span<char> SpaceForBytes() override { return space_; }
   void OnBytes(size_t count) override {
     input_.append(space_.data(), count);
     changed_();
   }
   void OnProgress() override {}
-  void OnClosed(const absl::Status& /*why*/) override {
+  void OnClosed(const absl::Status& why) override {
+    was_closed_by_peer_ = why.message() == "the other side closed the connection";
     Close();
     changed_();
   }
@@ -51,6 +63,8 @@ class Socket final : private runtime::ConnectionHandler {
   const std::function<void()> changed_;
   std::array<char, 2048> space_;
   std::string input_;
+  bool has_output_ended_ = false;
+  bool was_closed_by_peer_ = false;
   std::unique_ptr<runtime::Connection> connection_;
 };
 

@@ -38,6 +38,7 @@ void Visitors::Visit(const Session& other) {
   if (kind == 2 && other.id() != 0) {
     Handshake request = other.handshake();
     request.password[context_.world.choices.Below(request.password.size())] ^= 1;
+    request.is_read_only = request.has_read_only_flag && context_.OneIn(2);
     Connect(*target, request, nullptr, nullptr);
   } else if (kind == 3) {
     Connect(*target, {.last_zxid = target->ledger->zxid() + 1'000'000}, nullptr,
@@ -45,6 +46,7 @@ void Visitors::Visit(const Session& other) {
   } else {
     const auto was_sent = std::make_shared<bool>(false);
     const auto send = [this, was_sent](Connection& connection) {
+      connection.LogInIfRequired();
       SendBadFrame(connection);
       *was_sent = true;
     };
@@ -52,6 +54,52 @@ void Visitors::Visit(const Session& other) {
       if (*was_sent) context_.Reach(Goal::kBadFrameRefused);
     });
   }
+}
+
+void Visitors::VisitAsGuest() {
+  const std::optional<Target> target = context_.pick_target(nullptr);
+  if (!target.has_value()) return;
+  const auto established = [this, &ledger = *target->ledger](Connection& connection) {
+    if (context_.OneIn(2)) return LogInWithSasl(connection, ledger);
+    znodes::Request auth{{.op = OpCode::kAuth, .data = ""}};
+    auth.scheme = context_.Pick({"ip", "ip", "ip", "ip", "ip", "x509", "sasl"});
+    if (auth.scheme != "ip") return SendRefused(connection, auth);
+    connection.Send(auth, nullptr);
+    if (!context_.options.required_schemes.empty()) return SendRefused(connection, generator_.Draw(ledger.tree()));
+    SendAndHalfClose(connection, ledger);
+  };
+  Connect(*target, {.is_read_only = true}, established, nullptr);
+}
+
+void Visitors::LogInWithSasl(Connection& connection, const Ledger& ledger) {
+  const znodes::Request start{{.op = OpCode::kSasl, .data = ""}};
+  if (!context_.options.has_sasl()) return SendRefused(connection, start);
+  connection.Send(start, [this, &connection, &ledger](const Response& challenge) {
+    const std::string user(context_.OneIn(8) ? "nobody" : kCarol.identity);
+    const std::string password(context_.OneIn(4) ? "" : kCarol.credential);
+    const DigestAnswer answer = AnswerChallenge(znodes::JuteReader(challenge.body).String(), user, password);
+    const znodes::Request request{{.op = OpCode::kSasl, .data = answer.token}};
+    if (user != kCarol.identity || password != kCarol.credential) return SendRefused(connection, request);
+    connection.Send(request, [this, answer](const Response& response) {
+      if (znodes::JuteReader(response.body).String() == answer.confirmation) return context_.Reach(Goal::kSaslLogin);
+      context_.world.Fail("WellFormedResponses", kNoNode, "the server does not prove that it knows the SASL password");
+    });
+    SendAndHalfClose(connection, ledger);
+  });
+}
+
+void Visitors::SendAndHalfClose(Connection& connection, const Ledger& ledger) {
+  for (int count = context_.Pick({1, 3, 8}); count > 0; --count)
+    connection.Send(generator_.Draw(ledger.tree()), nullptr);
+  connection.HalfClose();
+}
+
+void Visitors::SendRefused(Connection& connection, const znodes::Request& request) {
+  std::string body;
+  znodes::EncodeRequest(request, body);
+  const int32_t xid = request.op == OpCode::kPing ? znodes::kPingXid : kBadXid;
+  connection.SendBadFrame(xid, RequestFrame(xid, request.op, body), /*is_fatal=*/true);
+  connection.Send({{.op = OpCode::kExists, .path = "/"}}, nullptr);
 }
 
 void Visitors::ResumeInherited(const Target& target, const Ledger& parent) {
@@ -92,8 +140,9 @@ void Visitors::SendBadFrame(Connection& connection) {
 }
 
 void Visitors::SendWord(const Target& target) {
-  const std::string word = context_.Pick({"ruok", "ruok", "srvr", "stat", "mntr", "conf", "cons", "crst", "dump",
-                                          "envi", "srst", "wchs", "wchc", "wchp", "isro", "dirs"});
+  const std::string word =
+      context_.Pick({"ruok", "ruok", "srvr", "stat", "mntr", "conf", "cons", "crst", "dump", "envi", "srst", "wchs",
+                     "wchc", "wchp", "isro", "dirs", "gtmk", "stmk", "hash"});
   const auto changed = [this, word, server = target.server, index = sockets_.size()] {
     Socket& socket = *sockets_[index];
     if (socket.is_open() || socket.input().empty()) return;
@@ -104,6 +153,7 @@ void Visitors::SendWord(const Target& target) {
     context_.world.Fail("WellFormedResponses", {server, 0}, absl::StrCat(word, " returns: ", socket.input()));
   };
   sockets_.push_back(std::make_unique<Socket>(context_, context_.NewAddress(kVisitorClient), target, word, changed));
+  if (context_.OneIn(2)) sockets_.back()->EndOutput();
 }
 
 void Visitors::Probe(const Target& target, std::function<void(bool)> done) {
@@ -111,6 +161,7 @@ void Visitors::Probe(const Target& target, std::function<void(bool)> done) {
     if (*callback != nullptr) std::exchange(*callback, nullptr)(is_served);
   };
   const auto established = [finish](Connection& connection) {
+    connection.LogInIfRequired();
     const auto mode = static_cast<int32_t>(znodes::CreateMode::kEphemeralSequential);
     connection.Send({{.op = OpCode::kCreate, .path = "/probe-", .acl = OpenAcl(), .mode = mode}}, nullptr);
     connection.Send({{.op = OpCode::kSync, .path = "/"}}, nullptr);

@@ -10,6 +10,7 @@
 
 #include "sim/zookeeper/connection.h"
 #include "sim/zookeeper/context.h"
+#include "sim/zookeeper/request_generator.h"
 #include "sim/zookeeper/session.h"
 #include "sim/zookeeper/socket.h"
 
@@ -17,12 +18,14 @@ namespace lockstep::sim::zk {
 
 class Visitors {
  public:
-  // `context` outlives this object.
-  explicit Visitors(Context& context) : context_(context) {}
+  // The arguments outlive this object.
+  Visitors(Context& context, RequestGenerator& generator) : context_(context), generator_(generator) {}
 
   // Starts one short-lived client of a random kind, such as one that sends a bad frame. The client may try to
   // resume the session `other` with a wrong password.
   void Visit(const Session& other);
+  // Starts a client that accepts read-only mode. It may log in with SASL, sends a few requests, and half-closes.
+  void VisitAsGuest();
   // Tries to resume a session that the target's cluster has inherited from `parent`, with the password that it had
   // there.
   void ResumeInherited(const Target& target, const Ledger& parent);
@@ -33,9 +36,14 @@ class Visitors {
   Connection& Connect(const Target& target, const Handshake& request, std::function<void(Connection&)> established,
                       std::function<void()> closed);
   void SendBadFrame(Connection& connection);
+  void LogInWithSasl(Connection& connection, const Ledger& ledger);
+  void SendAndHalfClose(Connection& connection, const Ledger& ledger);
+  // Sends a request that the server must refuse, and then a read that it must not answer.
+  static void SendRefused(Connection& connection, const znodes::Request& request);
   void SendWord(const Target& target);
 
   Context& context_;
+  RequestGenerator& generator_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<std::unique_ptr<Socket>> sockets_;
 };

@@ -18,6 +18,7 @@ struct Handshake {
   znodes::SessionId session = 0;
   std::string password = std::string(sizeof(znodes::Password), '\0');
   bool has_read_only_flag = true;  // Old clients omit this last byte.
+  bool is_read_only = false;       // A request accepts read-only mode, and a response grants it.
 };
 
 struct Response {
@@ -35,6 +36,13 @@ struct Event {
 
 std::string ConnectFrame(const Handshake& request);
 std::string RequestFrame(int32_t xid, znodes::OpCode op, std::string_view body);
+
+// DigestAnswer holds a client's answer to a DIGEST-MD5 challenge, and the token with which the server must accept it.
+struct DigestAnswer {
+  std::string token;
+  std::string confirmation;
+};
+DigestAnswer AnswerChallenge(std::string_view challenge, const std::string& user, const std::string& password);
 
 // Removes the first frame from `input`, and returns it without its length. Returns nothing if it is incomplete.
 std::optional<std::string> TakeFrame(std::string& input);
