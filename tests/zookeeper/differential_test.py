@@ -170,6 +170,9 @@ def test_four_letter_word(systems, word):
     if word in ("mntr", "conf", "envi", "dump"):
         # Lockstep omits the lines about ZooKeeper's internals. A standalone ZooKeeper does not list global sessions.
         own = {"lockstep.version=N\n", "Global Sessions(N):\n", "HEX\tNms\n", "clientPortAddress=\n"}
+        # Nor has it the lines about an ensemble, which migration_test.py compares.
+        prefixes = ("zk_lockstep_", "zk_followers", *ensemble.QUORUM_METRICS)
+        own |= {line for line in ours if line.startswith(prefixes)}
         assert ours & theirs and ours - theirs <= own
     else:
         assert ours == theirs

@@ -23,6 +23,9 @@ SUPER_LOGIN = "super:test"
 JARS = Path("/usr/share/java")
 # These options minimize the CPU time of a short-lived JVM.
 JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
+# The leader of an ensemble has these lines in `mntr`, and a standalone server does not.
+QUORUM_METRICS = ("zk_quorum_size", "zk_peer_state", "zk_learners", "zk_synced_followers", "zk_synced_observers",
+                  "zk_synced_non_voting_followers", "zk_pending_syncs")
 
 # kazoo would otherwise print a warning for every attempt to reconnect.
 logging.getLogger("kazoo").addHandler(logging.NullHandler())

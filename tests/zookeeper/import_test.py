@@ -58,6 +58,22 @@ class ImportTest(unittest.TestCase):
                                            password=bytes.fromhex(password)) as resumed:
                     self.assertEqual(resumed.handshake.session, 0)
 
+    def test_a_dry_run_reports_what_the_import_reports(self):
+        with ensemble.lockstep(["memory"], start=False) as cluster:
+            member, config = cluster.members[0], cluster.directory / "zoo.cfg"
+            config.write_text("clientPort=2181\nforceSync=no\n")
+            flags = ["--zookeeper-digest-algorithm=SHA-256", "--zookeeper-max-session-timeout=5s",
+                     "--quota-backend-bytes=1000"]
+            for dry_run in ["--dry-run"], []:
+                self.assertFalse(member.data.exists())
+                status, output = restore(member, DATA / "standalone/data", f"--zookeeper-config={config}", *flags,
+                                         *dry_run)
+                self.assertEqual(status, 0, output)
+                self.assertNotIn("has no effect", output)
+                for text in [*(flag.split("=")[0] + " " for flag in flags), "set --zookeeper-jaas-file",
+                             "--zookeeper-client-port=2181\n", "# forceSync has no flag"]:
+                    self.assertIn(text, output)
+
     def test_mistakes_and_damage_leave_no_directory(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:
             member = cluster.members[0]

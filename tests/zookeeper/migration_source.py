@@ -31,7 +31,7 @@ class Server:
             lines += [f"dataLogDir={home}/log", "reconfigEnabled=true", *ensemble]
         (home / "zoo.cfg").write_text("\n".join(lines) + "\n")
 
-    def start(self, *java_options):
+    def start(self, *java_options, environment=None):
         command = ["java", *JVM_OPTIONS, "-Dfile.encoding=UTF-8",
                    "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.preAllocSize=8", "-Dzookeeper.snapCount=150",
                    "-Dzookeeper.forceSync=no", "-Dznode.container.checkIntervalMs=300",
@@ -40,7 +40,7 @@ class Server:
                    *java_options, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-simple.jar",
                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.home / "zoo.cfg")]
         with open(self.home / "output", "ab") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=output)
+            self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment)
 
     def wait(self):
         wait_until(f"ZooKeeper serves {self.address}", lambda: is_serving(self.address))

@@ -9,7 +9,12 @@ import ensemble
 import migration_source as source
 from ensemble import DEADLINE_SECONDS, open_session, wait_until
 from import_test import restore
-from wire import EPHEMERAL, Op
+from wire import EPHEMERAL, Op, four_letter_word
+
+
+def quorum_metrics(address):
+    return {line for line in four_letter_word(address, "mntr").splitlines()
+            if line.split("\t")[0] in ensemble.QUORUM_METRICS}
 
 
 def test_nodes_and_sessions_survive_a_migration():
@@ -18,7 +23,7 @@ def test_nodes_and_sessions_survive_a_migration():
         servers, _ = source.make_ensemble(cluster.directory, cluster.addresses, cluster.next_port)
         for server in servers:
             stack.callback(server.kill)
-            server.start()
+            server.start("-Dzookeeper.4lw.commands.whitelist=*")
         for server in servers:
             server.wait()
         client = source.connect(cluster.addresses)
@@ -36,6 +41,7 @@ def test_nodes_and_sessions_survive_a_migration():
             with open_session(address) as connection:
                 connection.call(Op.SYNC, "/")
         served = source.dump(client)
+        metrics = quorum_metrics(next(filter(source.Server.is_leader, servers)).address)
 
         # Each Lockstep member imports the files of the ZooKeeper server that it replaces. Their snapshots differ.
         for server in sorted(servers, key=source.Server.is_leader):
@@ -47,6 +53,7 @@ def test_nodes_and_sessions_survive_a_migration():
         cluster.start_all()
 
         wait_until("the client has reconnected", lambda: client.connected)
+        wait_until(f"mntr has {metrics}", lambda: quorum_metrics(cluster.address(cluster.leader())) == metrics)
         assert client.client_id == session and KazooState.LOST not in states
         assert source.dump(client) == served
         for member in cluster.members:

@@ -12,8 +12,8 @@ from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 KAZOO_MODULES = "barrier cache client connection counter election lease lock partitioner party queue watchers".split()
-# These kazoo test classes are skipped. The first two use no server. The other two need reconfig and read-only mode,
-# which Lockstep does not offer.
+# These kazoo test classes are skipped. The first two use no server. The third needs reconfig, which Lockstep refuses.
+# The last fails against ZooKeeper too; operation_test.py covers read-only mode.
 KAZOO_SELECTION = "not (TestClientConstructor or TestSessionCallbacks or TestReconfig or TestReadOnlyMode)"
 
 # These are the arguments of pytest for each suite.
@@ -21,6 +21,8 @@ SUITES = {
     "differential": [f"{HERE}/differential_test.py", "--capture=no"],
     "faults": [f"{HERE}/faults_test.py"],
     "migration": [f"{HERE}/migration_test.py"],
+    "recovery": [f"{HERE}/import_differential_test.py", "--capture=no"],
+    "sasl": [f"{HERE}/sasl_test.py"],
     "kazoo": ["-p", "kazoo_plugin", "-k", KAZOO_SELECTION, "--pyargs",
               *(f"kazoo.tests.test_{name}" for name in KAZOO_MODULES)],
     "tooz": ["-p", "tooz_plugin", "-k", "not bad_host", "--pyargs", "tooz.tests.test_coordination::TestAPI"],

@@ -27,6 +27,7 @@ WRITES = (*CREATES, Op.DELETE, Op.SET_DATA, Op.SET_ACL, Op.MULTI, Op.CLOSE)
 
 MARSHALLING_ERROR, UNIMPLEMENTED, BAD_ARGUMENTS = -5, -6, -8
 NO_NODE, NO_AUTH, BAD_VERSION, AUTH_FAILED, NO_WATCHER, RECONFIG_DISABLED = -101, -102, -103, -115, -121, -123
+NOT_READ_ONLY, AUTH_REQUIRED = -119, -124
 CREATED, DELETED, DATA_CHANGED, CHILDREN_CHANGED = 1, 2, 3, 4
 EPHEMERAL, SEQUENTIAL, CONTAINER, WITH_TTL = 1, 2, 4, 5
 ANY_WATCH = 3
@@ -260,7 +261,8 @@ class Connection:
             index = [pending for pending, _ in self._pending].index(xid)
             assert xid < 0 or all(pending < 0 for pending, _ in self._pending[:index]), f"xid {xid} is out of order"
             request = self._pending.pop(index)[1]
-            reply = Reply(request, zxid, error, None if error else reader.result(request.op))
+            has_body = not error or (request.op, error) == (Op.SASL, AUTH_FAILED)
+            reply = Reply(request, zxid, error, reader.result(request.op) if has_body else None)
             if error and request.op in (Op.MULTI, Op.MULTI_READ):
                 return reply  # ZooKeeper may append a partial result, which clients ignore.
         assert not reader.rest(), f"{reply} is followed by {reader.rest()!r}"

@@ -1,0 +1,130 @@
+"""Compares `$LOCKSTEPD restore` with ZooKeeper's own recovery, on the files of servers that crash under load.
+
+$SEED selects the requests and the faults, and $ROUNDS the length of the run.
+"""
+
+import collections
+import contextlib
+import os
+import random
+import re
+import shutil
+import signal
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import ensemble
+import migration_source as source
+from ensemble import JARS, JVM_OPTIONS, open_session
+from import_test import restore
+from wire import CONTAINER, EPHEMERAL, OPEN_ACL, SEQUENTIAL, WITH_TTL, Op, Request, four_letter_word
+
+HERE = Path(__file__).resolve().parent
+FINDINGS = ["but the log ends at", "The log lacks transaction", "snapshot is ignored", "record is incomplete"]
+
+
+def draw_write(draw, is_step=False):
+    path = "".join("/" + draw.choice("abcd") for _ in range(draw.randint(1, 3)))
+    data = draw.choice([None, b"", draw.randbytes(draw.randrange(2000))])
+    acl = draw.choice([OPEN_ACL, [*OPEN_ACL, (1, "ip", f"10.0.0.{draw.randrange(200)}")]])
+    kind = draw.randrange(9 if is_step else 15)
+    if kind < 3:
+        mode = EPHEMERAL | SEQUENTIAL if draw.randrange(20) == 0 else draw.choice([0, 0, 0, EPHEMERAL])
+        return Request(Op.CREATE, path, data=data, acl=acl, mode=mode)
+    if kind < 9:
+        return Request(draw.choice([Op.DELETE, Op.DELETE, Op.SET_DATA, Op.CHECK if is_step else Op.CREATE2]), path,
+                       data=data)
+    if kind == 9:
+        return Request(Op.SET_ACL, path, acl=acl)
+    if kind == 10:
+        op, mode = draw.choice([(Op.CREATE_CONTAINER, CONTAINER), (Op.CREATE_TTL, WITH_TTL)])
+        return Request(op, path, data=data, acl=acl, mode=mode, ttl=3_600_000)
+    return Request(Op.MULTI, steps=[draw_write(draw, True) for _ in range(draw.randint(1, 4))])
+
+
+def load(address, draw, count):
+    """Writes in a new session, which is either closed or left to expire."""
+    with open_session(address, timeout=4000) as connection:
+        for _ in range(count // 20):
+            connection.exchange(*(draw_write(draw) for _ in range(20)))
+        if draw.randrange(2):
+            connection.send(Request(Op.CLOSE))
+
+
+def copy_files(server, image):
+    """Copies the files that a kill would leave at this moment."""
+    server.process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, server.process.pid, os.WSTOPPED)
+    shutil.copytree(server.home, image, ignore=shutil.ignore_patterns("output"))
+    server.process.send_signal(signal.SIGCONT)
+    return image
+
+
+def collect_images(directory, draw, rounds):
+    slow_disk, images = directory / "slow_disk.so", []
+    subprocess.run(["gcc", "-Wall", "-Werror", "-shared", "-fPIC", HERE / "slow_disk.c", "-o", slow_disk], check=True)
+    with ensemble.lockstep(start=False) as unused, contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+        servers, _ = source.make_ensemble(directory, unused.addresses, unused.next_port)
+
+        def start(server):
+            if server is servers[0]:
+                server.start("-Dzookeeper.forceSync=yes", environment={**os.environ, "LD_PRELOAD": str(slow_disk)})
+            else:
+                server.start(f"-Dzookeeper.snapshot.compression.method={draw.choice(['', 'gz'])}")
+
+        for server in servers:
+            stack.callback(server.kill)
+            start(server)
+        for number in range(rounds):
+            for server in servers:
+                server.wait()
+            background = pool.submit(load, servers[1].address, random.Random(draw.random()), 1000)
+            load(servers[2].address, draw, draw.randrange(100, 600))
+            live = draw.choice(servers).home
+            status, output = restore(unused.members[0], live / "data", f"--zookeeper-data-log-dir={live}/log",
+                                     "--dry-run")
+            assert status == 0, output
+            images += [copy_files(server, directory / f"{number}-{server.home.name}") for server in servers]
+            if number % 2 and number + 1 < rounds:
+                (victim := draw.choice(servers)).kill()
+                start(victim)
+            background.result()
+    return images
+
+
+def serve_import(image):
+    """Returns the import's output, and the nodes and sessions that it serves before anything has expired."""
+    for _ in range(5):
+        with ensemble.lockstep(["memory"], {"zookeeper-skip-acl": "true"}, start=False) as cluster:
+            status, output = restore(cluster.members[0], image / "data", f"--zookeeper-data-log-dir={image}/log")
+            assert status == 0, output
+            cluster.start_all()
+            sessions = re.findall(r"0x\w+\t\d+ms", four_letter_word(cluster.addresses[0], "dump"))
+            with ensemble.kazoo(cluster.hosts()) as client, contextlib.suppress(source.KazooException):
+                nodes = source.dump(client)
+                # The new /zookeeper/config and this session have taken one zxid each.
+                if client.last_zxid % (1 << 32) <= 2:
+                    return output, nodes, sessions
+    raise AssertionError(f"{image}: sessions keep expiring before the tree has been read")
+
+
+def test_imports_equal_the_recovery_of_zookeeper(tmp_path):
+    images = collect_images(tmp_path, random.Random(int(os.environ.get("SEED", 1))), int(os.environ.get("ROUNDS", 8)))
+    # ZooKeeper's recovery may remove an empty log file, so it gets copies.
+    copies = [shutil.copytree(image, image.with_suffix(".copy")) for image in images]
+    subprocess.run(["java", *JVM_OPTIONS, "-Dzookeeper.extendedTypesEnabled=true", "-cp",
+                    f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar", HERE / "Recovery.java", *copies], check=True)
+    counts = collections.Counter()
+    for image, copy in zip(images, copies):
+        if not (copy / "recovered.txt").exists():
+            continue
+        theirs = sorted((copy / "recovered.txt").read_text(encoding="utf-8").splitlines())
+        output, nodes, sessions = serve_import(image)
+        assert nodes == [line for line in theirs if line.startswith("node")], f"{image}: {output}"
+        if "unknown sessions" in output:
+            sessions = [line for line in sessions if not line.endswith("\t40000ms")]
+        assert sorted(sessions) == [line for line in theirs if not line.startswith("node")], f"{image}: {output}"
+        counts.update(["compared", *(finding for finding in FINDINGS if finding in output)])
+    print(dict(counts))
+    assert counts["compared"] > len(images) / 2

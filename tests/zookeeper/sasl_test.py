@@ -1,0 +1,107 @@
+"""Logs in to $LOCKSTEPD with DIGEST-MD5, and with Kerberos tickets from Debian's KDC on loopback."""
+
+import os
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+from kazoo.exceptions import NoAuthError
+
+import ensemble
+from ensemble import DEADLINE_SECONDS, JARS, JVM_OPTIONS, wait_until
+
+HERE = Path(__file__).resolve().parent
+# The packages krb5-kdc and krb5-admin-server are unpacked below this directory.
+KDC = Path(os.environ.get("KDC", "/"))
+DIGEST = "org.apache.zookeeper.server.auth.DigestLoginModule required"
+KERBEROS = "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true"
+REFUSED = ["AuthFailed", "refused"]
+
+
+def serve(directory, module, **flags):
+    (directory / "server.conf").write_text(f"Server {{ {module}; }};", encoding="utf-8")
+    return ensemble.lockstep(flags={"zookeeper-jaas-file": f"{directory}/server.conf",
+                                    "zookeeper-enforce-auth-schemes": "sasl", **flags})
+
+
+def log_in(cluster, module, *properties):
+    jaas = cluster.directory / "client.conf"
+    jaas.write_text(f"Client {{ {module}; }};", encoding="utf-8")
+    command = ["java", *JVM_OPTIONS, f"-Djava.security.auth.login.config={jaas}", *properties,
+               "-Djdk.net.hosts.file=/etc/hosts",
+               "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar", HERE / "SaslClient.java", cluster.hosts()]
+    return list(dict.fromkeys(subprocess.check_output(command, text=True, timeout=DEADLINE_SECONDS).split()))
+
+
+def test_digest_md5(tmp_path):
+    users = f'{DIGEST} user_ann="s\u00e9cret" user_bob="b" user_admin="a"'
+    with serve(tmp_path, users, **{"zookeeper-sasl-super-users": "admin"}) as cluster:
+        assert log_in(cluster, f'{DIGEST} username="ann" password="s\u00e9cret"') == ["SaslAuthenticated", "sasl:ann"]
+        assert log_in(cluster, f'{DIGEST} username="ann" password="b"') == REFUSED
+
+        def connect(user):
+            return ensemble.kazoo(cluster.hosts(),
+                                  sasl_options={"mechanism": "DIGEST-MD5", "username": user, "password": user[0]})
+
+        with connect("bob") as bob, connect("admin") as admin:
+            def read():
+                admin.retry(admin.get, "/own0000000000")
+                with pytest.raises(NoAuthError):
+                    bob.retry(bob.get, "/own0000000000")
+
+            cluster.run_through_leader_kills(read)
+
+
+@pytest.fixture
+def realm(tmp_path, monkeypatch):
+    """Runs a KDC, and returns the directory that has krb5.conf and a keytab for each principal."""
+    addresses = ensemble.Addresses()
+    host, port = addresses.host, addresses.next_port()
+    (tmp_path / "krb5.conf").write_text(f"""
+[libdefaults]
+default_realm = LOCKSTEP.TEST
+dns_lookup_kdc = false
+dns_lookup_realm = false
+dns_canonicalize_hostname = false
+udp_preference_limit = 1
+[realms]
+LOCKSTEP.TEST = {{
+  kdc = {host}:{port}
+  kdc_listen = {host}:{port}
+  kdc_tcp_listen = {host}:{port}
+  database_name = {tmp_path}/principals
+  key_stash_file = {tmp_path}/stash
+}}
+[dbmodules]
+db_module_dir = {next(KDC.glob("usr/lib/*/krb5/plugins/kdb"))}
+[logging]
+default = FILE:{tmp_path}/kdc.log
+""")
+    for name in "KRB5_CONFIG", "KRB5_KDC_PROFILE":
+        monkeypatch.setenv(name, f"{tmp_path}/krb5.conf")
+    monkeypatch.setenv("KRB5RCACHEDIR", str(tmp_path))
+    subprocess.run([KDC / "usr/sbin/kdb5_util", "create", "-s", "-P", "master"], check=True)
+    for name in "zookeeper", "kafka", "other":
+        for query in ["addprinc", "-randkey"], ["ktadd", "-k", f"{tmp_path}/{name}.keytab"]:
+            subprocess.run([KDC / "usr/sbin/kadmin.local", *query, f"{name}/localhost"], check=True)
+
+    def is_listening():
+        with socket.socket() as probe:
+            return probe.connect_ex((host, port)) == 0
+
+    with ensemble.process([KDC / "usr/sbin/krb5kdc", "-n"]):
+        wait_until("the KDC listens", is_listening)
+        yield tmp_path
+
+
+@pytest.mark.parametrize("removed, identity", [([], "kafka/localhost@LOCKSTEP.TEST"), (["host", "realm"], "kafka")])
+def test_kerberos(realm, removed, identity):
+    def module(name):
+        return f'{KERBEROS} keyTab="{realm}/{name}.keytab" principal="{name}/localhost@LOCKSTEP.TEST"'
+
+    flags = {f"zookeeper-kerberos-remove-{part}": "true" for part in removed}
+    with serve(realm, module("zookeeper"), **flags) as cluster:
+        for service, expected in ("zookeeper", ["SaslAuthenticated", f"sasl:{identity}"]), ("other", REFUSED):
+            assert log_in(cluster, module("kafka"), f"-Djava.security.krb5.conf={realm}/krb5.conf",
+                          f"-Dzookeeper.server.principal={service}/localhost") == expected
