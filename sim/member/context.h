@@ -79,6 +79,7 @@ struct Context : StackContext {
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
   std::map<uint64_t, GroupChecks> checks;  // The key is the cluster id.
+  int64_t last_renewal_micros = 0;         // A member has last applied a lease's grant or renewal at this time.
   bool clients_raise_alarms = false;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;

@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "kvsm/command.h"
 #include "runtime/group/group.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/machine/forwarding_machine.h"
@@ -60,15 +61,26 @@ class ApplyTap final : public runtime::ForwardingMachine {
       : ForwardingMachine(machine), context_(context), server_(server) {}
 
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
-    if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
+    Observe(commands);
     inner_.Apply(commands, replies);
   }
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
-    if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
+    Observe(commands);
     return inner_.ApplySome(commands, replies);
   }
 
  private:
+  void Observe(std::span<const runtime::Command> commands) {
+    for (const runtime::Command& command : commands) {
+      const auto decoded = kvsm::DecodeCommand(command.bytes);
+      if (!decoded.has_value()) continue;
+      const kvsm::CommandKind kind = kvsm::PlainKind(decoded->kind);
+      if (kind == kvsm::CommandKind::kLeaseGrant || kind == kvsm::CommandKind::kKeepAlive)
+        context_.last_renewal_micros = context_.world.now;
+    }
+    if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
+  }
+
   Context& context_;
   const uint32_t server_;
 };

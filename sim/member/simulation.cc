@@ -92,7 +92,7 @@ class Simulation {
     if (!finish(operator_.backup()) || !finish(operators)) return;
     if (context_.has_fault(Fault::kMembership) && fleet_.Members().size() == 1) operator_.ChangeMembership();
     if (!finish(operators)) return;
-    if (world_.choices.Below(3) == 2) {
+    if (world_.choices.Chance(context_.tuning.disk_engine_ppm == 1'000'000 ? 800'000 : 200'000)) {
       PlanOutages(context_, fleet_, recovery_, [this](const Host& host) { PlanCall(host, OperationKind::kWrite, 0); });
       if (!finish(recovery_)) return;
       nemesis_.ExtendUnrest();

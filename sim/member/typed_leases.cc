@@ -18,6 +18,8 @@ constexpr int64_t kTtlSeconds = 1;
 kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry) {
   const auto renewed = [&client, expiry](int64_t micros) {
     *expiry = dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
+    client.Require(*expiry <= client.context.last_renewal_micros + kTtlSeconds * 1'000'000, "LeaseKept",
+                   "it relies on a lease for longer than a TTL after the last renewal");
   };
   return {.renewed = renewed, .lost = [expiry](const absl::Status&) { *expiry = 0; }};
 }

@@ -74,7 +74,8 @@ void WatchClients::WatchOrCancel(uint32_t number) {
   one.progress = choices.Below(3) == 0;
   if (choices.Below(2) == 0) {
     const auto back = static_cast<int64_t>(choices.Below(10));
-    one.watched.next = std::max<int64_t>(1, calls_.revision(number) - back);
+    one.watched.next =
+        std::max<int64_t>(1, (back < 5 ? judge_.ledger().revision() + 2 : calls_.revision(number) + 5) - back);
     judge_.Reached(ServiceGoal::kWatchFromThePast);
   }
   const int64_t id = stream.watches.empty() ? 1 : stream.watches.rbegin()->first + 1;

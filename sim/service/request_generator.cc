@@ -26,16 +26,16 @@ class FieldDrawer {
   void Fill(google::protobuf::Message& message, int depth) {
     const google::protobuf::Descriptor& type = *message.GetDescriptor();
     // A message with many options is seldom valid, so most have few.
-    const uint64_t odds = type.field_count() <= 3 ? 2 : OneOf<uint64_t>({8, 3, 2});
+    const uint64_t odds = type.field_count() <= 3 ? 2 : option_odds_;
     for (int i = 0; i < type.field_count(); ++i) {
       const FieldDescriptor& field = *type.field(i);
       if (field.message_type() != nullptr && depth == kDepthMax) continue;
       if (const auto* const choice = field.containing_oneof()) {
-        if (field.index_in_oneof() == 0 && !OneIn(16))
+        if (field.index_in_oneof() == 0 && !OneIn(mistake_odds_))
           Set(message, *choice->field(Below(choice->field_count())), depth);
       } else if (field.is_repeated()) {
-        for (int count = Below(3); count > 0; --count) Set(message, field, depth);
-      } else if (IsEssential(field) ? !OneIn(16)
+        for (int count = Below(depth == 0 && OneIn(2) ? 6 : 3); count > 0; --count) Set(message, field, depth);
+      } else if (IsEssential(field) ? !OneIn(mistake_odds_)
                                     : OneIn(field.name() == "value" || field.name() == "range_end" ? 2 : odds)) {
         Set(message, field, depth);
       }
@@ -84,7 +84,7 @@ class FieldDrawer {
                     : access.SetString(&message, &field, DrawText(field));
       case FieldDescriptor::CPPTYPE_ENUM: {
         const int known = field.enum_type()->value_count();
-        const int value = OneIn(16) ? known : Below(known);
+        const int value = OneIn(mistake_odds_) ? known : Below(known);
         return adds ? access.AddEnumValue(&message, &field, value) : access.SetEnumValue(&message, &field, value);
       }
       case FieldDescriptor::CPPTYPE_BOOL:
@@ -99,6 +99,8 @@ class FieldDrawer {
 
   Choices& choices_;
   const Vocabulary& vocabulary_;
+  const uint64_t option_odds_ = OneOf<uint64_t>({64, 8, 3, 2});
+  const uint64_t mistake_odds_ = OneOf<uint64_t>({256, 16});
 };
 
 }  // namespace

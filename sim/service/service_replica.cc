@@ -137,6 +137,7 @@ std::pair<uint64_t, bool> ServiceReplica::AuthPosition() const {
 uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_view reply) {
   judge_.OnApplied(host_.node, command, reply);
   CheckVersion(command);
+  if (awaits_command_) Release(world_.choices.Below(4));
   if (!has_proposed_) judge_.OnUnawaited(host_.node, command, reply);
   return 0;
 }
@@ -153,6 +154,8 @@ void ServiceReplica::Detach() {
   peers_->SetNoteReceiver(0, nullptr);
   peers_->FilterMessages(nullptr);
   peers_ = nullptr;
+  awaits_command_ = false;
+  release_timer_.Stop();
   for (auto& [name, open] : std::exchange(calls_, {})) {
     open.call->SetNotify(nullptr);
     open.call->Cancel();
@@ -197,7 +200,28 @@ void ServiceReplica::Send(NodeId peer, std::string bytes) {
 // ---- Calls.
 
 void ServiceReplica::Receive(uint64_t argument) {
-  for (const Packet& packet : connections_.TakeAtServer(argument, host_.life)) Handle(packet);
+  for (Packet& packet : connections_.TakeAtServer(argument, host_.life)) {
+    if (held_.empty()) {
+      awaits_command_ = world_.faults_on && packet.kind == Packet::Kind::kMessage && world_.choices.Below(4) == 3;
+      if (!awaits_command_) {
+        Handle(packet);
+        continue;
+      }
+      release_timer_.Set(world_.scenario.heartbeat_micros, [this] { Release(0); });
+    }
+    held_.push_back(std::move(packet));
+  }
+}
+
+void ServiceReplica::Release(uint64_t turns) {
+  awaits_command_ = false;
+  release_timer_.Set(0, [this, turns] {
+    if (turns > 0) return Release(turns - 1);
+    const Packet packet = std::move(held_.front());
+    held_.pop_front();
+    if (!held_.empty()) Release(0);
+    Handle(packet);
+  });
 }
 
 void ServiceReplica::Handle(const Packet& packet) {

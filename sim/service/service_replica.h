@@ -7,6 +7,7 @@
 #define LOCKSTEP_SIM_SERVICE_SERVICE_REPLICA_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -89,6 +90,8 @@ class ServiceReplica final : public Replica,
   void CheckVersion(const runtime::Command& command);
   std::pair<uint64_t, bool> AuthPosition() const;
 
+  // Handles the held packets, one in each turn, after `turns` other turns.
+  void Release(uint64_t turns);
   void Handle(const Packet& packet);
   void Pump(CallName name, Open& open);
   void CheckTurn();
@@ -107,6 +110,10 @@ class ServiceReplica final : public Replica,
   runtime::RpcMethods methods_;
   runtime::Driver* driver_ = nullptr;
   runtime::Peers* peers_ = nullptr;
+  // Turns take no time, so a packet arrives between the turns of a command only if it waits for that command.
+  std::deque<Packet> held_;
+  runtime::Timer release_timer_{host_.scheduler};
+  bool awaits_command_ = false;
   std::map<CallName, Open> calls_;
   std::vector<CallName> touched_;  // Something is to be said on them, perhaps.
   const uint64_t turn_max_;        // Of kvsm::Work's units: more must not be done in one turn.
