@@ -9,6 +9,7 @@ from members import BEYOND_THE_LOG, HOST, PROGRAM, MemberTest, peer_url, wait_fo
 from znodes import EPHEMERAL, NO_SPACE, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
 
 NODES = 200
+INVALID_ACL = -114
 
 
 def persistent(nodes):
@@ -131,6 +132,14 @@ class ZnodesTest(MemberTest):
             self.assertEqual(session.call(Op.DELETE, '/large').error, 0)
             member.must('maintenance/alarm', action='DEACTIVATE', **alarm)
             self.assertEqual(session.call(Op.CREATE, '/small').error, 0)
+
+    def test_a_downgrade_leaves_no_newer_version_to_replay(self):
+        member = self.start('memory')
+        wait_for(lambda: 'header' in member.call('maintenance/downgrade', action='ENABLE', version='4'), 'a downgrade')
+        wait_for(lambda: 'the cluster is downgraded' in member.log(), 'the report in the log')
+        self.assertRegex(member.fetch('/metrics')[1], rb'lockstep_snapshot_index [1-9]')
+        with connect(member) as session:
+            self.assertEqual(session.call(Op.CREATE, '/a', acl=[(31, 'sasl', 'ann')]).error, INVALID_ACL)
 
     def test_a_downgrade_and_the_corrupt_alarm_close_the_port(self):
         member = self.start('memory')

@@ -86,6 +86,7 @@ roll_back_and_forth() { # PROGRAM VERSION
   local number
   await 'the cluster is downgraded' "\"version\":\"$2\"" downgrade "{\"action\":\"ENABLE\",\"version\":\"$2\"}"
   for number in 1 2 3; do await "m$number is downgraded" "[$2]" metric "$number" lockstep_cluster_version; done
+  for number in 1 2 3; do await "m$number reports the downgrade" 'the cluster is downgraded' log_of "$number"; done
   roll 'rolled back' "$1" 1 2 3
   roll 'upgraded again' "$current" 3 2 1
   # A snapshot that the old release took does not record the downgrade, so there may be no downgrade left to cancel.

@@ -42,6 +42,17 @@ uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version) {
   return needed;
 }
 
+// Reports the downgrade to `version` once a snapshot includes the log up to `index`. Until then, an older release would
+// replay the entry that raised the version, and stop at it.
+void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_t version, Index index) {
+  if (context.consensus->state().snapshot.last_included.index >= index) {
+    return context.observer.OnClusterVersion(version, /*is_downgraded=*/true);
+  }
+  timer.Set(context.options.election_timeout_micros,
+            [&context, &timer, version, index] { ReportDowngradeAfterSnapshot(context, timer, version, index); });
+  context.consensus->ReclaimLogSpace();
+}
+
 }  // namespace
 
 ClusterVersions::ClusterVersions(ServiceContext& context)
@@ -86,6 +97,11 @@ void ClusterVersions::Update() {
   announce_.Set(0, [this] {
     context_.channel->RequireVersion(announced_.first);
     context_.channel->FilterMessages(nullptr);
+    // The releases before znodes skip the entries that set the version.
+    if (announced_.second && announced_.first >= kvsm::kClusterVersionZnodes) {
+      return ReportDowngradeAfterSnapshot(context_, announce_, announced_.first,
+                                          context_.consensus->state().apply_index);
+    }
     context_.observer.OnClusterVersion(announced_.first, announced_.second);
   });
 }
