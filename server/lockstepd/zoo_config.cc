@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <map>
 #include <optional>
 #include <utility>
@@ -15,9 +14,13 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "server/zookeeper/four_letter_words.h"
+#include "server/zookeeper/hashes.h"
 
 namespace lockstep::runtime {
 namespace {
+
+constexpr char kAllInterfaces[] = "0.0.0.0";
 
 using NamePair = std::pair<const char*, const char*>;
 
@@ -25,18 +28,22 @@ using NamePair = std::pair<const char*, const char*>;
 constexpr NamePair kSameValue[] = {
     {"clientPort", "zookeeper-client-port"},
     {"secureClientPort", "zookeeper-secure-client-port"},
-    {"maxClientCnxns", "zookeeper-max-client-connections"},
     {"snapCount", "snapshot-count"},
     {"DigestAuthenticationProvider.superDigest", "zookeeper-super-digest"},
-    {"DigestAuthenticationProvider.digestAlg", "zookeeper-digest-algorithm"},
-    {"java.security.auth.login.config", "zookeeper-jaas-file"},
     {"kerberos.removeHostFromPrincipal", "zookeeper-kerberos-remove-host"},
     {"kerberos.removeRealmFromPrincipal", "zookeeper-kerberos-remove-realm"},
-    {"readonlymode.enabled", "zookeeper-read-only-mode"},
 };
+
+// ZooKeeper turns an unknown setting X into the system property "zookeeper.X", so no other property can be set here.
+constexpr char kIgnored[] =
+    "ZooKeeper ignores it in this file; if it is also a Java property, see Settings in the manual";
 
 // The first prefix that matches a setting without a flag gives the advice for it.
 constexpr NamePair kAdviceByPrefix[] = {
+    {"zookeeper.", kIgnored},
+    {"jute.", kIgnored},
+    {"java.", kIgnored},
+    {"readonlymode.", kIgnored},
     {"dataDir", "give it to 'lockstepd restore', and choose a new --data-dir"},
     {"dataLogDir", "give it to 'lockstepd restore' as --zookeeper-data-log-dir"},
     {"initLimit", "see --election-timeout"},
@@ -57,7 +64,7 @@ constexpr NamePair kAdviceByPrefix[] = {
     {"server.", "add an observer with 'etcdctl member add --learner'; a voter needs HOST:PORT:PORT"},
 };
 
-// Parses a file of Java properties. Names lose the prefix "zookeeper.", which they have as system properties.
+// Parses a file of Java properties.
 std::map<std::string, std::string> ParseProperties(const std::string& text) {
   std::map<std::string, std::string> properties;
   std::string line;
@@ -70,7 +77,7 @@ std::map<std::string, std::string> ParseProperties(const std::string& text) {
       const size_t end = std::min(line.size(), line.find_first_of("=: \t"));
       absl::string_view value = absl::StripAsciiWhitespace(absl::string_view(line).substr(end));
       if (!absl::ConsumePrefix(&value, "=")) absl::ConsumePrefix(&value, ":");
-      properties[std::string(absl::StripPrefix(line.substr(0, end), "zookeeper."))] =
+      properties[line.substr(0, end)] =
           absl::StrReplaceAll(absl::StripAsciiWhitespace(value), {{"\\:", ":"}, {"\\=", "="}, {"\\\\", "\\"}});
       line.clear();
     }
@@ -85,18 +92,13 @@ class Translation {
 
   std::string Run() {
     TranslateServers();
+    TranslateAddress();
     for (const auto& [name, flag] : kSameValue) {
       if (const auto value = Take(name)) Print(flag, *value);
     }
-    // ZooKeeper listens on all interfaces by default.
-    std::optional<std::string> address = Take("clientPortAddress");
-    if (!address.has_value()) address = Take("secureClientPortAddress");
-    Print("zookeeper-client-address", address.value_or("0.0.0.0"));
-    if (const auto words = Take("4lw.commands.whitelist")) PrintList("zookeeper-4lw-commands-whitelist", *words);
-    if (const auto bytes = Take("jute.maxbuffer")) {
-      Print("zookeeper-max-request-bytes",
-            bytes->starts_with("0x") ? absl::StrCat(std::strtoll(bytes->c_str(), nullptr, 16)) : *bytes);
-    }
+    Print("zookeeper-max-client-connections", Take("maxClientCnxns").value_or("60"));
+    TranslateWhitelist();
+    TranslateDigestAlgorithm();
     TranslateTimeouts();
     TranslateAccess();
     for (const auto& setting : settings_) {
@@ -127,17 +129,59 @@ class Translation {
   // A server is "HOST:PEER_PORT:ELECTION_PORT[:ROLE][;[ADDRESS:]CLIENT_PORT]".
   void TranslateServers() {
     std::vector<std::string> members;
+    std::map<std::string, std::string> client_addresses;
     for (const auto& [name, value] : std::map(settings_)) {
       if (!name.starts_with("server.") || value.find(":observer") != std::string::npos) continue;
       const size_t port = value.find(':', value.starts_with('[') ? value.find(']') : 0);
       if (port == std::string::npos) continue;
       members.push_back(
           absl::StrCat("m", name.substr(7), "=http://", value.substr(0, value.find_first_of(":;", port + 1))));
-      if (value.find(';') != std::string::npos)
-        settings_.try_emplace("clientPort", value.substr(value.find_last_of(":;") + 1));
+      if (const size_t at = value.find(';'); at != std::string::npos)
+        client_addresses[name.substr(7)] = value.substr(at + 1);
       settings_.erase(name);
     }
     if (!members.empty()) Print("initial-cluster", absl::StrJoin(members, ","));
+    for (const auto& [number, address] : client_addresses) {
+      const size_t colon = address.rfind(':');
+      absl::StrAppend(&out_, "# On m", number, " only: ");
+      Print("zookeeper-client-port", address.substr(colon + 1));
+      absl::StrAppend(&out_, "# On m", number, " only: ");
+      Print("zookeeper-client-address", colon == std::string::npos
+                                            ? kAllInterfaces
+                                            : absl::StrReplaceAll(address.substr(0, colon), {{"[", ""}, {"]", ""}}));
+    }
+  }
+
+  void TranslateAddress() {
+    const std::string plain = Take("clientPortAddress").value_or(kAllInterfaces);
+    const std::string secure = Take("secureClientPortAddress").value_or(kAllInterfaces);
+    const bool has_plain = settings_.contains("clientPort"), has_secure = settings_.contains("secureClientPort");
+    if (has_plain && has_secure && plain != secure)
+      out_ += "# The two client ports have different addresses, but will share this one:\n";
+    if (has_plain || has_secure) Print("zookeeper-client-address", plain != kAllInterfaces ? plain : secure);
+  }
+
+  void TranslateWhitelist() {
+    const std::string given = Take("4lw.commands.whitelist").value_or("");
+    std::vector<std::string> known;
+    for (const absl::string_view piece : absl::StrSplit(given, ',', absl::SkipWhitespace())) {
+      const std::string word(absl::StripAsciiWhitespace(piece));
+      if (word == "*" || zookeeper::IsFourLetterWord(word)) {
+        known.push_back(word);
+      } else {
+        absl::StrAppend(&out_, "# The whitelist's '", word, "' is no four-letter word, and is left out.\n");
+      }
+    }
+    if (!known.empty()) Print("zookeeper-4lw-commands-whitelist", absl::StrJoin(known, ","));
+  }
+
+  void TranslateDigestAlgorithm() {
+    std::optional<std::string> algorithm = Take("DigestAuthenticationProvider.digestAlg");
+    if (!algorithm.has_value()) return;
+    if (absl::AsciiStrToUpper(*algorithm) == "SHA") algorithm = "SHA1";
+    if (!zookeeper::HashOf(*algorithm, "").empty()) return Print("zookeeper-digest-algorithm", *algorithm);
+    absl::StrAppend(&out_, "# The digest algorithm ", *algorithm,
+                    " is not supported, so its ACLs will match no client.\n");
   }
 
   // By default, ZooKeeper grants session timeouts from 2 to 20 ticks.

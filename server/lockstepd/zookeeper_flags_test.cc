@@ -153,14 +153,30 @@ TEST(JaasFileTest, EveryTruncationIsRefusedWithoutThePassword) {
 }
 
 TEST(ZooConfigTest, EachSettingBecomesAFlagOrIsNamed) {
-  EXPECT_EQ(TranslateZooConfig("# A comment.\r\ntickTime = 1000\r\nmaxSessionTimeout: 90000\nzookeeper.skipACL=yes\n"
-                               "server.1=[::1]:2888:3888;2182\nserver.2=b\\:2888\\:3888\njute.maxbuffer=0x1000\n"
-                               "4lw.commands.whitelist=ruok, \\\n *\nsessionRequireClientSASLAuth=true\nother=secret"),
-            "--initial-cluster='m1=http://[::1]:2888,m2=http://b:2888'\n--zookeeper-client-port=2182\n"
-            "--zookeeper-client-address=0.0.0.0\n--zookeeper-4lw-commands-whitelist='ruok,*'\n"
-            "--zookeeper-max-request-bytes=4096\n--zookeeper-min-session-timeout=2000ms\n"
-            "--zookeeper-max-session-timeout=90000ms\n--zookeeper-skip-acl=true\n"
-            "--zookeeper-enforce-auth-schemes=sasl\n# other has no flag.\n");
+  EXPECT_EQ(
+      TranslateZooConfig("# A comment.\r\ntickTime = 1000\r\nmaxSessionTimeout: 90000\nskipACL=yes\n"
+                         "server.1=[::1]:2888:3888;2182\nserver.2=b\\:2888\\:3888;b:2183\n"
+                         "DigestAuthenticationProvider.digestAlg=SHA\n"
+                         "4lw.commands.whitelist=ruok, foo, \\\n *\nsessionRequireClientSASLAuth=true\nother=secret"),
+      "--initial-cluster='m1=http://[::1]:2888,m2=http://b:2888'\n"
+      "# On m1 only: --zookeeper-client-port=2182\n# On m1 only: --zookeeper-client-address=0.0.0.0\n"
+      "# On m2 only: --zookeeper-client-port=2183\n# On m2 only: --zookeeper-client-address=b\n"
+      "--zookeeper-max-client-connections=60\n# The whitelist's 'foo' is no four-letter word, and is left out.\n"
+      "--zookeeper-4lw-commands-whitelist='ruok,*'\n--zookeeper-digest-algorithm=SHA1\n"
+      "--zookeeper-min-session-timeout=2000ms\n--zookeeper-max-session-timeout=90000ms\n"
+      "--zookeeper-skip-acl=true\n--zookeeper-enforce-auth-schemes=sasl\n# other has no flag.\n");
+}
+
+TEST(ZooConfigTest, WhatZooKeeperIgnoresBecomesNoFlag) {
+  for (const std::string name : {"zookeeper.skipACL", "jute.maxbuffer", "readonlymode.enabled"}) {
+    EXPECT_TRUE(TranslateZooConfig(name + "=yes")
+                    .starts_with(TranslateZooConfig("") + "# " + name + " has no flag: ZooKeeper ignores"));
+  }
+}
+
+TEST(ZooConfigTest, TwoAddressesAreReported) {
+  EXPECT_TRUE(TranslateZooConfig("clientPort=1\nsecureClientPort=2\nsecureClientPortAddress=a")
+                  .starts_with("# The two client ports"));
 }
 
 }  // namespace

@@ -304,7 +304,9 @@ bool IsFourLetterWord(std::string_view word) {
 std::string RunFourLetterWord(std::string_view word, Context& context, std::span<const ConnectionSummary> connections,
                               int64_t uptime_millis) {
   const auto enables = [word](const std::string& entry) { return entry == word || entry == "*"; };
-  if (word != "srvr" && std::ranges::none_of(context.options.four_letter_words, enables)) {
+  // Read-only clients look for a writable member with "isro".
+  const bool is_implied = word == "srvr" || (word == "isro" && context.options.allows_read_only);
+  if (!is_implied && std::ranges::none_of(context.options.four_letter_words, enables)) {
     return std::string(word) + " is not executed because it is not in the whitelist.\n";
   }
   const Command& command = *std::ranges::find(kCommands, word, &Command::word);

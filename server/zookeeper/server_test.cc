@@ -517,6 +517,7 @@ TEST(ZooKeeperServerTest, FourLetterWordsFollowTheWhitelist) {
   TestServer restricted;
   EXPECT_THAT(Command(restricted, "srvr"), HasSubstr("Mode: follower\nNode count: 4\n"));
   EXPECT_EQ(Command(restricted, "ruok"), "ruok is not executed because it is not in the whitelist.\n");
+  EXPECT_EQ(Command(restricted, "isro"), "rw");
   EXPECT_EQ(Command(restricted, "what"), "");
 
   TestServer test({.four_letter_words = {"*"}});

@@ -166,9 +166,10 @@ class Recovery {
         continue;
       }
       if (!end.ok()) return end.status();
-      if (end->torn_record_offset.has_value() && !options_.is_live) {
+      if (end->torn_record_offset.has_value()) {
         Warn(absl::StrCat(path, ", offset ", *end->torn_record_offset,
-                          ": the last record is incomplete, and is ignored. This is normal if ZooKeeper was killed"));
+                          ": the last record is incomplete, and is ignored. This is normal if ZooKeeper ",
+                          options_.is_live ? "is writing" : "was killed"));
       }
     }
     return absl::OkStatus();
