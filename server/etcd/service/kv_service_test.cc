@@ -335,6 +335,9 @@ TEST_F(KvServiceTest, ARangeComesInParts) {
   range.set_sort_order(etcdserverpb::RangeRequest::DESCEND);
   EXPECT_EQ(stream(range, &parts), "RangeStream does not support custom sort orders");
   range.clear_sort_order();
+  range.set_sort_target(etcdserverpb::RangeRequest::VALUE);
+  EXPECT_EQ(stream(range, &parts), "RangeStream does not support custom sort orders");
+  range.clear_sort_target();
   range.set_min_mod_revision(2);
   EXPECT_EQ(stream(range, &parts), "RangeStream does not support revision filters");
 }

@@ -15,8 +15,8 @@ constexpr size_t kUnsentBytesMax = 1 << 20;
 
 // Returns the reason why `request` cannot be streamed in key order, or null if it can.
 const char* WhyNotStreamable(const RangeRequest& request) {
-  const bool is_by_key = request.sort_order() == RangeRequest::NONE ||
-                         (request.sort_order() == RangeRequest::ASCEND && request.sort_target() == RangeRequest::KEY);
+  // Another target sorts in ascending order even if no order is given.
+  const bool is_by_key = request.sort_target() == RangeRequest::KEY && request.sort_order() != RangeRequest::DESCEND;
   if (!is_by_key) return "RangeStream does not support custom sort orders";
   const bool is_filtered = request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
                            request.min_create_revision() != 0 || request.max_create_revision() != 0;
@@ -29,8 +29,6 @@ void RangeStream::OnMessage(std::string_view message) {
   if (std::exchange(has_request_, true) || !ParseRequest(message, request_, *call_)) return;
   if (const Error error = Check(request_); error != Error::kNone) return Refuse(*call_, error);
   if (const char* const why = WhyNotStreamable(request_)) return call_->Finish({RpcCode::kUnimplemented, why});
-  // Without a sort order, the sort target has no effect.
-  request_.clear_sort_target();
   const kvsm::Asker asker = context_.access.Of(*call_);
   if (request_.serializable() && context_.reads.caught_up()) return Begin(asker);
   context_.reads.Await(lifetime_.Guard([this, asker](const RpcStatus& status) {
