@@ -6,7 +6,10 @@
 #ifndef LOCKSTEP_CLI_ARGUMENTS_H_
 #define LOCKSTEP_CLI_ARGUMENTS_H_
 
+#include <filesystem>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "CLI/CLI.hpp"
 
@@ -23,6 +26,17 @@ inline std::optional<int> ParseArguments(CLI::App& app, int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   return std::nullopt;
+}
+
+// Returns why a verb that reads `inputs` must not write `output`, or an empty string if it may.
+inline std::string WhyNotOutput(const std::string& output, const std::vector<std::string>& inputs) {
+  std::error_code ignored;
+  for (const std::string& input : inputs) {
+    if (std::filesystem::equivalent(input, output, ignored)) return output + " is also the input; choose another output";
+  }
+  const std::filesystem::path folder = std::filesystem::path(output).parent_path();
+  if (folder.empty() || std::filesystem::is_directory(folder, ignored)) return "";
+  return output + ": cannot be written, because its directory does not exist";
 }
 
 }  // namespace lockstep::cli

@@ -176,7 +176,7 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
     }
     std::fputs(absl::StrCat("Matched: the first ", report.divergence->step, " of ", replayable.trace.end.steps(),
                             " steps, ", report.faults.repeated, " of ", report.faults.total, " faults and ",
-                            report.operations.repeated, " of ", report.operations.total, " client operations.\n")
+                            report.operations.repeated, " of ", report.operations.total, " recorded client operations.\n")
                    .c_str(),
                out);
     if (replayable.IsReproducedBy(report.result)) {
@@ -189,7 +189,10 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
                    replayable.trace.end.violation().property().c_str());
     }
     PrintRecordedCheck(replayable.path, palette, out);
-    return kDiverged;
+    if (!end.has_violation()) return kDiverged;
+    std::fprintf(out, "%sNow fails%s: unlike the recorded run, this run violates %s.\n", palette.red, palette.reset,
+                 end.violation().property().c_str());
+    return kReproduced;
   }
   const traces::proto::End& recorded = replayable.trace.end;
   const std::string digest =
@@ -244,8 +247,8 @@ int RunReplay(const Program& program, int argc, char** argv) {
       "Replays a trace, prints its events, and checks that the run matches the recorded one. It also runs scenario\n"
       "files (docs/scenarios.md), and replays the recordings of a real cluster to print a timeline. For recordings,\n"
       "pass the members' data directories or files from `recording save`; several files of one member are merged.\n"
-      "Exit status: 0 no violation, as recorded; 1 the recorded violation is reproduced, or a scenario violates a\n"
-      "property or an expectation; 2 invalid arguments or input; 3 the run differs, and lacks that violation.",
+      "Exit status: 0 no violation, as recorded; 1 the run violates a property, or a scenario violates a\n"
+      "property or an expectation; 2 invalid arguments or input; 3 the run differs, and violates nothing.",
       program.command + " replay");
   app.add_option("file", arguments.paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
       ->required();
@@ -293,6 +296,12 @@ int RunReplay(const Program& program, int argc, char** argv) {
                  is_recording ? "a scenario file is known by its name, NAME.scenario"
                               : "it is written of what members recorded; `shrink` writes one of a trace");
     return kUnusable;
+  }
+  if (!arguments.tla.empty()) {
+    const bool reruns = !arguments.recorded && arguments.compare.empty() && !arguments.model && !is_recording &&
+                        !IsScenarioFile(arguments.path);
+    const std::string why = reruns ? WhyNotOutput(arguments.tla, arguments.paths) : "it needs a trace that is run again";
+    if (!why.empty()) return Fail(absl::InvalidArgumentError("--tla: " + why));
   }
   if (arguments.model) return CheckModelTrace(arguments.path);
   if (!arguments.compare.empty()) return CompareTraces(arguments);

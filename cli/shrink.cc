@@ -38,6 +38,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr double kSecondsByDefault = 60;
+constexpr int kSecondsMax = 100'000'000;
 // Of the time that there is, for parts and draws; the rest is for the lines of the scenario file, if there can be one.
 constexpr double kShareOfDraws = 0.4;
 
@@ -156,7 +157,7 @@ int Shrink(const Program& program, const Arguments& arguments) {
   if (!failing.has_value()) {
     return Fail(absl::StrCat(arguments.path, ": this program does not break ",
                              replayable->trace.end.violation().property(),
-                             " in that run: it was recorded by other sources. `replay` tells where the two part"));
+                             " in that run. `replay` tells where the two part"));
   }
   std::printf("%s: %s\n", arguments.path.c_str(), failing->violation.property.c_str());
   PrintRun("before", *failing);
@@ -197,7 +198,8 @@ int Shrink(const Program& program, const Arguments& arguments) {
   }
   std::printf("%s in %.1f s%s\n\nTrace:    %s\n",
               absl::StrCat(WithThousands(smaller.runs + (lines ? lines->runs : 0)), " runs").c_str(), line.Seconds(),
-              Interrupted() ? ", interrupted: this is the best so far" : "", trace.c_str());
+              Interrupted() ? ", interrupted: this is the best so far"
+              : options.Over() ? ", out of time: more --seconds may find a smaller run" : "", trace.c_str());
   if (lines.has_value()) std::printf("Scenario: %s\n", scenario.c_str());
   std::printf("Replay:   %s replay %s\n", program.command.c_str(), ShellWord(lines ? scenario : trace).c_str());
   return 0;
@@ -221,6 +223,10 @@ int RunShrink(const Program& program, int argc, char** argv) {
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
   if (arguments.output.empty()) arguments.output = WithoutExtension(arguments.path) + "-small";
+  if (!(arguments.seconds >= 0 && arguments.seconds <= kSecondsMax)) {
+    return Fail(absl::StrCat("--seconds: expected a number from 0 to ", kSecondsMax));
+  }
+  if (const std::string why = WhyNotOutput(arguments.output + ".trace", {arguments.path}); !why.empty()) return Fail(why);
   return Shrink(program, arguments);
 }
 

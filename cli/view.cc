@@ -130,6 +130,7 @@ int RunView(const Program& program, int argc, char** argv) {
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";
+  if (const std::string why = WhyNotOutput(output, paths); !why.empty()) return Fail(absl::InvalidArgumentError(why));
   GroupRecordings recordings;
   if (is_recording || (group != 0 && IsScenarioFile(path))) {
     if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return Fail(status);

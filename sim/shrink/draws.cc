@@ -82,7 +82,7 @@ class Continued final : public Choices::Source {
 class DrawShrinker {
  public:
   DrawShrinker(const FailingRun& failing, const ShrinkOptions& options)
-      : options_(options), property_(failing.violation.property), faults_(FaultsIn(failing.scenario)), best_(failing) {}
+      : options_(options), violation_(failing.violation), faults_(FaultsIn(failing.scenario)), best_(failing) {}
 
   FailingRun Shrink() {
     Drop();
@@ -90,7 +90,7 @@ class DrawShrinker {
     // What fails before the healing needs none, and a try that does not fail is over sooner. Where this run fails only
     // after it, another one may fail before.
     checks_.heals = false;
-    if (property_ != spec::Name(spec::Property::kLiveness)) FindOther();
+    if (violation_.property != spec::Name(spec::Property::kLiveness)) FindOther();
     if (!Try(best_.scenario, Choices::Replay(best_.draws)).has_value()) checks_.heals = true;
     ShrinkAllParts();
     for (uint64_t before = UINT64_MAX; !checks_.heals && best_.events < before && !Over();) {
@@ -113,7 +113,7 @@ class DrawShrinker {
     ++runs_;
     choices.Record();
     RunResult result = options_.run(scenario, choices, nullptr, checks_);
-    if (!result.violation.has_value() || result.violation->property != property_) return std::nullopt;
+    if (!result.violation.has_value() || !IsSameFailure(*result.violation, violation_)) return std::nullopt;
     const uint64_t events = EventsOf(result);
     return FailingRun{scenario, choices.recorded(), *std::move(result.violation), result.steps, events, 0};
   }
@@ -384,7 +384,7 @@ class DrawShrinker {
   }
 
   const ShrinkOptions& options_;
-  const std::string property_;
+  const Violation violation_;
   Checks checks_;
   const std::vector<Fault> faults_;  // Of the run to shrink.
   FailingRun best_;

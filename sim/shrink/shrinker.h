@@ -14,6 +14,11 @@
 
 namespace lockstep::sim {
 
+// Returns true if `found` is a failure of the same kind as `wanted`. Each assertion is a kind of its own.
+inline bool IsSameFailure(const Violation& found, const Violation& wanted) {
+  return found.property == wanted.property && (found.property != "InternalInvariant" || found.evidence == wanted.evidence);
+}
+
 // How far the work is.
 struct ShrinkProgress {
   std::string what;     // "choices", "lines", …

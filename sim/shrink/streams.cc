@@ -76,7 +76,7 @@ std::optional<Candidate> RunCandidate(const FailingRun& like, Choices choices, c
                                       const Runner& run) {
   choices.Record();
   RunResult result = run(like.scenario, choices, nullptr, checks);
-  if (!result.violation.has_value() || result.violation->property != like.violation.property) return std::nullopt;
+  if (!result.violation.has_value() || !IsSameFailure(*result.violation, like.violation)) return std::nullopt;
   const uint64_t events = EventsOf(result);
   return Candidate{{like.scenario, choices.recorded(), *std::move(result.violation), result.steps, events},
                    choices.labelled()};

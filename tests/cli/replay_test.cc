@@ -153,6 +153,32 @@ TEST(Replay, ADivergingRunThatViolatesTheSamePropertyStillFails) {
   EXPECT_THAT(outcome.out, AllOf(HasSubstr("Matched: the first 14 of "), HasSubstr("Still fails")));
 }
 
+TEST(Replay, AViolationThatTheTraceLacksIsAFailure) {
+  auto reader = traces::Reader::Open(Trace("passing", Short()));
+  const std::string path = FreshFolder("now") + "/c.trace";
+  const auto writer = *traces::FileWriter::Create(path);
+  for (traces::proto::Record record; *reader->Next(&record);) {
+    for (int i = 0; i < record.header().scenario().fields_size(); ++i) {
+      auto& field = *record.mutable_header()->mutable_scenario()->mutable_fields(i);
+      if (field.name() == "liveness_bound_micros") field.set_value(1);
+    }
+    ASSERT_TRUE(writer->Write(record).ok());
+  }
+  ASSERT_TRUE(writer->Close().ok());
+  const ProgramOutcome outcome = RunProgram({"replay", path, "--to=1"});
+  EXPECT_EQ(outcome.status, 1);
+  EXPECT_TRUE(outcome.out.ends_with("this run violates Liveness.\n"));
+}
+
+TEST(Replay, NoVerbOverwritesItsInput) {
+  const std::string path = Trace("kept", Short());
+  EXPECT_THAT(RunProgram({"replay", path, "--tla=" + path}).err, HasSubstr("also the input"));
+  EXPECT_THAT(RunProgram({"view", path, "--output=" + path}).err, HasSubstr("also the input"));
+  EXPECT_THAT(RunProgram({"shrink", path, "--output=" + path.substr(0, path.rfind('.'))}).err, HasSubstr("also the input"));
+  EXPECT_EQ(RunProgram({"replay", path, "--recorded", "--tla=" + path + ".tla"}).status, 2);
+  EXPECT_EQ(RunProgram({"replay", path}).status, 0);
+}
+
 TEST(Replay, TwoTracesAreCompared) {
   const std::string one = Trace("one", Short());
   sim::Scenario other = Short();

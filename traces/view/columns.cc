@@ -39,7 +39,8 @@ constexpr const char* kNames[kEventKindCount] = {"election timeout",
                                                  "call",
                                                  "answer",
                                                  "healed",
-                                                 "violation"};
+                                                 "violation",
+                                                 "log"};
 
 std::string OperationText(const proto::Operation& operation) {
   if (!operation.words().empty()) return operation.words();
@@ -93,6 +94,9 @@ void Columns::Take(const proto::Record& record) {
       return TakeOperation(record);
     case proto::Record::kHealed:
       AddEvent(record, EventKind::kHealed, 0);
+      return;
+    case proto::Record::kLog:
+      AddEvent(record, EventKind::kLog, record.log().node().number());
       return;
     case proto::Record::kEnd:
       return TakeEnd(record);

@@ -47,8 +47,9 @@ enum class EventKind : uint8_t {
   kAnswer,
   kHealed,
   kViolation,
+  kLog,
 };
-inline constexpr int kEventKindCount = static_cast<int>(EventKind::kViolation) + 1;
+inline constexpr int kEventKindCount = static_cast<int>(EventKind::kLog) + 1;
 const char* NameOf(EventKind kind);
 
 struct EventColumns {
