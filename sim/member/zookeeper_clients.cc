@@ -14,6 +14,7 @@
 #include "server/member/member_server.h"
 #include "server/member/zookeeper_port.h"
 #include "sim/member/process.h"
+#include "sim/process/client_computer.h"
 #include "sim/zookeeper/ledger.h"
 #include "sim/zookeeper/lock_client.h"
 #include "sim/zookeeper/random_client.h"
@@ -28,8 +29,9 @@ class ZooKeeperClients::Parts {
       : context_(context),
         world_(context.world),
         fleet_(fleet),
+        computer_(context, /*drift_ppm_max=*/0),
         zk_{.world = context.world,
-            .tasks = context.tasks,
+            .tasks = computer_.tasks(),
             .network = context.wires.network(),
             .options = context.tuning.zookeeper,
             .drift_ppm_max = context.tuning.drift_ppm_max,
@@ -75,6 +77,7 @@ class ZooKeeperClients::Parts {
   Context& context_;
   World& world_;
   Fleet& fleet_;
+  ClientComputer computer_;
   zk::Context zk_;
   std::map<uint32_t, zk::Ledger> ledgers_;  // The key is the cluster's number.
   std::map<uint32_t, Progress> progress_;   // The key is the server's number.

@@ -38,7 +38,17 @@ void StackContext::RunNextTask() {
   const auto stream = next == nullptr ? world.DrawAs(StreamKind::kClient, kOtherClients)
                                       : world.DrawAs(StreamKind::kServer, next->number());
   next == nullptr ? outside->RunNext() : next->RunNextTask();
+  if (next == nullptr && outside != &tasks) MaybePauseClient(*outside);
   for (Supervisor* supervisor : supervisors) supervisor->Reap();
+}
+
+// A pause at a random time seldom falls between a request and its response.
+void StackContext::MaybePauseClient(TaskList& client) {
+  constexpr uint32_t kPausePpm = 20'000;
+  const bool is_waiting = client.next_due() > world.now && !client.is_paused();
+  if (!is_waiting || !world.faults_on || !has_fault(Fault::kPause) || !world.Strikes(Fault::kPause, kPausePpm)) return;
+  world.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
+  client.PauseUntil(world.now + world.choices.Between(1, 2 * election_micros()));
 }
 
 void StackContext::RunFaultPhase() {

@@ -51,6 +51,8 @@ class StackContext {
   uint64_t processes_started = 0;
 
  private:
+  void MaybePauseClient(TaskList& client);
+
   int64_t fault_phase_end_ = world.scenario.safety_micros;
   uint64_t tasks_at_this_time_ = 0;
 };

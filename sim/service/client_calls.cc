@@ -156,11 +156,12 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     judge_.CheckResponseSize(method, status.text, calling.mapped().response.size());
     calling.mapped().done(OutcomeOf(status, std::move(calling.mapped().response)));
   };
+  const auto take = [this, id](const std::string& message) {
+    if (calling_.contains(id)) calling_.at(id).response += message;
+  };
   const bool wants_leader = world_.choices.Below(8) == 0;
   calling_[id].done = std::move(done);
-  calling_[id].call = connections_.Begin(
-      client, server, method, wants_leader,
-      {[this, id](const std::string& message) { calling_.at(id).response += message; }, end}, std::move(token));
+  calling_[id].call = connections_.Begin(client, server, method, wants_leader, {take, end}, std::move(token));
   connections_.Write(calling_[id].call, request);
   if (world_.Strikes(Fault::kCancel)) {
     timeout_micros = world_.choices.Between(0, timeout_micros / 4);
@@ -169,7 +170,8 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
   Later(number, timeout_micros, [this, id, end, client, server] {
     const auto at = calling_.find(id);
     if (at == calling_.end()) return;
-    connections_.Cancel(at->second.call);
+    // Some clients give up without telling the server, which must then end the call by itself.
+    if (!world_.faults_on || world_.choices.Below(2) == 0) connections_.Cancel(at->second.call);
     end({runtime::RpcCode::kDeadlineExceeded, "context deadline exceeded"});
     // The connection may be half open, so the client sometimes reconnects.
     if (world_.choices.Below(4) == 0) connections_.Close(client, server);

@@ -22,8 +22,8 @@ constexpr char kExtraName[] = "extra";
 template <typename Request>
 Request GeneratedClients::Draw(uint32_t number) {
   Vocabulary vocabulary{.revision = calls_.revision(number),
-                        .keys = {"x0", "x1", "x2", "x", "x1", "x", "xc50"},
-                        .range_ends = {"y", "y", "x1", "x2", "xc7", std::string(1, '\0')},
+                        .keys = {"x0", "x1", "x2", "x", "x1", "x", "xc50", "xz"},
+                        .range_ends = {"y", "y", "xz", "xz", "x1", "x2", "xc7", std::string(1, '\0')},
                         .names = {kGuestsRole, kGuestsRole, kExtraName},
                         .ids = {-2}};
   for (const auto& [id, life] : judge_.ledger().leases()) {
@@ -43,7 +43,7 @@ void GeneratedClients::Send(uint32_t number, bool is_guest, OperationKind kind, 
     if (outcome.end == CallEnd::kOk) {
       const auto response = ReadMessage<Response>(outcome.response);
       check(asked, response);
-      calls_.Saw(number, response.header().revision());
+      if constexpr (requires { response.header(); }) calls_.Saw(number, response.header().revision());
     }
     if (outcome.end == CallEnd::kRefused && kind == OperationKind::kWrite) judge_.Refused(asked);
     calls_.Close(number, outcome, server);
@@ -101,6 +101,12 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     const auto check = [=, this](const Asked& asked, const auto& response) {
       CheckRange(asked, is_guest, range, response);
     };
+    // The messages of a stream merge into one response.
+    if (call == 8) {
+      return Send<api::RangeStreamResponse>(
+          number, is_guest, kRead, "/etcdserverpb.KV/RangeStream", range,
+          [check](const Asked& asked, const auto& merged) { check(asked, merged.range_response()); });
+    }
     return Send<api::RangeResponse>(number, is_guest, kRead, "/etcdserverpb.KV/Range", range, check);
   }
   if (call == 9 && is_guest) {

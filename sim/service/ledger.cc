@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -95,7 +96,11 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
     const int64_t before = changes_.empty() ? 1 : changes_.back().mod;
     auto at = archive_.changes().end();
     while (at != archive_.changes().begin() && std::prev(at)->mod > before) --at;
+    std::set<std::string_view> put_keys;
     for (; at != archive_.changes().end(); ++at) {
+      if (at->version != 0 && !put_keys.insert(at->key).second) {
+        return absl::StrCat("the command at index ", index, " puts ", at->key, " twice");
+      }
       bytes_put_ += kVersionOverhead + static_cast<int64_t>(at->key.size() + at->value.size());
       changes_.push_back(*at);
     }

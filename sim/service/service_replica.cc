@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/api/lock.pb.h"
 #include "kvsm/cluster_version.h"
 
 namespace lockstep::sim {
@@ -46,6 +47,11 @@ runtime::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits
   }
   return options;
 }
+
+// A call may wait for four of the server's timeouts in a row, each of which is as long as four checks.
+constexpr int kIdleChecksMax = 17;
+
+bool WaitsInLine(std::string_view method) { return method.ends_with("/Lock") || method.ends_with("/Campaign"); }
 
 // A turn may do a slice of what is applied, one of what clients ask, one for watches; and the last key of each may cost
 // more.
@@ -147,6 +153,7 @@ void ServiceReplica::Attach(runtime::Driver& driver, runtime::Peers& peers) {
   peers_ = &peers;
   peers.SetNoteReceiver(0, [this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
   services_.Attach(*this, *this, world_.choices.Bits());
+  CheckCallsEnd();
 }
 
 // What uses something ends before it: the calls first.
@@ -156,6 +163,7 @@ void ServiceReplica::Detach() {
   peers_ = nullptr;
   awaits_command_ = false;
   release_timer_.Stop();
+  check_timer_.Stop();
   for (auto& [name, open] : std::exchange(calls_, {})) {
     open.call->SetNotify(nullptr);
     open.call->Cancel();
@@ -245,6 +253,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     if (packet.token.empty()) metadata.peer_name = packet.is_guest ? "guest" : "root";
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
+    open.method = packet.text;
     open.call->window_bytes = 0;
     open.call->SetNotify([this, name] { touched_.push_back(name); });
     touched_.push_back(name);
@@ -261,7 +270,32 @@ void ServiceReplica::Handle(const Packet& packet) {
     --at->second.under_way;
     touched_.push_back(name);
   } else {
+    // A CampaignRequest begins with the fields of a LockRequest.
+    v3lockpb::LockRequest lock;
+    if (WaitsInLine(at->second.method) && lock.ParseFromString(packet.text) && lock.lease() != 0) {
+      at->second.lock_key = absl::StrCat(lock.name(), "/", absl::Hex(lock.lease()));
+    }
+    at->second.idle_checks = 0;
     call->Write(packet.text);
+  }
+}
+
+bool ServiceReplica::MayWait(const Open& open) const {
+  if (open.under_way > 0) return true;
+  if (!WaitsInLine(open.method)) return !open.method.starts_with("/etcdserverpb.KV/");
+  if (open.lock_key.empty()) return true;
+  const int64_t revision = machine_.state()->revision();
+  const auto first = judge_.ledger().FirstCreated(open.lock_key.substr(0, open.lock_key.find('/') + 1), revision);
+  return judge_.ledger().Find(open.lock_key, revision) != nullptr && first->key != open.lock_key;
+}
+
+void ServiceReplica::CheckCallsEnd() {
+  check_timer_.Set(world_.scenario.request_timeout_micros, [this] { CheckCallsEnd(); });
+  for (auto& [name, open] : calls_) {
+    if (!open.idle_checks.has_value()) continue;
+    open.idle_checks = MayWait(open) ? 0 : *open.idle_checks + 1;
+    if (open.idle_checks <= kIdleChecksMax || !world_.checks.liveness || host_.ended()) continue;
+    world_.Fail("CallsEndProp", host_.node, absl::StrCat("a call of ", open.method, " neither continues nor ends"));
   }
 }
 
@@ -312,6 +346,7 @@ void ServiceReplica::Pump(CallName name, Open& open) {
     }
     packet.text = *message;
     ++open.under_way;
+    open.idle_checks = 0;
     connections_.Say(name.first, packet);
   }
   const std::optional<runtime::RpcStatus> status = open.call->status();

@@ -66,6 +66,9 @@ class ServiceReplica final : public Replica,
   struct Open {
     std::shared_ptr<runtime::MemoryRpc> call;
     int under_way = 0;  // Messages said and not taken.
+    std::string method;
+    std::string lock_key;            // A call that waits for a lock or an election has this key, if it names a lease.
+    std::optional<int> idle_checks;  // The count begins when the request has arrived.
   };
 
   // runtime::Consensus
@@ -95,6 +98,10 @@ class ServiceReplica final : public Replica,
   void Handle(const Packet& packet);
   void Pump(CallName name, Open& open);
   void CheckTurn();
+  // Returns true if `open` waits for its client or for other clients.
+  bool MayWait(const Open& open) const;
+  // Checks periodically that every other call makes progress.
+  void CheckCallsEnd();
 
   World& world_;
   Connections& connections_;
@@ -113,6 +120,7 @@ class ServiceReplica final : public Replica,
   // Turns take no time, so a packet arrives between the turns of a command only if it waits for that command.
   std::deque<Packet> held_;
   runtime::Timer release_timer_{host_.scheduler};
+  runtime::Timer check_timer_{host_.scheduler};
   bool awaits_command_ = false;
   std::map<CallName, Open> calls_;
   std::vector<CallName> touched_;  // Something is to be said on them, perhaps.
