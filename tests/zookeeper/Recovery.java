@@ -17,7 +17,7 @@ public class Recovery {
       try {
         new FileTxnSnapLog(new File(directory, "log"), new File(directory, "data"))
             .restore(tree, sessions, (header, record, digest) -> {});
-      } catch (java.io.IOException error) {
+      } catch (java.io.IOException | RuntimeException error) {
         System.out.println(directory + ": ZooKeeper does not start: " + error);
         continue;
       }

@@ -166,12 +166,15 @@ def test_four_letter_word(systems, word):
             connection.call(Op.CLOSE)
             return shapes(output)
 
-    theirs, ours = observe(systems[0]), observe(systems[1].addresses[0])
+    # Only the leader has all lines of mntr.
+    address = systems[1].address(systems[1].leader()) if word == "mntr" else systems[1].addresses[0]
+    theirs, ours = observe(systems[0]), observe(address)
     if word in ("mntr", "conf", "envi", "dump"):
         # Lockstep omits the lines about ZooKeeper's internals. A standalone ZooKeeper does not list global sessions.
         own = {"lockstep.version=N\n", "Global Sessions(N):\n", "HEX\tNms\n", "clientPortAddress=\n"}
         # Nor has it the lines about an ensemble, which migration_test.py compares.
-        prefixes = ("zk_lockstep_", "zk_followers", *ensemble.QUORUM_METRICS)
+        names = "\n".join(("zk_lockstep_", "zk_followers", *ensemble.QUORUM_METRICS))
+        prefixes = tuple(name.strip() for name in shapes(names))
         own |= {line for line in ours if line.startswith(prefixes)}
         assert ours & theirs and ours - theirs <= own
     else:

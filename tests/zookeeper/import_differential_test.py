@@ -73,6 +73,21 @@ def collect_images(directory, draw, rounds):
             else:
                 server.start(f"-Dzookeeper.snapshot.compression.method={draw.choice(['', 'gz'])}")
 
+        def restart(server):
+            """Kills a server and starts it again. If it cannot rejoin from its files, it starts without them."""
+            server.kill()
+            start(server)
+            with contextlib.suppress(ensemble.Failure):
+                ensemble.wait_until("ZooKeeper has restarted",
+                                    lambda: server.process.poll() is not None or ensemble.is_serving(server.address))
+                if server.process.poll() is None:
+                    return
+            server.kill()
+            print(f"{server.home} did not rejoin:", (server.home / "output").read_text(errors="replace")[-3000:])
+            for files in list(server.home.glob("*/version-2")):
+                shutil.rmtree(files)
+            start(server)
+
         for server in servers:
             stack.callback(server.kill)
             start(server)
@@ -87,8 +102,7 @@ def collect_images(directory, draw, rounds):
             assert status == 0, output
             images += [copy_files(server, directory / f"{number}-{server.home.name}") for server in servers]
             if number % 2 and number + 1 < rounds:
-                (victim := draw.choice(servers)).kill()
-                start(victim)
+                restart(draw.choice(servers))
             background.result()
     return images
 
