@@ -1,5 +1,6 @@
 #include "server/common/fresh_reads.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace lockstep::runtime {
@@ -45,9 +46,15 @@ void FreshReads::Flush() {
 
 void FreshReads::Ask(std::shared_ptr<Batch> batch) {
   if (consensus_ != nullptr) {
-    const auto asked = consensus_->Read("", ReadLevel::kLinearizable,
-                                        [this, batch](const Answer& answer) { OnAnswer(batch, answer); });
+    // A node that hears its leader but cannot apply, for example on a stalled disk, does not answer at all.
+    const int64_t left = std::max(kRetryMicros, batch->deadline_micros - clock_.ReadMonotonic().micros);
+    const TaskId timeout = scheduler_.RunAfter(left, [this, batch] { End(batch, status_of_(RequestError::kTimeout)); });
+    const auto asked = consensus_->Read("", ReadLevel::kLinearizable, [this, batch, timeout](const Answer& answer) {
+      scheduler_.Cancel(timeout);
+      OnAnswer(batch, answer);
+    });
     if (asked.ok()) return;
+    scheduler_.Cancel(timeout);
     if (!absl::IsResourceExhausted(asked.status())) return End(batch, status_of_(RequestError::kStopped));
   }
   scheduler_.RunAfter(kRetryMicros, [this, batch] { OnAnswer(batch, {absl::UnavailableError("not asked yet")}); });

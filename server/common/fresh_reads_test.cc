@@ -68,6 +68,17 @@ TEST_F(FreshReadsTest, WhatComesWhileAQuestionIsUnderWaySharesTheNext) {
   EXPECT_EQ(reads.waiting(), 0u);
 }
 
+TEST_F(FreshReadsTest, AReadThatTheNodeNeverAnswersTimesOutOnce) {
+  Await("a");
+  clock.Advance(6'999'000);
+  EXPECT_EQ(ended, "");
+  clock.Advance(2'000);
+  EXPECT_EQ(ended, "a! ");
+  consensus.asked.at(1)({});
+  EXPECT_EQ(ended, "a! ");
+  EXPECT_EQ(reads.waiting(), 0u);
+}
+
 TEST_F(FreshReadsTest, AQuestionThatIsNotAnsweredHoldsUpNobodyForLong) {
   Await("a");
   clock.Advance(100);
