@@ -9,6 +9,8 @@
 
 namespace lockstep::sim {
 
+inline constexpr uint64_t kThresholdDivisors[] = {1, 64, 1024};
+
 struct Habits {
   int64_t quota_bytes = 0;            // 0: none.
   uint64_t request_bytes_max = 0;     // 0: what servers have by themselves.
@@ -41,8 +43,7 @@ inline Habits DrawHabits(const Scenario& scenario, Choices& choices) {
   static constexpr uint64_t kSlices[] = {0, 4, 30};
   habits.slice = kSlices[choices.Below(3)];
   habits.has_users = choices.Below(3) == 2;
-  static constexpr uint64_t kDivisors[] = {1, 64, 1024};
-  habits.threshold_divisor = kDivisors[choices.Below(3)];
+  habits.threshold_divisor = kThresholdDivisors[choices.Below(3)];
   // Any single key fits, but the ranges of many keys do not.
   habits.response_bytes_max = choices.Below(4) == 3 ? 1200 : 0;
   habits.poisons_views = choices.Below(2) == 1;

@@ -9,6 +9,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/command.pb.h"
 #include "kvsm/deferred_ranges.h"
+#include "sim/service/habits.h"
 
 namespace lockstep::sim {
 namespace {
@@ -35,8 +36,13 @@ bool Agrees(std::string_view whole, std::string_view reply) {
 }  // namespace
 
 void Ledger::Expect(const etcdserverpb::TxnRequest& request) {
-  if (kvsm::DeferrableRanges(request).empty()) return;
-  asked_as_[kvsm::WithCounts(request).SerializeAsString()] = request.SerializeAsString();
+  // The server's thresholds decide which ranges are long.
+  for (const uint64_t divisor : kThresholdDivisors) {
+    kvsm::Work work;
+    work.SetThresholdDivisor(divisor);
+    if (kvsm::DeferrableRanges(request, work).empty()) continue;
+    asked_as_[kvsm::WithCounts(request, work).SerializeAsString()] = request.SerializeAsString();
+  }
 }
 
 std::string Ledger::Apply(Index index, Term term, std::string_view command, std::string_view reply, int64_t now) {
