@@ -90,6 +90,17 @@ TEST_F(ProcessDirectoryTest, RefusesAMissingOrForeignDataDisk) {
   EXPECT_EQ(Read(1, "k").reply, "v");
 }
 
+TEST_F(ProcessDirectoryTest, KeepsTheFilesOfAnEarlierIncarnation) {
+  ASSERT_EQ(TryStart(1, /*incarnation=*/1), absl::OkStatus());
+  ASSERT_TRUE(Create(1, 1, "map", FoundersOn({NodeId{1, 1}})).ok());
+  processes_.clear();
+  DiskFaults faults;
+  ASSERT_TRUE(MemoryFiles(disks_[1].data, clock_, faults).MakeDirectory("data/1-0").ok());
+  ASSERT_EQ(TryStart(1, /*incarnation=*/1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  EXPECT_TRUE(disks_[1].data.IsDirectory("data/1-0"));
+}
+
 TEST_F(ProcessDirectoryTest, CompletesAnInterruptedFirstStart) {
   Start(1);
   processes_.clear();

@@ -35,7 +35,11 @@ absl::Status ReplicaTable::Reopen(bool is_bulk_bound) {
   is_bulk_bound_ = is_bulk_bound;
   const auto removed = FindRemovedReplicas(host_.environment.disks, host_.log);
   if (!removed.ok()) return removed.status();
-  for (const ReplicaName& name : *removed) DeleteLeftovers(name, /*is_retry=*/false);
+  for (const ReplicaName& name : *removed) {
+    // The log says nothing about the replicas of another incarnation of this process, whose files may be the last copy.
+    if (ProcessOf({host_.options.id.number, name.incarnation}) != host_.options.id) continue;
+    DeleteLeftovers(name, /*is_retry=*/false);
+  }
   for (const GroupId group : host_.log.LiveGroups()) ReopenReplica(group);
   const auto runs = [](const auto& each) { return each.second->phase == ReplicaPhase::kRunning; };
   // After a failure, the next start tries again.

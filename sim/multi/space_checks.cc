@@ -55,7 +55,7 @@ std::string FindOversizedLog(const Context& context, Host& host) {
 std::string FindLeftovers(const Context& context, Host& host) {
   for (const auto& [id, group] : context.groups) {
     for (const auto& [replica, record] : group.replicas) {
-      if (replica.number != host.number() || !record.is_removed) continue;
+      if (runtime::ProcessOf(replica) != host.id() || !record.is_removed) continue;
       for (const DiskRole disk : {DiskRole::kLog, DiskRole::kData}) {
         const std::string directory = DirectoryOfReplica(context.tuning, disk, id, replica);
         if (host.disk().IsDirectory(directory)) return absl::StrCat("the directory ", directory, " is still there");
