@@ -82,6 +82,8 @@ absl::StatusOr<ReplayReport> Replay(const Replayable& replayable, const ReplayVi
   Choices choices = replayable.ChoicesFrom(source);
   ReplayReport report;
   report.result = view.run(replayable.scenario, choices, &recorder, {});
+  // A trace also counts the draws of the run's destructors.
+  report.result.draws = choices.draws();
   recorder.End(report.result);
   if (status.ok()) status = comparison.Finish();
   if (!status.ok()) return status;

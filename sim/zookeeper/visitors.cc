@@ -147,7 +147,8 @@ void Visitors::SendWord(const Target& target) {
     Socket& socket = *sockets_[index];
     if (socket.is_open() || socket.input().empty()) return;
     context_.Reach(Goal::kWordAnswered);
-    const bool is_enabled = word == "srvr" || !context_.options.four_letter_words.empty();
+    const bool is_enabled = word == "srvr" || (word == "isro" && context_.options.allows_read_only) ||
+                            !context_.options.four_letter_words.empty();
     const bool is_refused = socket.input().find("not in the whitelist") != std::string::npos;
     if (is_enabled != is_refused && (word != "ruok" || is_refused || socket.input() == "imok")) return;
     context_.world.Fail("WellFormedResponses", {server, 0}, absl::StrCat(word, " returns: ", socket.input()));
