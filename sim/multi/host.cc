@@ -132,6 +132,7 @@ void Host::Mishandle(std::function<std::optional<Damage>()> make) {
 
 void Host::ChangeFiles() {
   if (next_damage_ != nullptr) {
+    own_files_ = disk_->Paths();
     damage_ = std::exchange(next_damage_, nullptr)();
     if (!damage_.has_value()) return;
     context_.Log(number_, damage_->description());
@@ -160,8 +161,12 @@ void Host::CheckForeignPacksKept() {
   const bool is_of_replica = damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/"));
   if (damage_->fault() != Fault::kForeignCopy || (has_removed_ && is_of_replica)) return;
   for (const std::string& file : damage_->misplaced()) {
-    const auto is_label = [label = file.substr(0, file.rfind('/')) + "/owner-"](const std::string& other) {
-      return other.starts_with(label);
+    const auto is_label = [this, label = file.substr(0, file.rfind('/')) + "/owner-"](const std::string& other) {
+      // The source may itself have been a copy of this replica's packs.
+      const auto has_owner = [owner = other.substr(0, other.rfind('-') + 1)](const std::string& own) {
+        return own.starts_with(owner);
+      };
+      return other.starts_with(label) && std::ranges::none_of(own_files_, has_owner);
     };
     if (!file.ends_with(".pack") || disk_->Exists(file) || std::ranges::none_of(damage_->misplaced(), is_label))
       continue;
@@ -223,6 +228,10 @@ runtime::GroupSetHooks Host::MakeHooks() {
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
     events.started = [this, &group, replica] {
+      const std::string snapshots = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group.id, replica);
+      group.replicas[replica].has_foreign_snapshot |= damage_.has_value() && !damage_->misplaced().empty() &&
+                                                      damage_->fault() != Fault::kTruncatedFile &&
+                                                      Overlap(damage_->path(), snapshots);
       for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
         if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
       }

@@ -80,6 +80,7 @@ class Host final : public Supervisor {
   std::unique_ptr<Program> program_;
   std::function<std::optional<Damage>()> next_damage_;
   std::optional<Damage> damage_;
+  std::vector<std::string> own_files_;  // The disk had these files before `damage_`.
   bool has_had_io_error_ = false;
   bool has_removed_ = false;  // A process on this host has begun to remove a replica.
   bool has_opened_damaged_ = false;
