@@ -314,12 +314,6 @@ class DrawShrinker {
     }
   }
 
-  static void SetServers(Scenario& scenario, uint32_t servers) {
-    scenario.servers = servers;
-    scenario.founders = std::min(scenario.founders, servers);
-    scenario.founding_learners = std::min(scenario.founding_learners, scenario.founders - 1);
-  }
-
   // Options one by one as they usually are.
   void TryUsualOptions() {
     const Scenario plain;
@@ -394,6 +388,12 @@ class DrawShrinker {
 };
 
 }  // namespace
+
+void SetServers(Scenario& scenario, uint32_t servers) {
+  scenario.servers = servers;
+  scenario.founders = std::min(scenario.founders, servers);
+  scenario.founding_learners = std::min(scenario.founding_learners, scenario.founders - 1);
+}
 
 uint64_t FailingRun::loud_draws() const {
   return static_cast<uint64_t>(std::count_if(draws.begin(), draws.end(), [](uint64_t draw) { return draw != 0; }));

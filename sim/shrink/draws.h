@@ -30,6 +30,9 @@ struct FailingRun {
   uint64_t loud_draws() const;
 };
 
+// Reduces the cluster to `servers`, of which at least one founder votes.
+void SetServers(Scenario& scenario, uint32_t servers);
+
 // The smallest run found that breaks the same property. Requires: `failing` does break it.
 FailingRun ShrinkDraws(const FailingRun& failing, const ShrinkOptions& options);
 

@@ -36,9 +36,7 @@ void RemoveFaults(Choices& random, Candidate& candidate) {
 
 void RemoveServers(Choices& random, Candidate& candidate) {
   Scenario& scenario = candidate.run.scenario;
-  scenario.servers = 1 + random.Below(scenario.servers - 1);
-  scenario.founders = std::min(scenario.founders, scenario.servers);
-  scenario.founding_learners = std::min(scenario.founding_learners, scenario.founders - 1);
+  if (scenario.servers > 1) SetServers(scenario, 1 + random.Below(scenario.servers - 1));
 }
 
 void RemoveClients(Choices& random, Candidate& candidate) {
