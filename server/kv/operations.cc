@@ -5,6 +5,7 @@
 
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/api/lease.pb.h"
+#include "runtime/protos/descriptors.h"
 #include "server/kv/errors.h"
 #include "server/kv/messages.h"
 
@@ -27,8 +28,9 @@ void Invoke(Caller& caller, const Method& method, const google::protobuf::Messag
         if (!failure.status.ok()) return done(failure);
         Response response;
         if (response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return done(decode(response));
-        done(Failure{absl::InternalError("the server's response is not a valid " + std::string(response.GetTypeName())),
-                     reads ? Outcome::kRefused : Outcome::kUnknown});
+        done(Failure{
+            absl::InternalError("the server's response is not a valid " + runtime::WireName(response.GetTypeName())),
+            reads ? Outcome::kRefused : Outcome::kUnknown});
       });
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "kvsm/members.h"
 #include "kvsm/znodes/state.h"
+#include "runtime/protos/descriptors.h"
 #include "server/member/zookeeper_port.h"
 
 namespace lockstep::runtime {
@@ -29,7 +30,7 @@ std::string_view CodeName(size_t code) {
 std::string_view TypeOf(const std::string& method) {
   std::string name = method.substr(1);
   std::replace(name.begin(), name.end(), '/', '.');
-  const auto* known = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
+  const auto* known = WirePool().FindMethodByName(name);
   if (known == nullptr) return "";
   if (known->client_streaming()) return known->server_streaming() ? "bidi_stream" : "client_stream";
   return known->server_streaming() ? "server_stream" : "unary";

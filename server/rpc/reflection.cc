@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/check.h"
+#include "runtime/protos/descriptors.h"
 #include "server/rpc/reflection.pb.h"
 
 namespace lockstep::runtime {
@@ -26,11 +27,11 @@ void MoveToAlpha(std::string& name) {
   if (name.starts_with(kPackage)) name.insert(kPackage.size(), "alpha");
 }
 
-// Returns the descriptors of the program and of the v1alpha reflection service, which has the messages of v1.
+// Returns the descriptors of Lockstep's protos and of the v1alpha reflection service, which has the messages of v1.
 const DescriptorPool* Pool() {
   static const DescriptorPool* const pool = [] {
     google::protobuf::FileDescriptorProto file;
-    ServerReflectionRequest::descriptor()->file()->CopyTo(&file);
+    WirePool().FindFileByName("server/rpc/reflection.proto")->CopyTo(&file);
     file.set_name("grpc/reflection/v1alpha/reflection.proto");
     file.set_package("grpc.reflection.v1alpha");
     for (auto& message : *file.mutable_message_type()) {
@@ -42,7 +43,7 @@ const DescriptorPool* Pool() {
       MoveToAlpha(*method.mutable_input_type());
       MoveToAlpha(*method.mutable_output_type());
     }
-    auto* const made = new DescriptorPool(DescriptorPool::generated_pool());
+    auto* const made = new DescriptorPool(&WirePool());
     LOCKSTEP_CHECK(made->BuildFile(file) != nullptr);
     return made;
   }();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/machine.h"
+#include "runtime/protos/descriptors.h"
 #include "server/etcd/gateway/paths.h"
 #include "sim/member/workload.h"
 #include "sim/service/request_generator.h"
@@ -84,8 +85,8 @@ void CarelessClients::Send(const Host& host) {
     requests.push_back(call->requests.back().get());
   }
 
-  const std::string grpc_name = absl::StrCat("/", drawn.service()->full_name(), "/", drawn.name());
-  const std::string_view path = runtime::GatewayPathOf(drawn.full_name());
+  const std::string grpc_name = absl::StrCat("/", runtime::WireName(drawn.service()->full_name()), "/", drawn.name());
+  const std::string_view path = runtime::GatewayPathOf(runtime::WireName(drawn.full_name()));
   const std::string json_path = "/v3" + std::string(path);
   Method method{grpc_name.c_str(), path.empty() ? nullptr : json_path.c_str()};
   if (drawn.server_streaming()) {

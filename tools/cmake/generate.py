@@ -112,6 +112,7 @@ class Generator:
             self.commands.append(command("lockstep_component", rule.name, {"LINKS": links}))
             return [f"Lockstep::{rule.name}"]
         if rule.kind == "proto_library":
+            links += self.translate(self.build_files.package("runtime/protos")["protos"])
             protos = [file for source in rule.values("srcs") for file in self.files(source, rule.package)]
             self.commands.append(command("lockstep_protos", target, {"PROTOS": protos, "LINKS": links}))
             return [target]

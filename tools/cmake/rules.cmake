@@ -111,8 +111,8 @@ function(lockstep_protos name)
   list(TRANSFORM arg_PROTOS REPLACE "^(.*)\\.proto$" "${lockstep_generated_dir}/\\1.pb.cc" OUTPUT_VARIABLE sources)
   list(TRANSFORM sources REPLACE "\\.cc$" ".h" OUTPUT_VARIABLE headers)
   add_custom_command(OUTPUT ${sources} ${headers}
-    COMMAND "${LOCKSTEP_PROTOC}" "--cpp_out=${lockstep_generated_dir}" ${arg_PROTOS}
-    DEPENDS ${arg_PROTOS} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" VERBATIM)
+    COMMAND Python3::Interpreter -B tools/cc/protos.py "${LOCKSTEP_PROTOC}" . "${lockstep_generated_dir}" ${arg_PROTOS}
+    DEPENDS tools/cc/protos.py ${arg_PROTOS} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" VERBATIM)
   add_library(${name} STATIC EXCLUDE_FROM_ALL ${sources})
   lockstep_configure(${name})
 endfunction()

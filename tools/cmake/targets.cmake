@@ -33,8 +33,13 @@ lockstep_library(lockstep.runtime.machine.machine
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.protos.protos
+  DIRECTORY runtime/protos
+  SOURCES descriptors.cc
+  LINKS absl::strings lockstep.core.core pkg:protobuf)
 lockstep_protos(lockstep.runtime.codec.codec_proto
-  PROTOS runtime/codec/codec.proto)
+  PROTOS runtime/codec/codec.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.runtime.codec.codec
   DIRECTORY runtime/codec
   SOURCES configuration_codec.cc frame.cc hello.cc message_codec.cc
@@ -116,10 +121,11 @@ lockstep_generated(lockstep.runtime.recording.make_core_build
     core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc
     core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h)
 lockstep_protos(lockstep.traces.core_proto
-  PROTOS traces/core.proto)
+  PROTOS traces/core.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_protos(lockstep.traces.trace_proto
   PROTOS traces/trace.proto
-  LINKS lockstep.traces.core_proto)
+  LINKS lockstep.traces.core_proto lockstep.runtime.protos.protos)
 lockstep_library(lockstep.traces.traces
   DIRECTORY traces
   SOURCES frame.cc from_proto.cc recording_digest.cc recording_reader.cc state_from_proto.cc state_to_proto.cc text.cc
@@ -209,10 +215,11 @@ lockstep_component(disk
 lockstep_protos(lockstep.kvsm.api.api_proto
   PROTOS kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto kvsm/api/kv.proto
     kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/store.proto
-    kvsm/api/watch.proto)
+    kvsm/api/watch.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_protos(lockstep.kvsm.command_proto
   PROTOS kvsm/command.proto
-  LINKS lockstep.kvsm.api.api_proto)
+  LINKS lockstep.kvsm.api.api_proto lockstep.runtime.protos.protos)
 lockstep_library(lockstep.kvsm.znodes.znodes
   DIRECTORY kvsm/znodes
   SOURCES acl.cc batch.cc commands.cc journal.cc jute.cc node.cc path.cc planner.cc reads.cc request.cc row_format.cc
@@ -259,7 +266,8 @@ lockstep_library(lockstep.server.kv.kv
     operations.cc types.cc watch_stream.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
-    lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:libcrypto)
+    lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc
+    pkg:libcrypto)
 lockstep_library(lockstep.server.member.settings
   DIRECTORY server/member
   SOURCES settings.cc
@@ -280,7 +288,8 @@ lockstep_library(lockstep.kvsm.disk.disk
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm
     lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
 lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
-  PROTOS server/etcd/files/etcd_files.proto)
+  PROTOS server/etcd/files/etcd_files.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.server.etcd.files.files
   DIRECTORY server/etcd/files
   SOURCES bbolt_reader.cc bbolt_writer.cc etcd_backup.cc
@@ -306,8 +315,8 @@ lockstep_library(lockstep.server.etcd.gateway.json_gateway
   DIRECTORY server/etcd/gateway
   SOURCES gateway_call.cc json_gateway.cc json_messages.cc paths.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.runtime.runtime lockstep.server.http.http
-    lockstep.server.rpc.rpc pkg:protobuf)
+  LINKS absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.runtime.protos.protos
+    lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:protobuf)
 lockstep_library(lockstep.server.etcd.history.history
   DIRECTORY server/etcd/history
   SOURCES response_recorder.cc response_summary.cc
@@ -315,7 +324,8 @@ lockstep_library(lockstep.server.etcd.history.history
   LINKS lockstep.kvsm.api.api_proto lockstep.runtime.runtime lockstep.server.rpc.rpc lockstep.traces.trace_proto
     pkg:libcrypto)
 lockstep_protos(lockstep.server.common.peer_request_proto
-  PROTOS server/common/peer_request.proto)
+  PROTOS server/common/peer_request.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.server.common.common
   DIRECTORY server/common
   SOURCES fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
@@ -330,17 +340,18 @@ lockstep_library(lockstep.server.etcd.service.service
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
-    lockstep.runtime.group.group lockstep.runtime.runtime lockstep.server.common.common
+    lockstep.runtime.group.group lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.common.common
     lockstep.server.common.peer_request_proto lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
     lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
-  PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto)
+  PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.server.rpc.services
   DIRECTORY server/rpc
   SOURCES health.cc local_channel.cc reflection.cc
   PARTS 1
-  LINKS lockstep.core.core lockstep.runtime.runtime lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
-    pkg:protobuf)
+  LINKS lockstep.core.core lockstep.runtime.protos.protos lockstep.runtime.runtime
+    lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc pkg:protobuf)
 lockstep_library(lockstep.server.telemetry.telemetry
   DIRECTORY server/telemetry
   SOURCES log_lines.cc peer_monitor.cc process_metrics.cc snapshot_monitor.cc
@@ -378,12 +389,13 @@ lockstep_library(lockstep.server.member.member
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
-    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.server.etcd.files.files
-    lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
-    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
-    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
-    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.protos.protos lockstep.runtime.recording.recording lockstep.runtime.runtime
+    lockstep.server.etcd.files.files lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway
+    lockstep.server.etcd.history.history lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys
+    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.member.settings
+    lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server
+    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
@@ -1031,7 +1043,8 @@ lockstep_library(lockstep.sim.explore.explore
   LINKS -pthread absl::flat_hash_map absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.spec.properties.properties)
 lockstep_protos(lockstep.spec.linearizability.format.history_proto
-  PROTOS spec/linearizability/format/history.proto)
+  PROTOS spec/linearizability/format/history.proto
+  LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.spec.linearizability.format.format
   DIRECTORY spec/linearizability/format
   SOURCES assembler.cc assembler_drains.cc assembler_fields.cc assembler_transactions.cc edn.cc etcd_report.cc
@@ -1193,8 +1206,8 @@ lockstep_library(lockstep.sim.member.member
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
     lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.recording.recording lockstep.runtime.runtime
-    lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
+    lockstep.runtime.memory.memory lockstep.runtime.protos.protos lockstep.runtime.recording.recording
+    lockstep.runtime.runtime lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
     lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.service.service lockstep.server.http.http
     lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
     lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "runtime/protos/descriptors.h"
 #include "server/etcd/gateway/gateway_call.h"
 #include "server/etcd/gateway/paths.h"
 
@@ -12,8 +13,7 @@ namespace lockstep::runtime {
 bool JsonGateway::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
   const auto path = WithoutVersion(request.path);
   if (!path.has_value()) return false;
-  const google::protobuf::MethodDescriptor* method =
-      google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(std::string(MethodAt(*path)));
+  const google::protobuf::MethodDescriptor* method = WirePool().FindMethodByName(std::string(MethodAt(*path)));
   if (method == nullptr) {
     reply->Respond({.status = 404, .body = "Not Found\n"});
     return true;

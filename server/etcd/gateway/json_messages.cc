@@ -1,5 +1,6 @@
 #include "server/etcd/gateway/json_messages.h"
 
+#include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
@@ -20,7 +21,8 @@ using google::protobuf::MethodDescriptor;
 constexpr size_t kLargeBytes = 64 << 10;
 
 std::unique_ptr<Message> NewMessage(const Descriptor* type) {
-  return std::unique_ptr<Message>(google::protobuf::MessageFactory::generated_factory()->GetPrototype(type)->New());
+  static auto* const factory = new google::protobuf::DynamicMessageFactory;
+  return std::unique_ptr<Message>(factory->GetPrototype(type)->New());
 }
 
 absl::StatusOr<std::string> FromJson(const Descriptor* type, std::string_view json) {

@@ -4,6 +4,7 @@
 
 #include "kvsm/members.h"
 #include "kvsm/varint.h"
+#include "runtime/protos/descriptors.h"
 #include "server/etcd/service/errors.h"
 
 namespace lockstep::runtime {
@@ -98,7 +99,7 @@ void ServiceContext::Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) 
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {
   if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
-  call.Finish({RpcCode::kInternal, "grpc: the request is no " + std::string(request.GetTypeName())});
+  call.Finish({RpcCode::kInternal, "grpc: the request is no " + WireName(request.GetTypeName())});
   return false;
 }
 
