@@ -44,10 +44,11 @@ struct ObjectClientOptions {
 // Any other status is a timeout, an error of the connection, or the source's own error.
 struct ObjectWriteResult {
   Outcome outcome = Outcome::kRefused;
-  absl::Status status;  // The status is OK if and only if the outcome is kDone.
+  absl::Status status;  // The status is OK if and only if the outcome is kOk.
   ObjectInfo object;    // Describes the new object after a successful put.
 
-  bool done() const { return outcome == Outcome::kDone; }
+  bool ok() const { return outcome == Outcome::kOk; }
+  bool done() const { return ok(); }  // Earlier releases used this name.
 };
 
 // A get reads the part of this range that lies within the object.

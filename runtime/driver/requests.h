@@ -29,6 +29,8 @@ struct Answer {
   Index index = 0;    // Proposal, change: the entry's index, if done. Read: the state is of at least here.
   std::string reply;  // The state machine's.
 
+  bool ok() const { return status.ok(); }
+
   // Converts to the type that a Client returns too, so that a program needs to know only that one.
   operator RequestAnswer() const {  // NOLINT(google-explicit-constructor)
     if (status.ok()) return {Outcome::kDone, status, reply};

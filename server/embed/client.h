@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "runtime/posix/tls_files.h"
 #include "server/embed/future.h"
 #include "server/embed/handles.h"
 #include "server/kv/result.h"
@@ -33,7 +34,14 @@ class RemoteLoop;
 struct TlsOptions {
   std::string cert_file = {};
   std::string key_file = {};
-  std::string ca_file = {};  // Holds the CA that signs the other side's certificates.
+  std::string ca_file = {};   // Holds the CA that signs the other side's certificates.
+  std::string crl_file = {};  // The CA's certificate revocation list is optional.
+
+  // This function lets a program assign TlsFiles to any option of this type.
+  static TlsOptions FromTlsFiles(const TlsFiles& files) {
+    return {files.certificate, files.key, files.authority, files.revoked};
+  }
+  bool empty() const { return cert_file.empty() && key_file.empty() && ca_file.empty() && crl_file.empty(); }
 };
 
 struct ClientOptions {

@@ -63,7 +63,7 @@ absl::Status CheckTlsOptions(const std::string& option, const TlsOptions& tls, b
   if (is_needed && (tls.cert_file.empty() || tls.key_file.empty())) {
     return BadOption(option, "an https:// or unixs:// URL needs cert_file and key_file");
   }
-  if (!is_needed && !(tls.cert_file.empty() && tls.key_file.empty() && tls.ca_file.empty())) {
+  if (!is_needed && !tls.empty()) {
     return BadOption(option, "it is set, but the URL is neither https:// nor unixs://");
   }
   return absl::OkStatus();
@@ -131,7 +131,7 @@ const std::string& FirstSet(const std::string& first, const std::string& second)
 }
 
 runtime::TlsSettings TlsSettingsOf(const TlsOptions& tls) {
-  return {.files = {.certificate = tls.cert_file, .key = tls.key_file, .authority = tls.ca_file},
+  return {.files = {tls.cert_file, tls.key_file, tls.ca_file, tls.crl_file},
           .demands_certificates = !tls.ca_file.empty()};
 }
 

@@ -2,19 +2,16 @@
 #ifndef LOCKSTEP_SERVER_KV_RESULT_H_
 #define LOCKSTEP_SERVER_KV_RESULT_H_
 
-#include <cstdint>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/driver/outcome.h"
 
 namespace lockstep::kv {
 
-enum class Outcome : uint8_t {
-  kOk,       // The call took effect exactly once.
-  kRefused,  // The call had no effect and never will, so it is safe to repeat. Every failed read has this outcome.
-  kUnknown,  // The call may have taken effect, or may still do so.
-};
+// Every failed read has the outcome kRefused.
+using lockstep::Outcome;
 
 struct Failure {
   absl::Status status;

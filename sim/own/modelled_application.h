@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "runtime/driver/outcome.h"
 #include "runtime/machine/state_machine.h"
 #include "sim/choices.h"
 #include "sim/full/application.h"
@@ -38,18 +39,15 @@ struct Operation {
 
 // CompletedOperation tells the workload how an operation has ended for its client.
 struct CompletedOperation {
-  enum class Outcome : uint8_t {
-    kDone,
-    kRefused,  // The operation has not taken effect, and never will.
-    kUnknown,  // The command may have taken effect, or may still do so.
-  };
+  using Outcome = lockstep::Outcome;
 
   uint32_t client = 0;
   Operation operation;
   Outcome outcome = Outcome::kUnknown;
   std::string reply;  // For a completed operation, this is the reply of Apply, or TextOf(the result of Lookup).
 
-  bool done() const { return outcome == Outcome::kDone; }
+  bool ok() const { return outcome == Outcome::kOk; }
+  bool done() const { return ok(); }  // Earlier releases used this name.
 };
 
 // Returns a result of Lookup in the form that a model returns: the text, or the error's code and message.

@@ -266,8 +266,8 @@ lockstep_library(lockstep.server.kv.kv
     operations.cc types.cc watch_stream.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
-    lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc
-    pkg:libcrypto)
+    lockstep.runtime.driver.driver lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http
+    lockstep.server.rpc.rpc pkg:libcrypto)
 lockstep_library(lockstep.server.member.settings
   DIRECTORY server/member
   SOURCES settings.cc
