@@ -9,8 +9,10 @@
 namespace lockstep::kv {
 namespace {
 
+using internal::CallTraits;
 using internal::ClientCore;
 using internal::Done;
+using internal::Label;
 
 size_t BytesOf(const KeyRange& keys) { return keys.key().size() + keys.range_end().size(); }
 
@@ -29,12 +31,17 @@ size_t BytesOf(const Transaction& txn) {
   return bytes;
 }
 
+absl::string_view FirstKey(const Transaction& txn) {
+  if (txn.when.empty()) return {};
+  return txn.when.front().keys.key();
+}
+
 // Runs `operation(caller, arguments..., deadline, done)` on the client's event loop.
 template <typename T, typename Operation, typename... Arguments>
-Future<T> Dispatch(internal::Dispatcher& dispatcher, Timeout timeout, size_t bytes, Operation operation,
+Future<T> Dispatch(internal::Dispatcher& dispatcher, Timeout timeout, const CallTraits& traits, Operation operation,
                    Arguments... arguments) {
   return dispatcher.Call<T>(
-      timeout, {bytes},
+      timeout, traits,
       [operation, ... arguments = std::move(arguments)](ClientCore& core, int64_t deadline, Done<T> done) mutable {
         operation(core.caller, std::move(arguments)..., deadline, std::move(done));
       });
@@ -58,49 +65,49 @@ Client::~Client() {
 }
 
 Future<Empty> Client::WaitUntilReadyAsync(Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::WaitUntilReady);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("WaitUntilReady")}, internal::WaitUntilReady);
 }
 
 // ---- Keys.
 
 Future<GetResponse> Client::GetAsync(std::string key, GetOptions options, Timeout timeout) {
-  const size_t bytes = key.size();
+  const CallTraits traits{key.size(), Label("Get", key)};
   return dispatcher_->Call<GetResponse>(
-      timeout, {bytes}, [key = std::move(key), options](ClientCore& core, int64_t deadline, auto done) mutable {
+      timeout, traits, [key = std::move(key), options](ClientCore& core, int64_t deadline, auto done) mutable {
         core.reads.Get(std::move(key), options, deadline, std::move(done));
       });
 }
 
 Future<RangeResponse> Client::RangeAsync(KeyRange keys, RangeOptions options, Timeout timeout) {
-  const size_t bytes = BytesOf(keys);
-  return Dispatch<RangeResponse>(*dispatcher_, timeout, bytes, internal::Range, RangeOp{std::move(keys), options});
+  const CallTraits traits{BytesOf(keys), Label("Range", keys.key())};
+  return Dispatch<RangeResponse>(*dispatcher_, timeout, traits, internal::Range, RangeOp{std::move(keys), options});
 }
 
 Future<PutResponse> Client::PutAsync(std::string key, std::string value, PutOptions options, Timeout timeout) {
-  const size_t bytes = key.size() + value.size();
-  return Dispatch<PutResponse>(*dispatcher_, timeout, bytes, internal::Put,
+  const CallTraits traits{key.size() + value.size(), Label("Put", key, value)};
+  return Dispatch<PutResponse>(*dispatcher_, timeout, traits, internal::Put,
                                PutOp{std::move(key), std::move(value), options});
 }
 
 Future<DeleteResponse> Client::DeleteAsync(KeyRange keys, DeleteOptions options, Timeout timeout) {
-  const size_t bytes = BytesOf(keys);
-  return Dispatch<DeleteResponse>(*dispatcher_, timeout, bytes, internal::Delete, DeleteOp{std::move(keys), options});
+  const CallTraits traits{BytesOf(keys), Label("Delete", keys.key())};
+  return Dispatch<DeleteResponse>(*dispatcher_, timeout, traits, internal::Delete, DeleteOp{std::move(keys), options});
 }
 
 Future<TxnResponse> Client::TxnAsync(Transaction txn, Timeout timeout) {
-  const size_t bytes = BytesOf(txn);
-  return Dispatch<TxnResponse>(*dispatcher_, timeout, bytes, internal::Txn, std::move(txn));
+  const CallTraits traits{BytesOf(txn), Label("Txn", FirstKey(txn))};
+  return Dispatch<TxnResponse>(*dispatcher_, timeout, traits, internal::Txn, std::move(txn));
 }
 
 Future<Empty> Client::CompactAsync(int64_t revision, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::Compact, revision);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("Compact", revision)}, internal::Compact, revision);
 }
 
 Future<Watcher> Client::WatchAsync(KeyRange keys, WatchOptions options, Timeout timeout) {
-  const size_t bytes = BytesOf(keys);
+  const CallTraits traits{BytesOf(keys), Label("Watch", keys.key())};
   const auto state = std::make_shared<internal::WatchState>(dispatcher_);
   return dispatcher_->Call<Watcher>(
-      timeout, {bytes},
+      timeout, traits,
       [state, keys = std::move(keys), options](ClientCore& core, int64_t deadline, Done<Watcher> done) {
         core.caller.Spawn<internal::WatchStream>(
             keys, options, deadline, [state, done](const Result<std::weak_ptr<internal::WatchStream>>& stream) {
@@ -114,14 +121,14 @@ Future<Watcher> Client::WatchAsync(KeyRange keys, WatchOptions options, Timeout 
 // ---- Leases.
 
 Future<LeaseInfo> Client::GrantLeaseAsync(std::chrono::seconds ttl, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::GrantLease, ttl.count());
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("GrantLease", ttl.count())}, internal::GrantLease, ttl.count());
 }
 
 Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
   const auto state = std::make_shared<internal::LeaseState>(dispatcher_);
   state->id = lease;
   return dispatcher_->Call<LeaseHandle>(
-      timeout, {}, [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
+      timeout, {0, Label("KeepAlive")}, [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
         internal::KeepAlive(core.caller, state->id, state->Events(), deadline,
                             [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
                               if (!keeper.ok()) return done(keeper.failure());
@@ -132,47 +139,51 @@ Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
 }
 
 Future<LeaseInfo> Client::RenewLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::RenewLease, lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("RenewLease")}, internal::RenewLease, lease);
 }
 
 Future<LeaseInfo> Client::InspectLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::InspectLease, lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("InspectLease")}, internal::InspectLease, lease);
 }
 
 Future<Empty> Client::RevokeLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::RevokeLease, lease);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RevokeLease")}, internal::RevokeLease, lease);
 }
 
 // ---- Locks and elections.
 
 Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, LockOptions options, Timeout timeout) {
-  const size_t bytes = name.size() + value.size();
+  const CallTraits traits{name.size() + value.size(), value.empty() ? Label("Lock", name) : Label("Campaign", name, value)};
   const auto state = std::make_shared<internal::LockState>(dispatcher_);
   internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait};
   // A call that waits for the lock has no timeout by default. Other calls keep the client's default timeout.
   if (options.wait && !timeout.has_value()) timeout = kNoTimeout;
   return dispatcher_->Call<LockHandle>(
-      timeout, {bytes},
+      timeout, traits,
       [state, request = std::move(request)](ClientCore& core, int64_t deadline, Done<LockHandle> done) {
         return core.caller.Spawn<internal::Contender>(request, state->Events(), deadline,
                                                       [state, done](const Result<internal::Ownership>& ownership) {
                                                         if (!ownership.ok()) return done(ownership.failure());
                                                         state->ownership = *ownership;
                                                         state->activity = ownership->contender;
-                                                        done(LockHandle(state));
+                                                        if (auto* const simulator = internal::Simulator::Current()) {
+ const std::string& key = ownership->key;
+ state->lock_span = simulator->BeginLock(key.substr(0, key.rfind('/')), ownership->token);
+ }
+ done(LockHandle(state));
                                                       });
       });
 }
 
 Future<GetResponse> Client::LeaderAsync(std::string name, Timeout timeout) {
-  const size_t bytes = name.size();
-  return Dispatch<GetResponse>(*dispatcher_, timeout, bytes, internal::Leader, std::move(name));
+  const CallTraits traits{name.size(), Label("Leader", name)};
+  return Dispatch<GetResponse>(*dispatcher_, timeout, traits, internal::Leader, std::move(name));
 }
 
 Future<Record> Client::WaitForLeaderAsync(std::string name, int64_t known_revision, Timeout timeout) {
-  const size_t bytes = name.size();
+  const CallTraits traits{name.size(), Label("WaitForLeader", name)};
   return dispatcher_->Call<Record>(
-      timeout.value_or(kNoTimeout), {bytes},
+      timeout.value_or(kNoTimeout), traits,
       [name = std::move(name), known_revision](ClientCore& core, int64_t deadline, Done<Record> done) {
         return core.caller.Spawn<internal::LeaderWaiter>(name, known_revision, deadline, std::move(done));
       });
@@ -181,23 +192,23 @@ Future<Record> Client::WaitForLeaderAsync(std::string name, int64_t known_revisi
 // ---- The cluster.
 
 Future<std::vector<Member>> Client::MembersAsync(Timeout timeout) {
-  return Dispatch<std::vector<Member>>(*dispatcher_, timeout, 0, internal::ListMembers);
+  return Dispatch<std::vector<Member>>(*dispatcher_, timeout, {0, Label("Members")}, internal::ListMembers);
 }
 
 Future<Member> Client::AddLearnerAsync(std::string peer_url, Timeout timeout) {
-  return Dispatch<Member>(*dispatcher_, timeout, 0, internal::AddLearner, std::move(peer_url));
+  return Dispatch<Member>(*dispatcher_, timeout, {0, Label("AddLearner")}, internal::AddLearner, std::move(peer_url));
 }
 
 Future<Empty> Client::PromoteMemberAsync(uint64_t id, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::PromoteMember, id);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("PromoteMember")}, internal::PromoteMember, id);
 }
 
 Future<Empty> Client::UpdateMemberAsync(uint64_t id, std::string peer_url, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::UpdateMember, id, std::move(peer_url));
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("UpdateMember")}, internal::UpdateMember, id, std::move(peer_url));
 }
 
 Future<Empty> Client::RemoveMemberAsync(uint64_t id, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::RemoveMember, id);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RemoveMember")}, internal::RemoveMember, id);
 }
 
 Future<BackupInfo> Client::BackupAsync(std::string path, Timeout timeout) {

@@ -14,9 +14,9 @@ class Dispatcher::PostedJob final : public Job {
   const std::function<void(ClientCore&)> work_;
 };
 
-void Dispatcher::Attach(runtime::EventLoop& loop, ClientCore& core) {
+void Dispatcher::Attach(Loop& loop, ClientCore& core) {
   core_ = &core;
-  loop_thread_ = std::this_thread::get_id();
+  loop_thread_ = threading::CurrentThreadId();
   const std::lock_guard lock(mutex_);
   loop_ = &loop;
 }
@@ -29,7 +29,8 @@ void Dispatcher::Detach(const absl::Status& why) {
     refusal_ = why;
     refused.swap(queued_);
   }
-  loop_thread_ = std::thread::id();
+  loop_thread_ = 0;
+  if (!finished_.empty()) core_->caller.scheduler().Cancel(batch_task_);
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
   // Fail the running jobs as well as the queued ones: after a disk failure, the server calls Detach from within a job.
@@ -53,7 +54,7 @@ void Dispatcher::Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds tim
     return job->Refuse(why);
   }
   if (timeout < kTimeoutMax)
-    job->deadline = loop_->ReadMonotonic().micros + std::max<int64_t>(0, timeout.count()) * 1000;
+    job->deadline = loop_->clock().ReadMonotonic().micros + std::max<int64_t>(0, timeout.count()) * 1000;
   queued_.push_back(std::move(job));
   if (queued_.size() == 1) loop_->Post([this] { RunJobs(); });
 }
@@ -69,7 +70,7 @@ void Dispatcher::RunJobs() {
 
 int64_t Dispatcher::now() const {
   const std::lock_guard lock(mutex_);
-  return loop_ == nullptr ? kNever : loop_->ReadMonotonic().micros;
+  return loop_ == nullptr ? kNever : loop_->clock().ReadMonotonic().micros;
 }
 
 // Counts a call of `bytes` bytes against the limits on the number and total size of unfinished calls. The caller must
@@ -86,9 +87,10 @@ void Dispatcher::Release(size_t bytes) {
 }
 
 void Dispatcher::ScheduleCallback(std::shared_ptr<Task> task) {
-  if (loop_thread_ != std::this_thread::get_id()) return callback_thread_.Post(std::move(task));
+  if (loop_thread_ != threading::CurrentThreadId()) return callback_thread_.Post(std::move(task));
   finished_.push_back(std::move(task));
-  if (finished_.size() == 1) core_->caller.scheduler().RunAfter(0, [this] { callback_thread_.PostAll(finished_); });
+  if (finished_.size() > 1) return;
+  batch_task_ = core_->caller.scheduler().RunAfter(0, [this] { callback_thread_.PostAll(finished_); });
 }
 
 void Dispatcher::FinishThreads() {

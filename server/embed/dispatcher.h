@@ -12,19 +12,27 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
-#include "runtime/posix/event_loop.h"
+#include "runtime/posix/threads.h"
+#include "server/embed/call_labels.h"
 #include "server/embed/future.h"
-#include "server/embed/threads.h"
+#include "server/embed/loop.h"
 #include "server/kv/client_core.h"
 
 namespace lockstep::kv::internal {
 
+namespace threading = runtime::threading;
+using threading::Task;
+using threading::TaskPool;
+using threading::TaskThread;
+
 struct CallTraits {
-  size_t bytes = 0;  // The call counts as this many bytes against the size limit for all unfinished calls.
+  size_t bytes = 0;        // The call counts as this many bytes against the size limit for all unfinished calls.
+  std::string label = {};  // This is a result of Label.
   // If true, Future::Get waits past the deadline even if the event loop is stalled. Giving up would lose a result that
   // the user must receive, such as the events of a watch.
   bool must_deliver = false;
@@ -44,7 +52,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   // ---- Methods for the loop's thread.
 
   // `loop` and `core` must stay valid until Detach.
-  void Attach(runtime::EventLoop& loop, ClientCore& core);
+  void Attach(Loop& loop, ClientCore& core);
   // Closes the ClientCore, and fails all queued and later calls with the status `why`.
   void Detach(const absl::Status& why);
 
@@ -53,7 +61,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   // Runs `start(core, deadline, done)` on the event loop. If `start` returns an Activity (a long-running operation,
   // see server/kv/caller.h), Future::Cancel aborts that operation.
   template <typename T, typename Start>
-  Future<T> Call(Timeout timeout, CallTraits traits, Start start);
+  Future<T> Call(Timeout timeout, const CallTraits& traits, Start start);
   // Runs `work` on the loop, or drops it if the loop has ended.
   void Post(std::function<void(ClientCore&)> work);
   // Returns the event loop's monotonic time in microseconds, or kNever if the loop has ended.
@@ -88,17 +96,18 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   const std::chrono::milliseconds default_timeout_;
   std::atomic<size_t> open_calls_ = 0;
   std::atomic<size_t> open_bytes_ = 0;
-  std::atomic<std::thread::id> loop_thread_;
+  std::atomic<threading::ThreadId> loop_thread_ = 0;
 
   mutable std::mutex mutex_;
-  runtime::EventLoop* loop_ = nullptr;  // The mutex guards this field and the next two.
+  Loop* loop_ = nullptr;  // The mutex guards this field and the next two.
   std::vector<std::shared_ptr<Job>> queued_;
   absl::Status refusal_ = absl::UnavailableError("the server has not started");
 
-  // Only the loop's thread uses the next three fields.
+  // Only the loop's thread uses the next four fields.
   ClientCore* core_ = nullptr;
   std::vector<std::shared_ptr<Job>> running_;
   std::vector<std::shared_ptr<Task>> finished_;
+  runtime::TaskId batch_task_ = 0;  // This task passes `finished_` on.
 
   TaskThread callback_thread_;
   TaskThread file_thread_;
@@ -114,7 +123,9 @@ class Dispatcher::CallJob final : public Job,
                                   public std::enable_shared_from_this<CallJob<T, Start>> {
  public:
   CallJob(std::shared_ptr<Dispatcher> dispatcher, CallTraits traits, Start start)
-      : dispatcher_(std::move(dispatcher)), traits_(traits), start_(std::move(start)) {}
+      : dispatcher_(std::move(dispatcher)), traits_(std::move(traits)), start_(std::move(start)) {
+    if (Simulator* const simulator = Simulator::Current()) span_ = simulator->BeginCall(traits_.label);
+  }
 
   void Begin(ClientCore& core) override {
     self_ = this->shared_from_this();
@@ -142,6 +153,7 @@ class Dispatcher::CallJob final : public Job,
 
  private:
   void Finish(Result<T> finished) {
+    if (span_ != 0) Simulator::Current()->EndCall(span_, finished.outcome(), Summary(finished));
     dispatcher_->Release(traits_.bytes);
     this->result.emplace(std::move(finished));
     this->MarkReady();
@@ -159,6 +171,7 @@ class Dispatcher::CallJob final : public Job,
   const std::shared_ptr<Dispatcher> dispatcher_;
   const CallTraits traits_;
   Start start_;
+  SpanId span_ = 0;
   std::shared_ptr<CallJob> self_;  // Keeps this job alive while the ClientCore runs the call.
   // The flag is atomic because a Backup call completes on the file I/O thread, not on the event loop.
   std::atomic<bool> is_open_ = false;
@@ -166,7 +179,7 @@ class Dispatcher::CallJob final : public Job,
 };
 
 template <typename T, typename Start>
-Future<T> Dispatcher::Call(Timeout timeout, CallTraits traits, Start start) {
+Future<T> Dispatcher::Call(Timeout timeout, const CallTraits& traits, Start start) {
   auto job = std::make_shared<CallJob<T, Start>>(shared_from_this(), traits, std::move(start));
   if (Reserve(traits.bytes) || traits.is_exempt) {
     Enqueue(job, timeout.value_or(default_timeout_));

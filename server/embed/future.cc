@@ -12,8 +12,8 @@ bool FutureStateBase::Wait() {
   const Timeout left = TimeLeft();
   std::unique_lock lock(mutex_);
   const auto ready = [this] { return is_ready_; };
-  if (left.has_value()) return became_ready_.wait_for(lock, *left, ready);
-  became_ready_.wait(lock, ready);
+  if (left.has_value()) return became_ready_.WaitFor(lock, *left, ready);
+  became_ready_.Wait(lock, ready);
   return true;
 }
 
@@ -33,7 +33,7 @@ void FutureStateBase::MarkReady() {
     is_ready_ = true;
     has_callback = has_callback_;
   }
-  has_callback ? ScheduleCallback() : became_ready_.notify_all();
+  has_callback ? ScheduleCallback() : became_ready_.NotifyAll();
 }
 
 }  // namespace lockstep::kv::internal

@@ -3,7 +3,6 @@
 #define LOCKSTEP_SERVER_EMBED_FUTURE_H_
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/posix/thread_primitives.h"
 #include "server/kv/result.h"
 
 namespace lockstep::kv {
@@ -42,7 +42,7 @@ class FutureStateBase {
 
  private:
   mutable std::mutex mutex_;
-  std::condition_variable became_ready_;
+  runtime::threading::Condition became_ready_;
   bool is_ready_ = false;
   bool has_callback_ = false;
 };

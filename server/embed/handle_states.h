@@ -29,8 +29,9 @@ struct HandleState {
 
   const std::shared_ptr<Dispatcher> dispatcher;
   std::weak_ptr<Activity> activity;
-  std::recursive_mutex callback_mutex;
+  threading::RecursiveMutex callback_mutex;
   bool is_silenced = false;
+  SpanId lock_span = 0;
 };
 
 struct WatchState : HandleState {

@@ -17,6 +17,7 @@ bool HandleState::RunCallback(const std::function<void()>& callback) {
 void HandleState::Silence() {
   const std::lock_guard lock(callback_mutex);
   is_silenced = true;
+  if (Simulator* const simulator = Simulator::Current()) simulator->EndLock(lock_span, "released");
 }
 
 void HandleState::AbortActivity() {
@@ -30,6 +31,7 @@ LeaseEvents LeaseState::Events() {
   const auto renewed = [self](int64_t expiry) { self->expiry_micros = expiry; };
   const auto lost = [self](const absl::Status& why) {
     self->expiry_micros = 0;
+    if (Simulator* const simulator = Simulator::Current()) simulator->EndLock(self->lock_span, "lost");
     std::unique_lock lock(self->mutex);
     self->loss = why;
     self->ReportLoss(std::move(lock));
@@ -62,7 +64,7 @@ void ReleaseHandle(HandleState* state) {
 
 Future<WatchResponse> NextEvents(const WatchState& state, Timeout timeout) {
   return state.dispatcher->Call<WatchResponse>(
-      timeout.value_or(kNoTimeout), {.must_deliver = true, .is_exempt = true},
+      timeout.value_or(kNoTimeout), {.label = Label("Next"), .must_deliver = true, .is_exempt = true},
       [weak = state.stream](ClientCore&, int64_t deadline, Done<WatchResponse> done) {
         if (const auto stream = weak.lock()) return stream->Next(deadline, std::move(done));
         done(Failure{absl::CancelledError("the watch has been cancelled")});
@@ -140,9 +142,9 @@ bool LockHandle::is_held() const { return state_->is_alive(); }
 void LockHandle::OnLost(std::function<void(const absl::Status&)> callback) { state_->OnLost(std::move(callback)); }
 
 Future<Empty> LockHandle::ProclaimAsync(std::string value, Timeout timeout) {
-  const size_t bytes = value.size();
+  const internal::CallTraits traits{value.size(), internal::Label("Proclaim", value)};
   return state_->dispatcher->Call<Empty>(
-      timeout, {bytes},
+      timeout, traits,
       [state = state_, value = std::move(value)](internal::ClientCore& core, int64_t deadline, auto done) mutable {
         internal::Proclaim(core.caller, state->ownership, std::move(value), deadline, std::move(done));
       });
@@ -151,7 +153,7 @@ Future<Empty> LockHandle::ProclaimAsync(std::string value, Timeout timeout) {
 Future<Empty> LockHandle::UnlockAsync(Timeout timeout) {
   state_->Silence();
   return state_->dispatcher->Call<Empty>(
-      timeout, {.is_exempt = true},
+      timeout, {.label = internal::Label("Unlock"), .is_exempt = true},
       [state = state_](internal::ClientCore&, int64_t deadline, internal::Done<Empty> done) {
         if (const auto contender = state->ownership.contender.lock())
           return contender->Release(deadline, std::move(done));

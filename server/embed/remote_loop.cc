@@ -1,11 +1,10 @@
 #include "server/embed/remote_loop.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 #include <vector>
 
-#include "runtime/posix/tcp_network.h"
+#include "runtime/posix/tls.h"
 #include "server/member/settings.h"
 
 namespace lockstep::kv::internal {
@@ -46,35 +45,40 @@ absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOption
   auto tls = LoadTls(options.tls, urls);
   if (!tls.ok()) return tls.status();
   std::unique_ptr<RemoteLoop> remote(new RemoteLoop(std::move(dispatcher)));
-  if (!remote->loop_.status().ok()) return remote->loop_.status();
-
-  const auto attached = std::make_shared<std::promise<void>>();
-  const std::future<void> is_attached = attached->get_future();
-  auto thread =
-      StartThread([&self = *remote, urls, tls = *std::move(tls), credentials = options.credentials, attached] {
-        runtime::EventLoop& loop = self.loop_;
-        runtime::TcpNetwork network(loop, tls);
-        std::vector<std::unique_ptr<runtime::Http2Client>> channels;
-        channels.reserve(urls.size());
-        for (const runtime::Url& url : urls) {
-          channels.push_back(std::make_unique<runtime::Http2Client>(loop, loop, network, url.address, url.is_secure));
-        }
-        ClientCore core(loop, loop, std::make_unique<Endpoints>(loop, std::move(channels)), credentials);
-        self.dispatcher_->Attach(loop, core);
-        attached->set_value();
-        loop.Run();
-        self.dispatcher_->Detach(ClientClosed());
-      });
+  auto thread = threading::StartThread([&self = *remote, urls, tls = *std::move(tls), credentials = options.credentials] {
+    const auto created = Loop::Create();
+    if (!created.ok()) return self.ReportStart(created.status());
+    Loop& loop = **created;
+    const std::unique_ptr<runtime::Network> network = loop.OpenNetwork(tls);
+    std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+    channels.reserve(urls.size());
+    for (const runtime::Url& url : urls) {
+      channels.push_back(std::make_unique<runtime::Http2Client>(loop.clock(), loop.scheduler(), *network, url.address, url.is_secure));
+    }
+    ClientCore core(loop.clock(), loop.scheduler(), std::make_unique<Endpoints>(loop.scheduler(), std::move(channels)), credentials);
+    self.loop_ = &loop;
+    self.dispatcher_->Attach(loop, core);
+    self.ReportStart(absl::OkStatus());
+    loop.Run();
+    self.dispatcher_->Detach(ClientClosed());
+  });
   if (!thread.ok()) return thread.status();
   remote->thread_ = *std::move(thread);
-  is_attached.wait();
+  std::unique_lock lock(remote->mutex_);
+  remote->started_.Wait(lock, [&remote] { return remote->start_status_.has_value(); });
+  if (!remote->start_status_->ok()) return *remote->start_status_;
   return remote;
 }
 
+void RemoteLoop::ReportStart(const absl::Status& status) {
+  const std::lock_guard lock(mutex_);
+  start_status_ = status;
+  started_.NotifyAll();
+}
+
 RemoteLoop::~RemoteLoop() {
-  if (!thread_.joinable()) return;
-  dispatcher_->Post([this](ClientCore& core) { core.caller.Shutdown(ClientClosed(), [this] { loop_.Stop(); }); });
-  thread_.join();
+  dispatcher_->Post([this](ClientCore& core) { core.caller.Shutdown(ClientClosed(), [this] { loop_->Stop(); }); });
+  thread_.Join();
 }
 
 }  // namespace lockstep::kv::internal

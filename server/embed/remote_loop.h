@@ -4,10 +4,10 @@
 #define LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_
 
 #include <memory>
-#include <thread>
+#include <mutex>
+#include <optional>
 
 #include "absl/status/statusor.h"
-#include "runtime/posix/event_loop.h"
 #include "server/embed/client.h"
 #include "server/embed/dispatcher.h"
 
@@ -23,10 +23,15 @@ class RemoteLoop {
 
  private:
   explicit RemoteLoop(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+  void ReportStart(const absl::Status& status);
 
   const std::shared_ptr<Dispatcher> dispatcher_;
-  runtime::EventLoop loop_;
-  std::thread thread_;
+  Loop* loop_ = nullptr;  // Only the loop's thread uses it.
+  threading::Thread thread_;
+
+  std::mutex mutex_;
+  threading::Condition started_;
+  std::optional<absl::Status> start_status_;  // The mutex guards this field.
 };
 
 }  // namespace lockstep::kv::internal

@@ -40,12 +40,16 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
 }
 
 absl::Status Server::Run(const ServerOptions& options, int stop_fd) {
+  if (internal::Simulator::Current() != nullptr)
+    return absl::UnimplementedError("the simulator has no file descriptors; use Server::Start");
   const auto loop = ServerLoop::Create(options);
   return loop.ok() ? (*loop)->RunOnThisThread(stop_fd) : loop.status();
 }
 
 absl::Status Server::Restore(const std::string& backup_path, const ServerOptions& options,
                              const runtime::RestoreOptions& restore) {
+  if (internal::Simulator::Current() != nullptr)
+    return absl::UnimplementedError("a simulated program cannot restore a real file");
   const auto settings = internal::MakeSettings(options);
   if (!settings.ok()) return settings.status();
   const auto level = runtime::ParseLogLevel(settings->log_level);
@@ -57,7 +61,7 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
                                       " is a directory; import etcd's directory with 'lockstepd restore'");
   }
   absl::Status status;
-  auto thread = internal::StartThread([&] {
+  auto thread = runtime::threading::StartThread([&] {
     const runtime::LogLines log(*level, options.log);
     runtime::EventLoop loop;
     runtime::PosixEnvironment env(loop, log);
@@ -74,7 +78,7 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
         {{"bump-revision", std::to_string(chosen.bump_revision)}});
   });
   if (!thread.ok()) return thread.status();
-  thread->join();
+  thread->Join();
   return status;
 }
 

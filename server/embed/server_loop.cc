@@ -39,6 +39,7 @@ std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::U
 absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptions& options) {
   auto settings = MakeSettings(options);
   if (!settings.ok()) return settings.status();
+  if (Simulator* const simulator = Simulator::Current()) simulator->AdaptSettings(options.data_dir, *settings);
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return absl::InvalidArgumentError("ServerOptions::log_level: it must be debug, info, warn or error");
   return std::shared_ptr<ServerLoop>(new ServerLoop(options, *std::move(settings), *level));
@@ -56,14 +57,14 @@ ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings,
 
 absl::Status ServerLoop::StartOnOwnThread() {
   has_own_thread_ = true;
-  auto thread = StartThread([self = shared_from_this()] { self->MarkEnded(self->Serve(-1)); });
+  auto thread = threading::StartThread([self = shared_from_this()] { self->MarkEnded(self->Serve(-1)); });
   if (thread.ok()) {
     thread_ = *std::move(thread);
   } else {
     MarkEnded(thread.status());
   }
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return is_started_ || result_.has_value(); });
+  changed_.Wait(lock, [this] { return is_started_ || result_.has_value(); });
   return is_started_ ? absl::OkStatus() : *result_;
 }
 
@@ -76,14 +77,17 @@ absl::Status ServerLoop::RunOnThisThread(int stop_fd) {
 // ---- Methods for the loop's thread.
 
 absl::Status ServerLoop::Serve(int stop_fd) {
-  runtime::EventLoop loop;
-  loop_thread_ = std::this_thread::get_id();
-  loop_ = &loop;
-  if (!loop.status().ok()) {
-    log_.Error("this member cannot start", {{"why", std::string(loop.status().message())}});
-    return loop.status();
+  const auto created = Loop::Create();
+  if (!created.ok()) {
+    log_.Error("this member cannot start", {{"why", std::string(created.status().message())}});
+    return created.status();
   }
-  runtime::PosixEnvironment env(loop, log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
+  Loop& loop = **created;
+  loop_thread_ = threading::CurrentThreadId();
+  loop_ = &loop;
+  std::optional<runtime::PosixEnvironment> posix;
+  runtime::MemberEnvironment& env = loop.real() == nullptr ? Simulator::Current()->PrepareMember()
+      : posix.emplace(*loop.real(), log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
   auto member = std::make_unique<runtime::MemberServer>(
       env, settings_, log_,
       runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
@@ -99,7 +103,7 @@ absl::Status ServerLoop::Serve(int stop_fd) {
   loop.Run();
 
   is_stopping_ = true;
-  if (stop_fd >= 0) loop.Unwatch(stop_fd);
+  if (stop_fd >= 0) loop.real()->Unwatch(stop_fd);
   dispatcher_->Detach(failure_.ok()
                           ? ServerStopped()
                           : absl::UnavailableError("the server has stopped: " + std::string(failure_.message())));
@@ -111,11 +115,11 @@ absl::Status ServerLoop::Serve(int stop_fd) {
 }
 
 void ServerLoop::WatchForStop(int stop_fd) {
-  loop_->Watch(stop_fd, EPOLLIN, [this, stop_fd](uint32_t) {
+  loop_->real()->Watch(stop_fd, EPOLLIN, [this, stop_fd](uint32_t) {
     signalfd_siginfo request{};  // This buffer is also large enough for a read from an eventfd or a pipe.
     const ssize_t bytes = read(stop_fd, &request, sizeof request);
     if (bytes < 0) return;
-    if (bytes == 0) loop_->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
+    if (bytes == 0) loop_->real()->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
     is_stopping_&& bytes > 0 ? loop_->Stop() : BeginStop();
   });
 }
@@ -127,7 +131,7 @@ void ServerLoop::OnStarted(const absl::Status& status) {
     return loop_->Stop();
   }
   // Reset the event loop's latency statistics to exclude startup, which is slow but delays no client or heartbeat.
-  loop_->ResetTurns();
+  if (loop_->real() != nullptr) loop_->real()->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
   const runtime::ClientServers& servers = daemon.client_servers();
   MarkStarted(
@@ -153,7 +157,7 @@ void ServerLoop::OnReady() {
     const std::lock_guard lock(mutex_);
     is_ready_ = true;
   }
-  changed_.notify_all();
+  changed_.NotifyAll();
   Notify(options_.on_ready);
 }
 
@@ -176,7 +180,7 @@ void ServerLoop::Halt() {
   const absl::Status why = absl::DataLossError(
       settings_.data_dir + ": the disk engine cannot read or write its files; the log has the reason");
   const bool is_first = !is_halted_.exchange(true);
-  if (std::this_thread::get_id() == loop_thread_) {
+  if (threading::CurrentThreadId() == loop_thread_) {
     dispatcher_->Detach(why);
   } else if (is_first) {
     dispatcher_->Post([this](ClientCore&) { Halt(); });
@@ -191,7 +195,7 @@ void ServerLoop::MarkStarted(Urls urls) {
     is_started_ = true;
     urls_ = std::move(urls);
   }
-  changed_.notify_all();
+  changed_.NotifyAll();
 }
 
 void ServerLoop::MarkEnded(const absl::Status& result) {
@@ -203,7 +207,7 @@ void ServerLoop::MarkEnded(const absl::Status& result) {
   if (notifies) Notify([callback = options_.on_stopped, result] { callback(result); });
   lock.lock();
   result_ = result;
-  changed_.notify_all();
+  changed_.NotifyAll();
 }
 
 void ServerLoop::Notify(const std::function<void()>& callback) {
@@ -212,9 +216,8 @@ void ServerLoop::Notify(const std::function<void()>& callback) {
 }
 
 absl::Status ServerLoop::WaitUntilReady(Timeout timeout) {
-  constexpr std::chrono::milliseconds kWaitMax = std::chrono::hours(24 * 365 * 100);
   std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, std::min(timeout.value_or(options_.default_timeout), kWaitMax),
+  changed_.WaitFor(lock, timeout.value_or(options_.default_timeout),
                     [this] { return is_ready_ || result_.has_value(); });
   if (result_.has_value()) return result_->ok() ? ServerStopped() : *result_;
   if (is_ready_) return absl::OkStatus();
@@ -228,7 +231,7 @@ ServerLoop::Urls ServerLoop::urls() const {
 }
 
 Future<std::string> ServerLoop::Metrics(Timeout timeout) {
-  return dispatcher_->Call<std::string>(timeout, {}, [this](ClientCore&, int64_t, const Done<std::string>& done) {
+  return dispatcher_->Call<std::string>(timeout, {0, Label("Metrics")}, [this](ClientCore&, int64_t, const Done<std::string>& done) {
     if (member_->daemon() == nullptr) return done(Failure{absl::UnavailableError("the server has not started yet")});
     done(member_->daemon()->WriteMetrics());
   });
@@ -240,12 +243,12 @@ void ServerLoop::RequestStop() {
 
 absl::Status ServerLoop::Wait() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return result_.has_value(); });
+  changed_.Wait(lock, [this] { return result_.has_value(); });
   return *result_;
 }
 
 void ServerLoop::JoinThread() {
-  if (thread_.joinable()) is_halted_ ? thread_.detach() : thread_.join();
+  is_halted_ ? thread_.Detach() : thread_.Join();
 }
 
 }  // namespace lockstep::kv::internal

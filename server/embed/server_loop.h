@@ -3,13 +3,11 @@
 #define LOCKSTEP_SERVER_EMBED_SERVER_LOOP_H_
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "absl/status/statusor.h"
 #include "server/embed/dispatcher.h"
@@ -69,19 +67,19 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   std::atomic<bool> is_halted_ = false;
   const runtime::LogLines log_;
   const std::shared_ptr<Dispatcher> dispatcher_;
-  std::thread thread_;
+  threading::Thread thread_;
   bool has_own_thread_ = false;
 
   // Only the loop's thread uses the following fields, and only while Serve runs.
-  std::thread::id loop_thread_;
-  runtime::EventLoop* loop_ = nullptr;
+  threading::ThreadId loop_thread_ = 0;
+  Loop* loop_ = nullptr;
   runtime::MemberServer* member_ = nullptr;
   ClientCore* core_ = nullptr;
   bool is_stopping_ = false;
   absl::Status failure_;
 
   mutable std::mutex mutex_;  // The mutex guards the remaining fields.
-  std::condition_variable changed_;
+  threading::Condition changed_;
   bool is_started_ = false;
   bool is_ready_ = false;
   bool is_ending_ = false;

@@ -247,6 +247,11 @@ lockstep_library(lockstep.server.etcd.service.keys
     lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_component(kv
   LINKS Lockstep::node lockstep.server.etcd.service.keys)
+lockstep_library(lockstep.runtime.posix.threads
+  DIRECTORY runtime/posix
+  SOURCES thread_primitives.cc threads.cc
+  PARTS 1
+  LINKS -pthread absl::statusor absl::strings)
 lockstep_library(lockstep.server.rpc.rpc
   DIRECTORY server/rpc
   SOURCES memory_rpc.cc rpc.cc
@@ -274,10 +279,10 @@ lockstep_library(lockstep.server.member.settings
   LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
 lockstep_library(lockstep.server.embed.client
   DIRECTORY server/embed
-  SOURCES backup_call.cc client.cc dispatcher.cc future.cc handles.cc remote_loop.cc threads.cc
+  SOURCES backup_call.cc client.cc dispatcher.cc future.cc handles.cc loop.cc remote_loop.cc this_process.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.server.kv.kv
-    lockstep.server.member.settings)
+  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
+    lockstep.runtime.runtime lockstep.server.kv.kv lockstep.server.member.settings)
 lockstep_component(kv_client
   LINKS Lockstep::kv lockstep.server.embed.client)
 lockstep_library(lockstep.kvsm.disk.disk

@@ -1,18 +1,12 @@
-#include "server/embed/threads.h"
-
-#include <signal.h>
+#include "runtime/posix/threads.h"
 
 #include <atomic>
-#include <condition_variable>
 #include <deque>
 #include <iterator>
 #include <mutex>
-#include <system_error>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-
-namespace lockstep::kv::internal {
+namespace lockstep::runtime::threading {
 namespace {
 
 class FunctionTask final : public Task {
@@ -26,31 +20,13 @@ class FunctionTask final : public Task {
 
 }  // namespace
 
-absl::StatusOr<std::thread> StartThread(std::function<void()> work) {
-  sigset_t blocked;
-  sigfillset(&blocked);
-  // These signals stay unblocked, because crash handlers and profilers need them.
-  for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT, SIGPROF})
-    sigdelset(&blocked, signal);
-  sigset_t previous;
-  pthread_sigmask(SIG_BLOCK, &blocked, &previous);
-  absl::StatusOr<std::thread> thread;
-  try {
-    thread = std::thread(std::move(work));
-  } catch (const std::system_error& error) {
-    thread = absl::ResourceExhaustedError(absl::StrCat("cannot start a thread: ", error.what()));
-  }
-  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
-  return thread;
-}
-
 struct TaskThread::Queue {
   void Work() {
     std::vector<std::shared_ptr<Task>> batch;
     while (true) {
       {
         std::unique_lock lock(mutex);
-        changed.wait(lock, [this] { return is_finishing || !tasks.empty(); });
+        changed.Wait(lock, [this] { return is_finishing || !tasks.empty(); });
         is_running = !tasks.empty();
         if (!is_running) return;
         batch.swap(tasks);
@@ -62,11 +38,11 @@ struct TaskThread::Queue {
   }
 
   std::mutex mutex;
-  std::condition_variable changed;
+  Condition changed;
   std::vector<std::shared_ptr<Task>> tasks;
   bool is_running = false;
   bool is_finishing = false;
-  std::thread thread;
+  Thread thread;
   std::atomic<size_t> backlog = 0;  // This is the only field that the mutex does not guard.
 };
 
@@ -98,28 +74,27 @@ void TaskThread::PostAll(std::vector<std::shared_ptr<Task>>& tasks) {
   queue->tasks.insert(queue->tasks.end(), std::make_move_iterator(tasks.begin()), std::make_move_iterator(tasks.end()));
   tasks.clear();
   lock.unlock();
-  queue->changed.notify_one();
+  queue->changed.NotifyOne();
 }
 
 size_t TaskThread::backlog() const { return queue_->backlog.load(std::memory_order_relaxed); }
 
 void TaskThread::Finish() {
-  std::thread thread;
+  Thread thread;
   {
     const std::lock_guard lock(queue_->mutex);
     queue_->is_finishing = true;
     thread = std::move(queue_->thread);
   }
-  queue_->changed.notify_one();
-  if (!thread.joinable()) return;
-  thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+  queue_->changed.NotifyOne();
+  thread.Join();
 }
 
 struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
   // Makes sure that a thread comes for the next task. The caller holds the mutex.
   void CallThread() {
     if (tasks.empty()) return;
-    if (idle_threads > 0) return changed.notify_one();
+    if (idle_threads > 0) return changed.NotifyOne();
     if (auto thread = StartThread([self = shared_from_this()] { self->Work(); }); thread.ok()) {
       threads.push_back(*std::move(thread));
       ++idle_threads;
@@ -129,7 +104,7 @@ struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
   void Work() {
     std::unique_lock lock(mutex);
     while (true) {
-      changed.wait(lock, [this] { return is_finishing || !tasks.empty(); });
+      changed.Wait(lock, [this] { return is_finishing || !tasks.empty(); });
       --idle_threads;
       if (tasks.empty()) return;
       std::function<void()> task = std::move(tasks.front());
@@ -143,9 +118,9 @@ struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
   }
 
   std::mutex mutex;  // The mutex guards all other fields.
-  std::condition_variable changed;
+  Condition changed;
   std::deque<std::function<void()>> tasks;
-  std::vector<std::thread> threads;
+  std::vector<Thread> threads;
   size_t idle_threads = 0;
   bool is_finishing = false;
 };
@@ -168,15 +143,15 @@ void TaskPool::Post(std::function<void()> task) {
 void TaskPool::Finish() {
   std::unique_lock lock(queue_->mutex);
   queue_->is_finishing = true;
-  queue_->changed.notify_all();
+  queue_->changed.NotifyAll();
   // The remaining tasks may start more threads meanwhile.
   while (!queue_->threads.empty()) {
-    std::thread thread = std::move(queue_->threads.back());
+    Thread thread = std::move(queue_->threads.back());
     queue_->threads.pop_back();
     lock.unlock();
-    thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+    thread.Join();
     lock.lock();
   }
 }
 
-}  // namespace lockstep::kv::internal
+}  // namespace lockstep::runtime::threading

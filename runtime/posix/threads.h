@@ -1,21 +1,15 @@
-// This file provides the threads of an embedded server or client.
-#ifndef LOCKSTEP_SERVER_EMBED_THREADS_H_
-#define LOCKSTEP_SERVER_EMBED_THREADS_H_
+// These classes run tasks on background threads.
+#ifndef LOCKSTEP_RUNTIME_POSIX_THREADS_H_
+#define LOCKSTEP_RUNTIME_POSIX_THREADS_H_
 
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <thread>
 #include <vector>
 
-#include "absl/status/statusor.h"
+#include "runtime/posix/thread_primitives.h"
 
-namespace lockstep::kv::internal {
-
-// Starts a thread with all asynchronous signals blocked. Threads that it starts inherit the mask. As a result, the
-// application's signal handlers run only on the application's threads. A write that would raise SIGPIPE or SIGXFSZ
-// returns an error instead, without any change to the process's signal handlers.
-absl::StatusOr<std::thread> StartThread(std::function<void()> work);
+namespace lockstep::runtime::threading {
 
 class Task {
  public:
@@ -66,6 +60,6 @@ class TaskPool {
   const std::shared_ptr<Queue> queue_;
 };
 
-}  // namespace lockstep::kv::internal
+}  // namespace lockstep::runtime::threading
 
-#endif  // LOCKSTEP_SERVER_EMBED_THREADS_H_
+#endif  // LOCKSTEP_RUNTIME_POSIX_THREADS_H_

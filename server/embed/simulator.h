@@ -1,0 +1,56 @@
+// Simulator replaces the operating system for this directory's code in a simulated application (sim/application). Its
+// methods concern the simulated process that calls them.
+#ifndef LOCKSTEP_SERVER_EMBED_SIMULATOR_H_
+#define LOCKSTEP_SERVER_EMBED_SIMULATOR_H_
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "runtime/posix/thread_primitives.h"
+#include "server/embed/loop.h"
+#include "server/kv/result.h"
+
+namespace lockstep::runtime {
+class MemberEnvironment;
+struct Settings;
+}  // namespace lockstep::runtime
+
+namespace lockstep::kv::internal {
+
+// A SpanId names a call or a held lock in the picture of a run. The id 0 names none.
+using SpanId = uint64_t;
+
+class Simulator : public runtime::threading::ThreadSimulator {
+ public:
+  // Returns null in production. Every ThreadSimulator is a Simulator.
+  static Simulator* Current() { return static_cast<Simulator*>(ThreadSimulator::Current()); }
+
+  virtual std::unique_ptr<Loop> MakeLoop() = 0;
+  // Replaces what `settings` have taken from the real computer. `data_dir` is the directory as the user has named it.
+  virtual void AdaptSettings(const std::string& data_dir, runtime::Settings& settings) = 0;
+  // Returns the environment of a member that is about to start.
+  virtual runtime::MemberEnvironment& PrepareMember() = 0;
+
+  virtual std::chrono::milliseconds WallTime() const = 0;
+  virtual uint64_t Random(uint64_t bound) = 0;
+  virtual void Log(std::string_view line) = 0;
+  // Lets the process's other threads run.
+  virtual void Yield() = 0;
+
+  // Before a call begins, other threads may run, and the process may pause or crash.
+  virtual SpanId BeginCall(std::string_view label) = 0;
+  virtual void EndCall(SpanId call, Outcome outcome, std::string_view result) = 0;
+  virtual SpanId BeginLock(std::string_view name, int64_t token) = 0;
+  // Does nothing if the lock's span has ended already.
+  virtual void EndLock(SpanId lock, std::string_view why) = 0;
+
+ protected:
+  ~Simulator() = default;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_SIMULATOR_H_
