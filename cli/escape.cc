@@ -1,8 +1,29 @@
 #include "cli/escape.h"
 
+#include <algorithm>
+#include <bit>
+#include <cstdint>
+
+#include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
 
 namespace lockstep::cli {
+namespace {
+
+// Returns true for the characters that control a terminal, and for those that reorder, break or hide text.
+bool IsControl(uint32_t code) {
+  const auto in = [code](uint32_t first, uint32_t last) { return first <= code && code <= last; };
+  if (code < 0x7F) return code < ' ' && code != '\n' && code != '\t';
+  return code < 0xA0 || code == 0x61C || code == 0x200B || in(0x200E, 0x200F) || in(0x2028, 0x202E) ||
+         in(0x2060, 0x206F) || code == 0xFEFF || in(0xE0000, 0xE007F);
+}
+
+std::string JsonEscape(uint32_t code) {
+  if (code > 0xFFFF) return JsonEscape(0xD800 + ((code - 0x10000) >> 10)) + JsonEscape(0xDC00 + (code & 0x3FF));
+  return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
+}
+
+}  // namespace
 
 std::string ValidUtf8(const std::string& raw) {
   using nlohmann::ordered_json;
@@ -11,17 +32,14 @@ std::string ValidUtf8(const std::string& raw) {
 }
 
 std::string TerminalText(const std::string& raw) {
-  constexpr char kDigits[] = "0123456789abcdef";
   const std::string text = ValidUtf8(raw);
   std::string escaped;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool is_c1 = text[i] == '\xC2' && static_cast<unsigned char>(text[i + 1]) < 0xA0;
-    const auto code = static_cast<unsigned char>(text[is_c1 ? ++i : i]);
-    if (is_c1 || code == 0x7F || (code < ' ' && code != '\n' && code != '\t')) {
-      escaped += {'\\', 'u', '0', '0', kDigits[code / 16], kDigits[code % 16]};
-    } else {
-      escaped += text[i];
-    }
+  for (size_t at = 0; at < text.size();) {
+    const int ones = std::countl_one(static_cast<unsigned char>(text[at])), length = std::max(ones, 1);
+    uint32_t code = text[at] & (0x7F >> ones);
+    for (int i = 1; i < length; ++i) code = code << 6 | (text[at + i] & 0x3F);
+    escaped += IsControl(code) ? JsonEscape(code) : text.substr(at, length);
+    at += length;
   }
   return escaped;
 }

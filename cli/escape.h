@@ -11,7 +11,7 @@ namespace lockstep::cli {
 std::string ValidUtf8(const std::string& raw);
 
 // Returns `raw` as valid UTF-8 in which each control character, except for newline and tab, is written as in JSON
-// (\u001b). JSON stays valid.
+// (\u001b). So are Unicode's bidirectional controls and invisible separators. JSON stays valid.
 std::string TerminalText(const std::string& raw);
 
 // Escapes `raw` for an element or a quoted attribute. XML 1.0 has no way to write most control characters, U+FFFE or

@@ -32,7 +32,7 @@ EOF
 }
 
 die() {
-  echo "prove: $2" >&2
+  echo "prove: $2" | cat -v >&2
   exit "$1"
 }
 
@@ -107,7 +107,8 @@ check_files() {
   local -a statuses
   build_targets //tests/proof:file_steps
   set +e
-  "$root/bazel-bin/tests/proof/file_steps" "$@" | checker
+  # Both programs quote the files, so cat makes control characters visible.
+  { "$root/bazel-bin/tests/proof/file_steps" "$@" 2>&1 >&3 | cat -v >&2; } 3>&1 | checker | cat -v
   statuses=("${PIPESTATUS[@]}")
   set -e
   if [[ ${statuses[1]} -eq 0 && ${statuses[0]} -ne 0 ]]; then return 2; fi
