@@ -234,6 +234,8 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
              "The value of a flag such as \"ok\" in the records that omit it");
   add_choice("--last-return", &read->last_return_is_timeout, "timeout", "response",
              "What it means if a record ends at the file's greatest time with an empty output");
+  add_choice("--key-types", &read->key_types_differ, "distinct", "merged",
+             "Whether keys that differ only in their type, such as 1 and \"1\", are two keys or one");
   add_choice("--drain", &read->drain_is_ordered, "ordered", "unordered",
              "Whether a queue's drain removes its elements in order just before it ends, or in any order while it runs");
   app.add_option_function<std::vector<std::string>>(

@@ -15,6 +15,7 @@
 #include "spec/linearizability/declared/declared_history.h"
 #include "spec/linearizability/etcd/etcd_check.h"
 #include "spec/linearizability/etcd/etcd_model.h"
+#include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/output.h"
 #include "spec/linearizability/format/read.h"
 #include "spec/linearizability/format/write.h"
@@ -31,6 +32,7 @@ namespace fs = std::filesystem;
 namespace report = linearizability::report;
 namespace transactions = linearizability::transactions;
 using format::HistoryFile;
+using format::OneLine;
 using format::Reading;
 using format::Source;
 using linearizability::CheckOptions;
@@ -67,7 +69,7 @@ std::string LogOrderInWords(const HistoryFile& file, const CheckResult& result) 
   std::string text = "The order that the log indices claim does not explain the answers, though another order does";
   absl::StrAppend(&text, result.log_order_evidence.empty() ? ".\n" : ":\n");
   for (linearizability::OperationId id : result.log_order_evidence) {
-    absl::StrAppend(&text, "  ", file.history.Describe(id), ", log index ", file.history.log_index(id));
+    absl::StrAppend(&text, "  ", OneLine(file.history.Describe(id)), ", log index ", file.history.log_index(id));
     if (const uint32_t line = file.history.invoke_line(id); line != 0) absl::StrAppend(&text, "  (line ", line, ")");
     absl::StrAppend(&text, "\n");
   }
@@ -109,9 +111,10 @@ class FileCheck {
     *write_error = std::string(written_.message());
     if (status.ok()) return std::move(out_);
     FileVerdict error{.file = out_.file, .verdict = "error", .reason = std::string(status.message())};
-    if (error.reason.find(error.file) == std::string::npos && error.file != "-") {
-      error.reason = absl::StrCat(error.file, ": ", error.reason);
-    }
+    const std::string name = OneLine(error.file);
+    absl::StrReplaceAll({{error.file, name}}, &error.reason);
+    if (error.reason.find(name) == std::string::npos && name != "-")
+      error.reason = absl::StrCat(name, ": ", error.reason);
     return error;
   }
 
@@ -169,7 +172,7 @@ class FileCheck {
     for (const format::Caveat& caveat : caveats) {
       if (caveat.overturns == harmless) continue;
       if (!caveat.option.empty()) out_.deciding_options.push_back(caveat.option);
-      Withhold("unknown", absl::StrCat(out_.reason, out_.reason.empty() ? "" : "\n  ", caveat.words));
+      Withhold("unknown", absl::StrCat(out_.reason, out_.reason.empty() ? "" : "\n  ", OneLine(caveat.words)));
     }
     if (out_.status == CheckStatus::kUnknown) return absl::OkStatus();
     for (const Reading& doubt : doubts) {
@@ -181,9 +184,9 @@ class FileCheck {
       // under the alternative, a pass becomes "ambiguous", but a violation is still reported.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
-      Withhold("ambiguous",
-               absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict), ", ", doubt.other_words,
-                            " it is ", Words(*other), ": pass ", doubt.other_option, ", or ", doubt.option));
+      Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict), ", ",
+                                         doubt.other_words, " it is ", Words(*other), ": pass ",
+                                         OneLine(doubt.other_option), ", or ", OneLine(doubt.option)));
       return absl::OkStatus();
     }
     if (const std::string why = report::WhyVacuous(out_.basis); holds && !why.empty()) {
@@ -303,14 +306,15 @@ class FileCheck {
 
   void Explain(const HistoryFile& file, const TransactionResult& result) {
     std::string& text = out_.explanation;
-    if (!result.fallback.empty()) text = "The dependency graph does not decide: " + result.fallback + ".\n";
+    if (!result.fallback.empty()) text = "The dependency graph does not decide: " + OneLine(result.fallback) + ".\n";
     if (result.anomalies.empty()) text += ExplainConflict(file.history, file.semantics, result.check);
     for (const transactions::Anomaly& anomaly : result.anomalies) {
       out_.anomalies.push_back({anomaly.name});
       for (const linearizability::OperationId id : anomaly.transactions) {
         out_.anomalies.back().lines.push_back(file.history.invoke_line(id));
       }
-      for (const auto& line : transactions::Explain(file.history, anomaly)) absl::StrAppend(&text, line.text, "\n");
+      for (const auto& line : transactions::Explain(file.history, anomaly))
+        absl::StrAppend(&text, OneLine(line.text), "\n");
     }
     text += LogOrderInWords(file, result.check);
   }
@@ -332,7 +336,7 @@ class FileCheck {
         out_.status == CheckStatus::kUnknown && !(out_.deciding_options.empty() && file.caveats.empty());
     if (!options_.copy.empty() && is_in_doubt) {
       absl::StrAppend(&out_.reason, "\n  ", options_.copy, " was not written, because it would hide what is unclear");
-      if (out_.deciding_options.empty()) absl::StrAppend(&out_.reason, ": ", file.caveats.front().words);
+      if (out_.deciding_options.empty()) absl::StrAppend(&out_.reason, ": ", OneLine(file.caveats.front().words));
     } else if (!options_.copy.empty()) {
       status = WriteHistoryFile(file, options_.copy);
     }
@@ -361,7 +365,7 @@ class FileCheck {
     out_.basis = result->basis;
     out_.assumed = result->assumed;
     out_.ignored = result->ignored;
-    out_.explanation = result->words;
+    out_.explanation = OneLine(result->words);
     if (result->verdict == Verdict::kUnknown && !result->words.empty()) out_.verdict = "unknown";
     return Conclude(result->verdict, result->caveats, result->doubts,
                     [&](const Reading& doubt) -> absl::StatusOr<Verdict> {
@@ -387,11 +391,12 @@ class FileCheck {
   absl::Status CheckEtcd(const format::EtcdReport& etcd, bool is_whole) {
     const format::ReadOptions& read = options_.read;
     if (!options_.page.empty() || !options_.certificate.empty() || !options_.copy.empty() || options_.report ||
-        options_.consistency || options_.model != nullptr || read.initial || !read.initial_by_key.empty() ||
+        options_.consistency || options_.model != nullptr || read.initial || !read.map.paths.empty() ||
+        !read.initial_by_key.empty() ||
         read.model.value_or(linearizability::ModelKind::kKeyValue) != linearizability::ModelKind::kKeyValue) {
       return absl::InvalidArgumentError(
-          "etcd's reports have a model of their own: --model, --initial, --consistency, --html, --certificate, --write "
-          "and --report do not work with them");
+          "etcd's reports have a model of their own: --model, --initial, --map, --consistency, --html, --certificate, "
+          "--write and --report do not work with them");
     }
     out_.read_seconds = Lap();
     const linearizability::etcd::EtcdVerdict result =

@@ -202,7 +202,7 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
       {Flat({put + ",'type':'fail'", get + ",'type':'ok'"}), 1},
       {Flat({put + ",'http':409", get + ",'http':200"}), 3, "outcome=http"},
       {Flat({put + ",'http':409", get + ",'http':200"}), 1, "", "", "outcome=http,ok=200,fail=409"},
-      {Flat({put + ",'run':'a','id':1,'node':1", get + ",'run':'a','id':2,'node':2"}), 0},
+      {Flat({put + ",'run':'a','id':1", get + ",'run':'a','id':2"}), 0},
       {Flat({put + ",'id':'a'", get + ",'id':'b'"}), 3, "key=id"},
       {Flat({put, get, "'op':'get','error':'key does not exist'"}), 1},
       {Flat({put, get, "'op':'get','error':'leader not found'"}), 0},
@@ -236,9 +236,6 @@ TEST(CheckFileTest, FieldsThatContradictTheResultAreNotDropped) {
       {Flat({put, wrong + ",'result':'ok'"}), 1},
       {Flat({put + ",'index':0", get + ",'index':1"}), 0, "field \"index\""},
       {Flat({put + ",'index':0", get + ",'index':1", get + ",'index':0"}), 3, "key=index"},
-      {Flat({put + ",'node':0", get + ",'node':1"}), 0, "field \"node\""},
-      {Flat({put, get}), 0, "--map key=typo, because", "", "key=typo"},
-      {Flat({put + ",'key':1", get + ",'key':'1'"}), 0, "are the same key"},
       {Flat({put, get, "'op':'get','error':{}"}), 0},
       {Flat({put, get, wrong + ",'error':{}"}), 3, "the error \"{}\""},
       {Flat({put, get, wrong + ",'error':{}"}), 1, "", "", "ok={}"},
@@ -248,6 +245,59 @@ TEST(CheckFileTest, FieldsThatContradictTheResultAreNotDropped) {
       {write + Edn("read", "1", ":ok :value 1"), 0},
       {Edn("write", "[1 1]", ":ok") + Edn("read", "nil", ":ok :value [2 1]"), 1, "--independent"},
   });
+}
+
+TEST(CheckFileTest, NoNameKeepsAFieldFromBeingTheKey) {
+  for (const std::string name : {"node", "host", "term", "thread", "index", "seq", "ns", "debug"}) {
+    // Both histories write 1 to a and 2 to b, and then read.
+    const auto records = [&](const std::string& where, const std::string& value, const std::string& rest = "") {
+      const std::string field = rest + ",'" + name + "':'";
+      return Flat({"'op':'put','value':1" + field + "a'", "'op':'put','value':2" + field + "b'",
+                   "'op':'get','value':" + value + field + where + "'"});
+    };
+    const std::string events = Edn("write", "1 :" + name + " :a", ":ok") + Edn("write", "2 :" + name + " :b", ":ok") +
+                               Edn("read", "nil :" + name + " :a", ":ok :value 2");
+    Expect({
+        {records("a", "2"), 3, "--map key=" + name + ", or --ignore-field=" + name},
+        {records("a", "2"), 1, "", "", "key=" + name},
+        {records("a", "1"), 3},
+        {records("b", "2"), 0},
+        {records("b", "1"), 1},
+        {records("a", "2", ",'key':'k'"), 0},
+        {events, 3, "--map key=" + name},
+        {events, 3, "--map key=" + name, "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\n"},
+    });
+    EXPECT_EQ(CheckText(events, {.read = {.ignored_fields = {name}}}).status, CheckStatus::kHolds);
+  }
+  const auto with = [](const std::string& put, const std::string& get) {
+    return Flat({"'op':'put','value':1" + put, "'op':'get','value':1" + get});
+  };
+  Expect({
+      {with(",'node':0", ",'node':1"), 3},
+      {with(",'index':'a'", ",'index':'b'"), 3},
+      {with("", ",'node':1"), 3},
+      {with(",'node':[1]", ",'node':[2]"), 3, "--ignore-field=node"},
+      {with(",'metadata':{'cell':1}", ",'metadata':{'cell':2}"), 3, "--map key=metadata.cell"},
+      {with(",'metadata':null,'node':1,'latency':3", ",'metadata':null,'node':1,'latency':4"), 0},
+      {Edn("write", "1", ":ok :node :a") + Edn("read", "nil", ":ok :value 1 :node :b"), 0},
+      {Edn("write", "[7 1] :node :a", ":ok :value [7 1]") + Edn("read", "[7 nil] :node :b", ":ok :value [7 1]"), 0},
+      {Edn("txn", "[[:w 7 1]] :node :a", ":ok") + Edn("txn", "[[:r 7]] :node :b", ":ok :value [[:r 7 1]]"), 0},
+  });
+}
+
+TEST(CheckFileTest, KeysOfTwoTypesAndPathsWithoutAFieldWithholdTheVerdict) {
+  const std::string put = "'op':'put','value':1", get = "'op':'get','value':1";
+  const std::string mixed = Flat({put + ",'key':1", get + ",'key':'1'"});
+  Expect({
+      {mixed, 3, "--key-types=distinct"},
+      {Edn("txn", "[[:w :x 1]]", ":ok") + Edn("txn", "[[:r x]]", ":ok :value [[:r x 1]]"), 3, "--key-types"},
+      {Flat({put + ",'key':1", put + ",'key':'1'", get + ",'key':'1'"}), 0},
+      {Flat({put, get}), 3, "--map key=typo applies to nothing", "", "key=typo"},
+      {Flat({put, get}), 2, "--map records=", "", "records=typo"},
+      {Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value 1 :hit false"), 3, "found=hit", "", "found=hit"},
+  });
+  EXPECT_EQ(CheckText(mixed, {.read = {.key_types_differ = false}}).status, CheckStatus::kHolds);
+  EXPECT_EQ(CheckText(mixed, {.read = {.key_types_differ = true}}).status, CheckStatus::kViolated);
 }
 
 TEST(CheckFileTest, AmountsNeitherVanishNorWrap) {
@@ -350,6 +400,16 @@ TEST(CheckFileTest, OutputHasNoControlCharactersOfTheFile) {
   ASSERT_EQ(verdict.status, CheckStatus::kViolated);
   EXPECT_EQ((AsText(verdict, {}) + AsJson(verdict)).find_first_of("\033\r\x9b\x7f"), std::string::npos);
   EXPECT_EQ(nlohmann::json::parse(AsJson(verdict))["explanation"], verdict.explanation);
+}
+
+TEST(CheckFileTest, AFileCannotAddOrReorderLinesOfTheOutput) {
+  for (const std::string& text :
+       {Flat({"'client':@,'key':@,'op':'get','value':@"}), Flat({"'op':@"}), Flat({"'op':'get','value':1,@:true"}),
+        Json("{@:1}"), Edn("txn", "[[:r @]]", ":ok :value [[:r @ @]]")}) {
+    const FileVerdict verdict = CheckText(absl::StrReplaceAll(text, {{"@", R"("a\nb\u202e\udb40\udc41")"}}));
+    EXPECT_NE(AsText(verdict, {}).find(R"(a\nb\u202e\udb40\udc41)"), std::string::npos) << AsText(verdict, {});
+    EXPECT_EQ(AsText(verdict, {}).find("a\n"), std::string::npos) << AsText(verdict, {});
+  }
 }
 
 TEST(CheckFileTest, JepsensLogsMayHoldFreeText) {

@@ -8,11 +8,13 @@
 #include "cli/escape.h"
 #include "cli/safe_output.h"
 #include "nlohmann/json.hpp"
+#include "spec/linearizability/format/ignored_input.h"
 
 namespace lockstep::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using linearizability::format::OneLine;
 
 std::string Dump(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
@@ -37,7 +39,8 @@ std::string Indented(std::string_view text) {
 
 std::string List(const char* heading, const std::vector<std::string>& items) {
   std::string text;
-  for (const std::string& item : items) absl::StrAppendFormat(&text, "  %-8s %s\n", text.empty() ? heading : "", item);
+  for (const std::string& item : items)
+    absl::StrAppendFormat(&text, "  %-8s %s\n", text.empty() ? heading : "", OneLine(item));
   return text;
 }
 
@@ -78,7 +81,8 @@ std::string AsText(const FileVerdict& verdict, const TextOptions& options) {
   const char* color = verdict.status == CheckStatus::kHolds      ? "32"
                       : verdict.status == CheckStatus::kViolated ? "1;31"
                                                                  : "33";
-  std::string text = absl::StrFormat("%-*s  ", static_cast<int>(options.name_width), TerminalText(verdict.file));
+  std::string text =
+      absl::StrFormat("%-*s  ", static_cast<int>(options.name_width), TerminalText(OneLine(verdict.file)));
   text +=
       options.color ? absl::StrCat(Control("\033["), color, "m", verdict.verdict, Control("\033[0m")) : verdict.verdict;
   if (verdict.basis.operations() == 0) {

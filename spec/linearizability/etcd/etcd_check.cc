@@ -80,7 +80,7 @@ std::string Describe(const EtcdOperation& op) {
   constexpr const char* kKinds[] = {"range", "transaction", "lease grant", "lease revocation"};
   std::string text = absl::StrCat("the ", kKinds[static_cast<int>(op.kind)]);
   if (!op.on_success.empty()) absl::StrAppend(&text, " on ", format::Quoted(op.on_success.front().key));
-  absl::StrAppend(&text, " at ", op.place, " (revision ", op.revision);
+  absl::StrAppend(&text, " at ", format::OneLine(op.place), " (revision ", op.revision);
   if (op.kind == EtcdOperation::Kind::kRange && !op.results.empty()) {
     absl::StrAppend(&text, ", count ", op.results.front().count);
   }

@@ -46,6 +46,7 @@ Assembler::Assembler(const Source& source, Format format, const ReadOptions& opt
       builder_(AfterUnknownIn(format)),
       reader_(source, builder_, format == Format::kJson || format == Format::kNdjson || format == Format::kIntervals) {
   builder_.Reserve(source.text().size() / kOperationBytes);
+  reader_.set_key_types_differ(options.key_types_differ.value_or(false));
 }
 
 std::string Assembler::ProcessName(const Event& event) {
@@ -488,10 +489,6 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
                            "if it returned nil", "--missing-result=nil", other, Reading::Overturns::kPass});
   }
   file.ignored = ignored_input_.Phrases();
-  for (const auto& [role, path] : unmatched_paths_) {
-    file.ignored.push_back(absl::StrCat("--map ", role, "=", path, ", because no record has that field"));
-  }
-  if (reader_.mixes_key_types()) file.assumed.emplace_back("keys such as 1 and \"1\" are the same key");
   if (process_missing_) file.assumed.push_back("events without a process are process 0's");
   file.events_ignored = ignored_;
   file.notes = std::move(notes_);
@@ -504,7 +501,7 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   // An operation without a key still carries key 0, which must exist.
   if (events_ != 0 && !reader_.has_key()) reader_.SoleKey();
   file.history = std::move(builder_).Finish();
-  file.caveats = unused_.Caveats(file.history.size());
+  FinishFields(&file);
   file.has_invocations = has_invocations_;
   FinishDrains(&file);
   return file;

@@ -21,6 +21,7 @@
 #include "spec/linearizability/format/history_file.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/infer.h"
+#include "spec/linearizability/format/possible_keys.h"
 #include "spec/linearizability/format/settings.h"
 #include "spec/linearizability/format/source.h"
 #include "spec/linearizability/format/value_reader.h"
@@ -65,6 +66,8 @@ class Assembler final : public EventTaker {
   // Reports the event's unknown fields, or refuses them if one of them may hold a missing result.
   absl::Status AccountForFields(const Data& data, const Event& event, bool lacks_result);
   void MatchPaths(const Data& data);
+  // Adds the caveats and the other readings that the fields give rise to.
+  void FinishFields(HistoryFile* file);
   // The argument of a read without a key may be the key, unless it is empty or anticipates the result.
   void AccountForReadArgument(const Data& data, const Event& event);
   absl::Status AddClientEvent(const Data& data, Event event, uint32_t client);
@@ -108,6 +111,7 @@ class Assembler final : public EventTaker {
   size_t ignored_ = 0;
   IgnoredInput ignored_input_;
   UnusedFields unused_;
+  PossibleKeys possible_keys_{options_};
   FieldMap::Entries unmatched_paths_ = options_.map.paths;  // No event so far has these fields of --map.
   absl::flat_hash_map<uint32_t, Value> read_arguments_;     // This maps a process to the argument of its open read.
   bool has_invocations_ = true;

@@ -23,8 +23,29 @@ void Assembler::MatchPaths(const Data& data) {
   if (unmatched_paths_.empty() || data.size() == 0) return;
   Fields fields(data, 0, options_.map, options_.ignored_fields);
   std::erase_if(unmatched_paths_, [&](const auto& path) {
-    return path.first == "records" || fields.Take(path.first, {}, {}) != Event::kAbsent;
+    // ReadJsonRecords checks the path of the records.
+    if (path.first == "records")
+      return format_ == Format::kIntervals || format_ == Format::kNdjson || format_ == Format::kJson;
+    if (format_ != Format::kIntervals && IsOneOf(path.first, {"old", "found"})) return false;
+    return fields.Take(path.first, {}, {}) != Event::kAbsent;
   });
+}
+
+void Assembler::FinishFields(HistoryFile* file) {
+  file->caveats = unused_.Caveats(file->history.size());
+  possible_keys_.Finish(file);
+  for (const auto& [role, path] : unmatched_paths_) {
+    if (IsIgnoredField(options_, "", path)) continue;
+    const std::string option = "--ignore-field=" + path;
+    file->caveats.push_back(
+        {absl::StrCat("--map ", role, "=", path, " applies to nothing in this file; correct it, or pass ", option),
+         option});
+  }
+  if (!reader_.mixes_key_types() || options_.key_types_differ.has_value()) return;
+  ReadOptions other = options_;
+  other.key_types_differ = true;
+  file->doubts.push_back({"if keys such as 1 and \"1\" are the same key", "--key-types=merged", "if they differ",
+                          "--key-types=distinct", other});
 }
 
 void Assembler::AccountForReadArgument(const Data& data, const Event& event) {
@@ -52,6 +73,12 @@ absl::Status Assembler::AccountForFields(const Data& data, const Event& event, b
       Unused({Place::kResponse, event.f, data[event.error - 1].text, data[event.error]}, LineOf(event));
     }
   }
+  if (event.unknown_fields.empty() && event.bookkeeping_fields.empty()) return absl::OkStatus();
+  const bool has_key = options_.independent || !IsNil(data, event.key) || HasSteps(data, event) ||
+                       KindOf(event.f) == OperationKind::kRange || KindOf(event.f) == OperationKind::kDeleteRange;
+  if (event.type == Event::Type::kInvoke && !has_key) {
+    for (const uint32_t field : event.bookkeeping_fields) possible_keys_.Add(data, field, event.f);
+  }
   for (const uint32_t field : event.unknown_fields) {
     const std::string_view name = data[field].text;
     // Beside a value of nil, or if it says false, a field with such a name is more likely the result than the value is.
@@ -71,7 +98,6 @@ absl::Status Assembler::AccountForFields(const Data& data, const Event& event, b
     }
     Ignore("field " + Quoted(name));
     if (event.type != Event::Type::kInvoke && event.type != Event::Type::kOk) continue;
-    const bool has_key = options_.independent || !IsNil(data, event.key) || HasSteps(data, event);
     Unused({event.type == Event::Type::kOk ? Place::kResponse : Place::kRequest, event.f, name, content, has_key},
            LineOf(event));
   }

@@ -52,9 +52,9 @@ absl::Status ParseInteger(const Source& source, const Datum& datum, std::string_
   return absl::OkStatus();
 }
 
-// Returns true for fields that Jepsen and its relatives record for people, and that never bear on a verdict.
-bool IsIrrelevant(std::string_view name) {
-  for (std::string_view known : {"index", "node", "client", "thread", "debug", "latency"}) {
+// Returns true for fields that Jepsen and its relatives record for people.
+bool IsUsual(std::string_view name) {
+  for (std::string_view known : {"index", "node", "thread", "debug", "latency"}) {
     if (name == known) return true;
   }
   return false;
@@ -146,8 +146,9 @@ absl::Status ParseMembers(const Source& source, const Data& data, uint32_t map, 
     } else if (name == "error" || name == "exception") {
       event->has_error = event->has_error || datum.kind != Kind::kNil;
       if (datum.kind != Kind::kNil) event->error = field;
-    } else if (!IsIrrelevant(name)) {
-      event->unknown_fields.push_back(key);
+    } else if (name != "client") {
+      if (!IsUsual(name)) event->unknown_fields.push_back(key);
+      if (IsUsual(name) || IsBookkeeping(data[key].text)) event->bookkeeping_fields.push_back(key);
     }
   }
   if (!status.ok()) return status;

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/history_file.h"
@@ -48,6 +49,7 @@ struct Event {
   uint32_t branch = kAbsent;
   std::vector<uint32_t> unknown_fields;  // The names of fields that the format does not define.
   uint32_t error = kAbsent;
+  absl::InlinedVector<uint32_t, 4> bookkeeping_fields;  // These are the names of unused fields such as "node".
 };
 
 // Reads the map data[map] as an event into *event.

@@ -180,9 +180,9 @@ absl::Status WithMapHint(const absl::Status& error, const Data& data,
   std::vector<std::string> entries;
   for (const auto& [role, value] : roles) {
     const auto path = std::ranges::find(paths, value, &std::pair<std::string, uint32_t>::second);
-    entries.push_back(absl::StrCat(role, "=", path == paths.end() ? "FIELD" : path->first));
+    entries.push_back(absl::StrCat(role, "=", path == paths.end() ? "FIELD" : OneLine(path->first)));
   }
-  const auto append_path = [](std::string* text, const auto& path) { *text += path.first; };
+  const auto append_path = [](std::string* text, const auto& path) { *text += OneLine(path.first); };
   return {error.code(), absl::StrCat(error.message(), "\n  fields seen: ", absl::StrJoin(paths, ", ", append_path),
                                      "\n  to name them, start from --map ", absl::StrJoin(entries, ","),
                                      " and fill in or remove each FIELD")};

@@ -56,6 +56,7 @@ struct ReadOptions {
   std::optional<bool> missing_flag;            // This is the value of a flag such as "ok" in records that omit it.
   std::optional<bool> last_return_is_timeout;  // If true, an empty output at the file's greatest time is no response.
   std::optional<bool> drain_is_ordered;        // If true, a drain removed its elements in order, just before it ended.
+  std::optional<bool> key_types_differ;        // If true, the keys 1 and "1" differ, and so do :x and "x".
 };
 
 // What somebody who is no client did: the nemesis, or whoever wrote a note. `position`: the client's event before which

@@ -477,7 +477,7 @@ class RecordParser {
   }
 
   // Refuses each remaining field that may hold something that the record lacks, and reports the others.
-  absl::Status AccountForRest(const IntervalRecord& record) const {
+  absl::Status AccountForRest(IntervalRecord& record) const {
     const bool is_ok = record.completion.type == Event::Type::kOk;
     const bool lacks_result =
         is_ok && (record.true_flags | record.false_flags) == 0 && (has_result_ ? result_ == kAbsent : IsConditional());
@@ -491,10 +491,11 @@ class RecordParser {
         role = "end time";
       } else if (in_input ? IsOneOf(field.name, {"clientid", "requestid", "seq"}) : IsBookkeeping(name)) {
         if (!IsNull(value)) Report("field " + Quoted(name));
-        if (field.object == top_ && field.name == "index") ReportUnused(Place::kRecord, value);
+        if (!in_output) record.invocation.bookkeeping_fields.push_back(field.key);
         continue;
       } else if (in_input) {
         if (IsSet(value) && !IsCustom()) role = "key or argument";
+        if (IsBookkeeping(name)) record.invocation.bookkeeping_fields.push_back(field.key);
       } else if (in_output) {
         if (!IsCustom() && (lacks_result || (is_ok && Is(value, Kind::kBoolean)))) role = "result";
       }

@@ -1,5 +1,6 @@
 #include "spec/linearizability/format/map_formats.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -97,6 +98,10 @@ absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptio
   return ReadJsonObjects(source, begin, [&](const Data& data) {
     const uint32_t records = may_wrap ? WrappedRecords(data, options) : Event::kAbsent;
     may_wrap = records != Event::kAbsent;
+    if (!may_wrap && std::ranges::count(options.map.paths, "records", &FieldMap::Entries::value_type::first) != 0) {
+      return source.ErrorAt(data[0].offset,
+                            "this object has no array at the path of --map records=; correct or remove it");
+    }
     if (!may_wrap) return take(data);
     for (std::vector<uint32_t> objects = {0}; !objects.empty();) {
       const uint32_t object = objects.back();

@@ -12,6 +12,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/packed_text.h"
 
 namespace lockstep::linearizability::format {
@@ -129,10 +130,11 @@ Source::Place Source::PlaceOf(size_t offset) const {
 
 absl::Status Source::ErrorAt(size_t offset, std::string_view message) const {
   if (IsBinary(text())) {
-    return absl::InvalidArgumentError(absl::StrCat(name_, ": byte ", offset, ": ", Shown(message)));
+    return absl::InvalidArgumentError(OneLine(absl::StrCat(name_, ": byte ", offset, ": ", Shown(message))));
   }
   const Place place = PlaceOf(offset);
-  return absl::InvalidArgumentError(absl::StrCat(name_, ":", place.line, ":", place.column, ": ", Shown(message)));
+  return absl::InvalidArgumentError(
+      OneLine(absl::StrCat(name_, ":", place.line, ":", place.column, ": ", Shown(message))));
 }
 
 absl::Status Source::Expected(size_t offset, std::string_view expected) const {

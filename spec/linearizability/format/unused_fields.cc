@@ -48,12 +48,17 @@ bool IsIgnoredField(const ReadOptions& options, std::string_view function, std::
   });
 }
 
-bool IsBookkeeping(std::string_view name) {
-  return IsOneOf(Normalized(name),
-                 {"metadata", "index",  "opid",     "operationid", "requestid", "reqid",    "traceid", "seq",
-                  "clientid", "node",   "nodeid",   "server",      "serverid",  "endpoint", "host",    "leader",
-                  "term",     "thread", "attempts", "retries",     "debug",     "comment"}) ||
-         IsOneOf(LastWord(name), {"time", "timestamp", "ts", "at", "ns", "us", "ms", "latency", "duration", "elapsed"});
+Bookkeeping BookkeepingOf(std::string_view name) {
+  const std::string plain = Normalized(name);
+  if (plain == "clientid") return Bookkeeping::kClient;
+  if (IsOneOf(plain, {"index", "opid", "operationid", "requestid", "reqid", "traceid", "seq"}))
+    return Bookkeeping::kSerial;
+  if (IsOneOf(plain, {"metadata", "node", "nodeid", "server", "serverid", "endpoint", "host", "leader", "term",
+                      "thread", "debug", "comment"}))
+    return Bookkeeping::kOther;
+  const bool is_time =
+      IsOneOf(LastWord(name), {"time", "timestamp", "ts", "at", "ns", "us", "ms", "latency", "duration", "elapsed"});
+  return is_time || IsOneOf(plain, {"attempts", "retries"}) ? Bookkeeping::kMeasure : Bookkeeping::kNone;
 }
 
 void UnusedFields::Add(const UnusedField& field, uint32_t line) {
@@ -61,10 +66,7 @@ void UnusedFields::Add(const UnusedField& field, uint32_t line) {
   constexpr size_t kNamesMax = 64;
   const bool is_known =
       field.place == Place::kResult || field.place == Place::kError || field.place == Place::kArgument;
-  // The field "index" of records without keys may be their key, if its values repeat.
-  const bool may_be_key = field.place == Place::kRecord && !field.has_key && Normalized(field.name) == "index" &&
-                          !indexes_.insert(field.value.integer).second;
-  if (!is_known && !may_be_key && IsBookkeeping(field.name)) return;
+  if (!is_known && IsBookkeeping(field.name)) return;
   // A field "id" numbers the operations if they have keys of their own, or if no number repeats.
   if (!is_known && Normalized(field.name) == "id") {
     if (field.has_key || (field.place == Place::kResponse && ids_.contains(field.value.integer))) return;

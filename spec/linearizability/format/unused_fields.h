@@ -2,6 +2,7 @@
 //
 // Any field may be a key, an outcome or a result, unless there is a reason why it is not: its name is one of a time,
 // a server or a request's id; it has the same value in every operation; or the user has declared it irrelevant.
+// A field that is spared for its name may still be a key; see possible_keys.h.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_UNUSED_FIELDS_H_
 
@@ -36,8 +37,16 @@ struct UnusedField {
 // Returns true if --ignore-field names the field, as NAME or as FUNCTION.NAME.
 bool IsIgnoredField(const ReadOptions& options, std::string_view function, std::string_view name);
 
-// Returns true if the name is one of a time, a server or a request's id.
-bool IsBookkeeping(std::string_view name);
+// Bookkeeping says what a field's name suggests, if that is no part of an operation.
+enum class Bookkeeping : uint8_t {
+  kNone,
+  kMeasure,  // The field is a time, a duration or a count of attempts.
+  kSerial,   // The field numbers the requests.
+  kClient,
+  kOther,  // The field is a server or a remark, for example.
+};
+Bookkeeping BookkeepingOf(std::string_view name);
+inline bool IsBookkeeping(std::string_view name) { return BookkeepingOf(name) != Bookkeeping::kNone; }
 
 class UnusedFields {
  public:
@@ -52,7 +61,7 @@ class UnusedFields {
     bool is_label = true;  // If true, the field has always had the same value, which does not look like an outcome.
   };
   std::map<std::string, Seen> seen_;
-  absl::flat_hash_set<int64_t> ids_, indexes_;
+  absl::flat_hash_set<int64_t> ids_;
 };
 
 }  // namespace lockstep::linearizability::format

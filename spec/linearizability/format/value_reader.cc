@@ -107,19 +107,21 @@ Value ValueReader::SortedPairs(const Data& data, uint32_t map) {
 
 absl::StatusOr<Key> ValueReader::ToKey(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
-  if (IsWord(datum) || datum.kind == Kind::kNumber || datum.kind == Kind::kBoolean) {
-    has_quoted_integer_key_ = has_quoted_integer_key_ || IntegerIn(datum.text).has_value();
-    if (last_key_ && last_name_ == datum.text) return *last_key_;
-    last_name_.assign(datum.text);
-  } else if (datum.kind == Kind::kInteger) {
-    has_integer_key_ = true;
-    const std::string name = std::to_string(datum.integer);
-    if (last_key_ && last_name_ == name) return *last_key_;
-    last_name_ = name;
-  } else {
+  if (datum.kind == Kind::kNil || IsCollection(datum)) {
     return source_.Expected(datum.offset, "a key: a text, a keyword or a number");
   }
-  last_key_ = builder_.InternKey(last_name_);
+  const std::string digits = datum.kind == Kind::kInteger ? std::to_string(datum.integer) : "";
+  const std::string_view name = digits.empty() ? datum.text : digits;
+  if (!last_key_ || last_name_ != name) last_key_ = builder_.InternKey(last_name_.assign(name));
+  if (*last_key_ >= key_types_.size()) key_types_.resize(*last_key_ + 1, Kind::kNil);
+  Kind& first = key_types_[*last_key_];
+  if (first == Kind::kNil) first = datum.kind;
+  if (first == datum.kind) return *last_key_;
+  mixes_key_types_ = true;
+  if (key_types_differ_) {
+    last_name_ += datum.kind == Kind::kText ? " (string)" : datum.kind == Kind::kKeyword ? " (keyword)" : " (unquoted)";
+    last_key_ = builder_.InternKey(last_name_);
+  }
   return *last_key_;
 }
 

@@ -42,8 +42,10 @@ class ValueReader {
   Key SoleKey();
   // Returns true once any key has been read.
   bool has_key() const { return last_key_.has_value() || has_range_key_; }
-  // Returns true if some keys were integers and others were texts that spell integers.
-  bool mixes_key_types() const { return has_integer_key_ && has_quoted_integer_key_; }
+  // Returns true if two keys differed only in their type, like 1 and "1".
+  bool mixes_key_types() const { return mixes_key_types_; }
+  // If `differ` is true, ToKey keeps such keys apart.
+  void set_key_types_differ(bool differ) { key_types_differ_ = differ; }
 
   // [first end]: two key names, the end excluded; an end of nil means "to the last key".
   absl::StatusOr<Value> ToRange(const Data& data, uint32_t index);
@@ -81,8 +83,9 @@ class ValueReader {
   std::string last_name_;  // events name the same key again and again
   std::optional<Key> last_key_;
   bool has_range_key_ = false;
-  bool has_integer_key_ = false;
-  bool has_quoted_integer_key_ = false;
+  std::vector<Datum::Kind> key_types_;  // This holds the type with which each key first appeared, or kNil.
+  bool mixes_key_types_ = false;
+  bool key_types_differ_ = false;
   std::string step_prefix_;
 };
 
