@@ -6,6 +6,7 @@
 #ifndef LOCKSTEP_CLI_ARGUMENTS_H_
 #define LOCKSTEP_CLI_ARGUMENTS_H_
 
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -15,11 +16,25 @@
 
 namespace lockstep::cli {
 
+// Makes all counts and durations of `app` refuse what CLI11 accepts: -1, which it wraps around, and "nan".
+inline void RefuseNegativeNumbers(CLI::App& app) {
+  const auto check = [](const std::string& text) {
+    return std::strtod(text.c_str(), nullptr) >= 0 ? "" : "expected a number that is not negative, found " + text;
+  };
+  for (CLI::Option* option : app.get_options()) {
+    for (const char* type : {"UINT", "FLOAT", "STEPS", "BYTES", "SECONDS"}) {
+      if (option->get_type_name().starts_with(type)) option->transform(CLI::Validator(check, ""));
+    }
+  }
+  for (CLI::App* subcommand : app.get_subcommands(nullptr)) RefuseNegativeNumbers(*subcommand);
+}
+
 // Parses `argv` into `app`'s options.
 // Ensures: without a value the verb goes on; otherwise help or an error has
 // been printed and the verb must return the value (0 after --help, 2 after an
 // error).
 inline std::optional<int> ParseArguments(CLI::App& app, int argc, char** argv) {
+  RefuseNegativeNumbers(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

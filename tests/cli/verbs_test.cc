@@ -38,5 +38,14 @@ TEST(Verbs, WhatIsNoVerbIsSaid) {
   EXPECT_EQ(RunProgram({}).status, 2);
 }
 
+TEST(Verbs, NegativeCountsAreRefused) {
+  for (const auto& [verb, option] : {std::pair{"replay", "--from=-1"}, {"replay", "--to=-1"}, {"view", "--seconds=nan"},
+                                     {"check", "--budget=-1"}, {"fuzz", "--start-seed=-1"}}) {
+    const ProgramOutcome outcome = RunProgram({verb, option, "file"});
+    EXPECT_EQ(outcome.status, 2);
+    EXPECT_THAT(outcome.err, HasSubstr("not negative")) << option;
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::tests
