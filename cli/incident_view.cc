@@ -25,7 +25,7 @@ constexpr size_t kPeriodRecordsMax = 200'000;
 constexpr size_t kPeriodsBytesMax = 32 << 20;
 
 // This observer makes the timeline. Its items are in order of importance: the first violation and the first
-// divergence, the outages from the longest down, and the leaders.
+// divergence, the outages from the longest down, the leaders, and the gaps in the recordings.
 class TimelineBuilder final : public sim::IncidentObserver {
  public:
   void OnMoment(const sim::Happened& happened) override {
@@ -57,6 +57,12 @@ class TimelineBuilder final : public sim::IncidentObserver {
            reign.from_micros, reign.until_micros},
           reign.from_micros);
     }
+    for (const sim::StoryLine& gap : gaps_) {
+      // A file that is damaged before its first event gives no time.
+      const int64_t time = std::max(gap.time_micros, timeline_.from);
+      Add({"gap", "not recorded", "", absl::StrCat("Member ", ToString(gap.member), ": ", gap.words), time, time},
+          time);
+    }
     return std::move(timeline_);
   }
 
@@ -69,6 +75,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
 
   void TakeLine(const sim::StoryLine& line) {
     const std::string kind = line.kind;
+    if (kind == "unknown") gaps_.push_back(line);
     if (kind != "violation" && kind != "difference") return;
     if (std::ranges::count(timeline_.items, kind, &Timeline::Item::label) != 0) return;
     Add({"violation", kind, kind, absl::StrCat("Member ", ToString(line.member), ": ", line.words), line.time_micros,
@@ -77,6 +84,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
   }
 
   Timeline timeline_;
+  std::vector<sim::StoryLine> gaps_;
   sim::Story story_{[this](const sim::StoryLine& line) { TakeLine(line); }};
 };
 
@@ -141,6 +149,7 @@ absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, 
   if (!first_pass.ok()) return first_pass.status();
   TimelineBuilder builder;
   const sim::IncidentTotals totals = first_pass->Run(builder);
+  if (absl::Status status = totals.RequireSteps(); !status.ok()) return status;
   Timeline timeline = builder.Finish();
   if (timeline.items.empty()) return std::string();
   timeline.facts = {absl::StrCat(totals.steps, " steps")};

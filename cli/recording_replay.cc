@@ -167,6 +167,7 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
   sim::Story story([&printer](const sim::StoryLine& line) { printer.Print(line); });
   sim::Finder finder(story);
   const sim::IncidentTotals totals = incident->Run(finder);
+  if (const absl::Status status = totals.RequireSteps(); !status.ok()) return fail(status);
   if (json) {
     Printer::Print(SummaryJson(story, totals));
   } else {

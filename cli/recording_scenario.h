@@ -12,6 +12,8 @@ namespace lockstep::cli {
 
 // A TimeWindow selects an interval of the recordings.
 struct TimeWindow {
+  static constexpr double kSecondsMin = 1e-6, kSecondsMax = 1e9;
+
   // Gives the window's midpoint, in a format of time_text.h. If it is empty, the midpoint is chosen automatically.
   std::string at;
   double seconds = 4;  // Gives the window's total length.

@@ -186,12 +186,12 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
     }
     if (replayable.trace.end.has_violation()) {
       std::fprintf(out, "This is no reproduction: this run does not violate %s.\n",
-                   replayable.trace.end.violation().property().c_str());
+                   sim::FailureName(replayable.trace.end.violation()).c_str());
     }
     PrintRecordedCheck(replayable.path, palette, out);
     if (!end.has_violation()) return kDiverged;
     std::fprintf(out, "%sNow fails%s: unlike the recorded run, this run violates %s.\n", palette.red, palette.reset,
-                 end.violation().property().c_str());
+                 sim::FailureName(end.violation()).c_str());
     return kReproduced;
   }
   const traces::proto::End& recorded = replayable.trace.end;
@@ -219,7 +219,10 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
   traces::proto::End end;
   sim::ReplayView view;
   view.run = program.recorder.run;
-  view.alignment = sim::FindAlignment(*replayable, view.run);
+  // The same sources replay exactly, but their fingerprint does not cover a user's state machine.
+  if (!replayable->draws.empty() && (program.is_own || replayable->trace.header.build() != program.recorder.build)) {
+    if (const auto found = sim::Reproduce(*replayable, view.run)) view.alignment = found->alignment;
+  }
   view.record = [&](const traces::proto::Record& record) {
     if (record.has_end()) end = record.end();
     if (arguments.tla.empty()) printer.Print(record);
@@ -270,10 +273,12 @@ int RunReplay(const Program& program, int argc, char** argv) {
                  "For recordings: write the events of a time window as a scenario file for the simulator");
   app.add_option("--at", arguments.stretch.at,
                  "With --scenario: the midpoint of the window (default: the first violation, or else the "
-                 "longest period without a leader)");
+                 "longest period without a leader)")
+      ->needs("--scenario");
   app.add_option("--seconds", arguments.stretch.seconds, "With --scenario: the length of the window")
       ->capture_default_str()
-      ->check(CLI::PositiveNumber);
+      ->needs("--scenario")
+      ->check(CLI::Range(TimeWindow::kSecondsMin, TimeWindow::kSecondsMax).description(""));
   app.add_flag("--no-color", arguments.no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.path = arguments.paths.front();

@@ -89,14 +89,10 @@ std::string WithoutExtension(const std::string& path) {
 
 // Runs it again. Nothing if this program does not fail as the trace says.
 std::optional<sim::FailingRun> RunAgain(const sim::Runner& run, const sim::Replayable& replayable) {
-  sim::StreamReplay source(replayable.draws, sim::FindAlignment(replayable, run));
-  sim::Choices choices = replayable.ChoicesFrom(source);
-  choices.Record();
-  sim::RunResult result = run(replayable.scenario, choices, nullptr, {});
-  if (!replayable.IsReproducedBy(result)) return std::nullopt;
-  const uint64_t events = sim::EventsOf(result);
-  return sim::FailingRun{
-      replayable.scenario, choices.recorded(), *std::move(result.violation), result.steps, events, 0};
+  const std::optional<sim::Reproduction> found = sim::Reproduce(replayable, run);
+  if (!found.has_value()) return std::nullopt;
+  const sim::RunResult& result = found->result;
+  return sim::FailingRun{replayable.scenario, found->draws, *result.violation, result.steps, sim::EventsOf(result), 0};
 }
 
 bool HasOperators(const sim::FailingRun& run) { return run.scenario.member_stack || run.scenario.multi_stack; }
@@ -156,7 +152,7 @@ int Shrink(const Program& program, const Arguments& arguments) {
   const std::optional<sim::FailingRun> failing = RunAgain(program.recorder.run, *replayable);
   if (!failing.has_value()) {
     return Fail(absl::StrCat(arguments.path, ": this program does not break ",
-                             replayable->trace.end.violation().property(),
+                             sim::FailureName(replayable->trace.end.violation()),
                              " in that run. `replay` tells where the two part"));
   }
   std::printf("%s: %s\n", arguments.path.c_str(), failing->violation.property.c_str());

@@ -15,6 +15,7 @@
 #include "cli/group_recordings.h"
 #include "cli/incident_view.h"
 #include "cli/program.h"
+#include "cli/recording_scenario.h"
 #include "cli/scenario_replay.h"
 #include "cli/time_text.h"
 #include "cli/verbs.h"
@@ -83,8 +84,17 @@ absl::Status ShowRecordings(const std::vector<std::string>& paths, const std::st
   auto incident = sim::Incident::Open(paths);
   if (!incident.ok()) return incident.status();
   const auto half = static_cast<int64_t>(seconds * 5e5);
-  sim::Window window(*when - half, *when + half, [&page](const traces::proto::Record& record) { page.Take(record); });
-  incident->Run(window);
+  bool is_empty = true;
+  sim::Window window(*when - half, *when + half, [&](const traces::proto::Record& record) {
+    is_empty = false;
+    page.Take(record);
+  });
+  if (absl::Status status = incident->Run(window).RequireSteps(); !status.ok()) return status;
+  if (is_empty) {
+    return absl::OutOfRangeError(absl::StrCat("nothing was recorded from ", sim::TimeText(*when - half), " to ",
+                                              sim::TimeText(*when + half),
+                                              " UTC; leave out --at and --seconds to see the whole recording"));
+  }
   window.End();
   page.UseTimeAxis();
   page.AddFact("from " + sim::TimeText(*when - half) + " UTC");
@@ -118,7 +128,9 @@ int RunView(const Program& program, int argc, char** argv) {
       ->required();
   app.add_option("--at", at, "For recordings: the midpoint of the time window (default: the first violation, or else the "
                  "longest period without a leader)");
-  app.add_option("--seconds", seconds, "For recordings: the length of the time window")->capture_default_str();
+  app.add_option("--seconds", seconds, "For recordings: the length of the time window")
+      ->capture_default_str()
+      ->check(CLI::Range(TimeWindow::kSecondsMin, TimeWindow::kSecondsMax).description(""));
   app.add_option("--group", group, "Of several Raft groups, the one to draw (default in a trace: that of the last step)")
       ->check(CLI::PositiveNumber);
   app.add_option("--output", output, "The output file (default: the input's name with .html)");
@@ -127,6 +139,9 @@ int RunView(const Program& program, int argc, char** argv) {
   const bool is_recording = traces::IsRecording(path) || traces::IsSharedRecording(path);
   if (paths.size() > 1 && !is_recording) {
     return Fail(absl::InvalidArgumentError(path + " is no recording of a member: give one trace or scenario file"));
+  }
+  if (!is_recording && app.count("--at") + app.count("--seconds") != 0) {
+    return Fail(absl::InvalidArgumentError(path + " is no recording of a member: leave out --at and --seconds"));
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";

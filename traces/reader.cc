@@ -121,7 +121,9 @@ absl::StatusOr<Summary> ReadSummary(const std::string& path) {
   return ReadSummary(*reader);
 }
 
-absl::StatusOr<Summary> ReadSummary(Reader& reader) {
+absl::StatusOr<Summary> ReadSummary(Reader& reader) { return ReadSummary(reader, nullptr); }
+
+absl::StatusOr<Summary> ReadSummary(Reader& reader, const TakeChoices& take) {
   Summary summary;
   proto::Record record;
   while (true) {
@@ -138,6 +140,8 @@ absl::StatusOr<Summary> ReadSummary(Reader& reader) {
         return reader.ErrorHere(absl::StrCat("more than ", kChoicesMax, " choices"));
       }
       summary.choices.insert(summary.choices.end(), values.begin(), values.end());
+      if (!take) continue;
+      if (absl::Status status = take(summary.header, record.choices()); !status.ok()) return status;
     }
   }
 }

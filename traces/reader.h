@@ -7,6 +7,7 @@
 #define LOCKSTEP_TRACES_READER_H_
 
 #include <cstdint>
+#include <functional>
 #include <istream>
 #include <memory>
 #include <string>
@@ -64,6 +65,9 @@ struct Summary {
 // Reads the whole trace once, checking all of it, and keeps that. Errors: Reader::Next's.
 absl::StatusOr<Summary> ReadSummary(const std::string& path);
 absl::StatusOr<Summary> ReadSummary(Reader& reader);
+// This overload also passes each record of choices to `take`, whose error ends the reading.
+using TakeChoices = std::function<absl::Status(const proto::Header&, const proto::Choices&)>;
+absl::StatusOr<Summary> ReadSummary(Reader& reader, const TakeChoices& take);
 
 }  // namespace lockstep::traces
 

@@ -29,6 +29,15 @@ int64_t PauseAfter(const RecordedEvent& recorded, const State& state, const Reco
 
 }  // namespace
 
+bool HearsLeader(const Happened& happened) {
+  const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
+  if (happened.moment.kind != RecordedEventKind::kStep || receive == nullptr) return false;
+  const Message& message = receive->message;
+  return message.source == happened.state.leader && message.term == happened.state.current_term &&
+         (std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<Heartbeat>(message.body) ||
+          std::holds_alternative<InstallSnapshot>(message.body));
+}
+
 absl::StatusOr<Incident> Incident::Open(const std::vector<std::string>& paths) {
   absl::StatusOr<std::vector<traces::MemberRecording>> recordings = traces::MergeRecordings(paths);
   if (!recordings.ok()) return recordings.status();

@@ -47,6 +47,10 @@ struct Happened {
   int64_t pause_micros = 0;
 };
 
+// Returns true if the event is a message from the member's leader that only a leader sends. A former leader still
+// refuses requests and asks for votes.
+bool HearsLeader(const Happened& happened);
+
 class IncidentObserver {
  public:
   virtual ~IncidentObserver() = default;
@@ -62,6 +66,12 @@ struct IncidentTotals {
   uint64_t differences = 0;
   uint64_t findings = 0;
   uint64_t unexplained_messages = 0;
+
+  // Returns an error if nothing was checked, so that no report may say that the properties hold.
+  absl::Status RequireSteps() const {
+    if (steps + differences + findings != 0) return absl::OkStatus();
+    return absl::DataLossError("the recordings hold no readable step, so nothing was checked; save them again");
+  }
 };
 
 class Incident {

@@ -58,9 +58,8 @@ const Pause* Leadership::Take(const Happened& happened) {
   RecordAbsence(happened, view);
   if (recorded.kind == RecordedEventKind::kLost) return nullptr;
 
-  const Message* message = ReceivedInTerm(happened);
   const bool leads = state.role == Role::kLeader && recorded.kind != RecordedEventKind::kNote;
-  bool follows = message != nullptr && state.role == Role::kFollower && message->source == state.leader;
+  bool follows = state.role == Role::kFollower && HearsLeader(happened);
   const View* leader_view = ViewOf(state.leader);
   const bool stands_in = follows && (leader_view == nullptr || !leader_view->is_recorded);
   if (stands_in && state.current_term == term_ && now_ - contact_micros_ > timeout_micros_) {
@@ -122,6 +121,16 @@ void Leadership::RecordAbsence(const Happened& happened, View& view) {
   view.last_micros = now_;
   const bool goes_down = !Continues(happened) && happened.next->kind != RecordedEventKind::kResume;
   if (happened.pause_micros > 0 || goes_down) view.absences.push_back({now_, INT64_MAX});
+
+  // A member that takes part in a term which began long after its recording ended was not down, only unrecorded.
+  const Message* message = ReceivedInTerm(happened);
+  if (message == nullptr || !reign_of_.contains(message->term)) return;
+  const int64_t term_micros = reigns_[reign_of_.at(message->term)].from_micros;
+  for (auto& [member, sender] : views_) {
+    if (sender.id != message->source || sender.is_recorded || term_micros <= sender.last_micros + kLostTailMicros)
+      continue;
+    std::erase_if(sender.absences, [](const Absence& absence) { return absence.until_micros == INT64_MAX; });
+  }
 }
 
 void Leadership::TakeLeader(const Happened& happened, View& view) {

@@ -176,9 +176,8 @@ void Story::ReportStart(const Happened& happened) {
 
 // Records when the member last heard from a leader.
 void Story::RecordLeaderContact(const Happened& happened) {
-  const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
-  if (receive == nullptr || happened.state.leader != receive->message.source) return;
-  if (!view_->heard.number || view_->heard != happened.state.leader) view_->heard = happened.state.leader;
+  if (!HearsLeader(happened)) return;
+  view_->heard = happened.state.leader;
   view_->heard_micros = now_;
 }
 

@@ -4,7 +4,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "sim/recording/alignment.h"
 #include "sim/recording/recorder.h"
 #include "sim/recording/scenario_record.h"
 
@@ -46,10 +45,49 @@ absl::StatusOr<EventTally> TallyOf(const std::string& path) {
   }
 }
 
+absl::Status AppendDraws(const traces::Reader& reader, const traces::proto::Choices& piece,
+                         std::vector<LabelledDraw>& draws) {
+  const int count = piece.values_size();
+  if (piece.bounds_size() != count || piece.streams_size() != count || piece.elapsed_micros_size() != count) {
+    return reader.ErrorHere("expected a bound, a stream and a time for each choice");
+  }
+  int64_t micros = 0;
+  for (int i = 0; i < count; ++i) {
+    if (__builtin_add_overflow(micros, piece.elapsed_micros(i), &micros) || micros < 0) {
+      return reader.ErrorHere("the time of a choice is out of range");
+    }
+    draws.push_back({{DrawStream::Unpack(piece.streams(i)), micros}, piece.bounds(i), piece.values(i)});
+  }
+  return absl::OkStatus();
+}
+
+std::string NameOfFailure(const std::string& property, std::string evidence) {
+  if (property != "InternalInvariant") return property;
+  // The evidence begins with FILE:LINE.
+  if (const size_t colon = evidence.find(':'); colon != std::string::npos) {
+    evidence.erase(colon, evidence.find_first_not_of("0123456789", colon + 1) - colon);
+  }
+  return absl::StrCat(property, " (", evidence, ")");
+}
+
 }  // namespace
 
+std::string FailureName(const traces::proto::Violation& violation) {
+  return NameOfFailure(violation.property(), violation.evidence());
+}
+
+bool Replayable::IsReproducedBy(const RunResult& result) const {
+  return result.violation.has_value() &&
+         NameOfFailure(result.violation->property, result.violation->evidence) == FailureName(trace.end.violation());
+}
+
 absl::StatusOr<Replayable> LoadTrace(const std::string& path) {
-  absl::StatusOr<traces::Summary> trace = traces::ReadSummary(path);
+  absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
+  if (!reader.ok()) return reader.status();
+  std::vector<LabelledDraw> draws;
+  absl::StatusOr<traces::Summary> trace = traces::ReadSummary(*reader, [&](const auto& header, const auto& piece) {
+    return header.minor_version() == 0 ? absl::OkStatus() : AppendDraws(*reader, piece, draws);
+  });
   if (!trace.ok()) return trace.status();
   const absl::StatusOr<Scenario> scenario = FromProto(trace->header.scenario());
   if (!scenario.ok()) {
@@ -60,9 +98,7 @@ absl::StatusOr<Replayable> LoadTrace(const std::string& path) {
     return absl::DataLossError(absl::StrCat(path, ": the trace holds ", trace->choices.size(),
                                             " choices; expected the ", trace->end.draws(), " that its end counts"));
   }
-  auto draws = trace->header.minor_version() == 0 ? std::vector<LabelledDraw>() : ReadLabelledDraws(path);
-  if (!draws.ok()) return draws.status();
-  return Replayable{path, *std::move(trace), *scenario, *std::move(draws)};
+  return Replayable{path, *std::move(trace), *scenario, std::move(draws)};
 }
 
 absl::StatusOr<ReplayReport> Replay(const Replayable& replayable, const ReplayView& view) {

@@ -35,11 +35,13 @@ struct Replayable {
   Choices ChoicesFrom(StreamReplay& source) const {
     return draws.empty() ? Choices::Replay(trace.choices) : Choices::FromSource(source);
   }
-  // Returns true if `result` violates the property that the recorded run did.
-  bool IsReproducedBy(const RunResult& result) const {
-    return result.violation.has_value() && result.violation->property == trace.end.violation().property();
-  }
+  // Returns true if `result` has a violation with the same FailureName as the recorded one.
+  bool IsReproducedBy(const RunResult& result) const;
 };
+
+// Returns what identifies a failure in any build: its property and, for an assertion, the file and the condition. The
+// assertion's line number is left out, because unrelated changes move it.
+std::string FailureName(const traces::proto::Violation& violation);
 
 // Errors: those of traces::ReadSummary and of a scenario's FromProto, with the place.
 absl::StatusOr<Replayable> LoadTrace(const std::string& path);

@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "sim/recording/alignment.h"
 #include "sim/recording/record.h"
 #include "traces/reader.h"
 #include "traces/writer.h"
@@ -187,6 +188,22 @@ TEST(Replay, ViewsSeeEveryHappeningAndState) {
   EXPECT_EQ(steps, recorded.steps);
   EXPECT_EQ(states, steps + starts);
   EXPECT_TRUE(ended);
+}
+
+TEST(Replay, AnAssertionIsReproducedOnlyByItselfOnAnyLine) {
+  Recorded(Failing(), PathOf("assertion.trace"));
+  Replayable replayable = LoadTrace(PathOf("assertion.trace")).value();
+  replayable.trace.end.mutable_violation()->set_property("InternalInvariant");
+  replayable.trace.end.mutable_violation()->set_evidence("a.cc:9: x > 1");
+  const std::vector<std::string> failures = {"a.cc:9: x > 2", "b.cc:9: x > 1", "a.cc:12: x > 1"};
+  size_t runs = 0;
+  const auto found = Reproduce(replayable, [&](const Scenario&, Choices&, Observer*, const Checks&) {
+    RunResult result;
+    result.violation = Violation{"InternalInvariant", 0, 0, kNoNode, failures.at(runs++)};
+    return result;
+  });
+  EXPECT_EQ(found.value().alignment, 2u);
+  EXPECT_EQ(runs, 3u);
 }
 
 TEST(Record, AFolderThatDoesNotExistIsAnError) {

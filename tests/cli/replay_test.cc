@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -6,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "nlohmann/json.hpp"
+#include "sim/recording/event_tally.h"
 #include "sim/recording/record.h"
 #include "sim/swarm.h"
 #include "tests/cli/program.h"
@@ -253,6 +255,50 @@ TEST(Replay, ARunInTheSpecificationsWordsIsAcceptedAndATamperedOneRefused) {
   EXPECT_THAT(refused.out,
               AllOf(HasSubstr("REFUSED: line "), HasSubstr("commitIndex is 2, and 1 in the specification")));
   EXPECT_EQ(RunProgram({"replay", trace, "--model"}).status, 2) << "a trace that is no NDJSON";
+}
+
+TEST(Replay, CountsTheCallsThatAreLogLines) {
+  const std::string folder = FreshFolder("calls");
+  sim::EventTally zookeeper, generated;
+  const auto has_both = [&] { return zookeeper.OperationsIn({}).total > 0 && generated.OperationsIn({}).total > 0; };
+  for (int seed = 1; seed <= 40 && !has_both(); ++seed) {
+    const std::string number = std::to_string(seed);
+    RunProgram({"fuzz", "--stack=member", "--seeds=1", "--start-seed=" + number, "--save", "--output=" + folder});
+    traces::Reader reader = traces::Reader::Open(folder + "/seed-" + number + ".trace").value();
+    for (traces::proto::Record record; reader.Next(&record).value();) {
+      if (record.has_log()) (record.log().text().starts_with("zk") ? zookeeper : generated).Take(record);
+    }
+  }
+  EXPECT_TRUE(has_both());
+}
+
+constexpr char kRecording[] = "tests/recording/kept/outages1.recording";
+
+TEST(Replay, RefusalsOfAFormerLeaderDoNotShortenAnOutage) {
+  // The recordings of all members show that this outage lasted 9.89 s.
+  EXPECT_THAT(RunProgram({"replay", kRecording}).out, HasSubstr("at most 9.9"));
+}
+
+TEST(Replay, WhatWasNotRecordedIsNotCalledCorrect) {
+  const std::string folder = FreshFolder("gaps"), cut = folder + "/cut.recording";
+  std::ofstream(cut) << std::ifstream(kRecording).rdbuf();
+  EXPECT_THAT(RunProgram({"view", cut, "--at=2020-01-01"}).err, HasSubstr("nothing was recorded"));
+  EXPECT_EQ(RunProgram({"view", cut, "--seconds=1e30"}).status, 2);
+  EXPECT_EQ(RunProgram({"replay", cut, "--at=2020-01-01"}).status, 2);
+
+  // Member 1 takes over from member 2 long after this cut, so it was not down.
+  std::filesystem::resize_file(cut, 40'000);
+  EXPECT_THAT(RunProgram({"replay", cut, "tests/recording/kept/outages2.recording"}).out,
+              HasSubstr("member 2, handed leadership over\n"));
+  EXPECT_EQ(RunProgram({"view", cut}).status, 0);
+  std::ostringstream page;
+  page << std::ifstream(folder + "/cut.html").rdbuf();
+  EXPECT_THAT(page.str(), HasSubstr("the file is truncated"));
+
+  std::filesystem::resize_file(cut, 100);
+  for (const char* verb : {"replay", "view"}) {
+    EXPECT_THAT(RunProgram({verb, cut}).err, HasSubstr("nothing was checked"));
+  }
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace lockstep::traces::view {
 // All times are Unix times in microseconds.
 struct Timeline {
   struct Item {
-    std::string kind;  // This is "leader", "outage" or "violation".
+    std::string kind;  // This is "leader", "outage", "gap" or "violation".
     std::string lane, label, text;
     int64_t from = 0, until = 0;
     int64_t steps_from = 0, steps_until = 0;  // The item links to the steps of this period.
