@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <deque>
 #include <mutex>
 #include <utility>
@@ -53,9 +54,24 @@ struct Recorder::WriteQueue {
   std::deque<std::unique_ptr<Batch>> batches;  // `mutex` guards this queue.
   std::atomic<uint64_t> files_begun{0};
   std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
-  std::timed_mutex writing;
-  Ring ring;                  // The mutex `writing` guards `ring` and `synced_micros`.
+  // `mutex` guards this flag. A std::timed_mutex would do, but g++ 12's ThreadSanitizer misses its timed lock.
+  bool is_writing = false;
+  std::condition_variable has_written;
+  Ring ring;                  // Only the thread that has set `is_writing` uses `ring` and `synced_micros`.
   int64_t synced_micros = 0;  // Holds the time of the last sync, taken from the batches' timestamps.
+
+  // Calls WriteAll, unless another thread keeps doing so for longer than kLastWrite. That happens only at shutdown.
+  absl::Status WriteAlone() {
+    std::unique_lock lock(mutex);
+    if (is_writing && !has_written.wait_for(lock, kLastWrite, [this] { return !is_writing; })) return absl::OkStatus();
+    is_writing = true;
+    lock.unlock();
+    absl::Status status = WriteAll();
+    lock.lock();
+    is_writing = false;
+    has_written.notify_one();
+    return status;
+  }
 
   // Writes all queued batches.
   absl::Status WriteAll() {
@@ -102,8 +118,7 @@ Recorder::~Recorder() {
     const std::lock_guard lock(write_queue_->mutex);
     write_queue_->batches.push_back(std::move(batch_));
   }
-  const std::unique_lock writing(write_queue_->writing, kLastWrite);
-  if (writing.owns_lock()) write_queue_->WriteAll().IgnoreError();
+  write_queue_->WriteAlone().IgnoreError();
 }
 
 proto::Record& Recorder::AddRecord() {
@@ -182,15 +197,11 @@ void Recorder::Write() {
     const std::lock_guard lock(write_queue_->mutex);
     write_queue_->batches.push_back(std::move(batch_));
   }
-  files_.RunInBackground(
-      [write_queue = write_queue_] {
-        const std::lock_guard writing(write_queue->writing);
-        return write_queue->WriteAll();
-      },
-      lifetime_.Guard([this, bytes](const absl::Status& status) {
-        waiting_bytes_ -= bytes;
-        if (!status.ok()) Suspend(status);
-      }));
+  files_.RunInBackground([write_queue = write_queue_] { return write_queue->WriteAlone(); },
+                         lifetime_.Guard([this, bytes](const absl::Status& status) {
+                           waiting_bytes_ -= bytes;
+                           if (!status.ok()) Suspend(status);
+                         }));
 }
 
 void Recorder::Suspend(const absl::Status& why) {
