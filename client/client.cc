@@ -4,13 +4,13 @@
 #include <atomic>
 #include <future>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/caller.h"
 #include "client/multi_caller.h"
 #include "runtime/posix/event_loop.h"
+#include "runtime/posix/loop_thread.h"
 #include "runtime/posix/posix_entropy.h"
 #include "runtime/posix/socket_address.h"
 #include "runtime/posix/tcp_network.h"
@@ -30,6 +30,10 @@ ClientCallKind KindOf(ReadLevel level) {
   return level == ReadLevel::kStale ? ClientCallKind::kReadStale : ClientCallKind::kReadLinearizable;
 }
 
+int64_t DefaultTimeoutMicros(const ClientOptions& options) {
+  return options.default_timeout.has_value() ? options.default_timeout->micros() : options.patience_micros;
+}
+
 absl::Status Check(const std::vector<std::string>& members, const ClientOptions& options) {
   if (members.empty()) return absl::InvalidArgumentError("client: no member address is given");
   for (const std::string& member : members) {
@@ -40,8 +44,8 @@ absl::Status Check(const std::vector<std::string>& members, const ClientOptions&
     }
   }
   if (options.patience_micros <= 0) return absl::InvalidArgumentError("client: `patience_micros` is not positive");
-  if (options.session_micros < options.patience_micros) {
-    return absl::InvalidArgumentError("client: `session_micros` is less than `patience_micros`");
+  if (options.session_micros < DefaultTimeoutMicros(options)) {
+    return absl::InvalidArgumentError("client: `session_micros` is less than the default timeout");
   }
   if (options.window == 0 || options.window > runtime::kOpenCommandsMax) {
     return absl::InvalidArgumentError(absl::StrCat("client: `window` is not within 1 to ", runtime::kOpenCommandsMax));
@@ -61,8 +65,7 @@ class Client::Impl {
     if (status_.ok() && options.tls.has_value()) {
       runtime::TlsPolicy policy;
       policy.checks_host = !options.checks_certificate_names;
-      auto loaded = runtime::TlsContext::Load(
-          {options.tls->certificate, options.tls->key, options.tls->authority, options.tls->revoked}, policy);
+      auto loaded = runtime::TlsContext::Load(*options.tls, policy);
       status_ = loaded.status();
       if (loaded.ok()) tls = *std::move(loaded);
     }
@@ -71,42 +74,24 @@ class Client::Impl {
     client::CallerOptions& caller = caller_options_.caller;
     caller.connection.cluster = options.cluster;
     caller.connection.checks_names = options.checks_certificate_names;
-    caller.default_timeout_micros = options.patience_micros;
+    caller.default_timeout_micros = DefaultTimeoutMicros(options);
     caller.window = options.window;
     caller.session_ttl_millis = options.session_micros / 1000;
     caller_ = std::make_unique<client::Caller>(host(), addresses_, caller);
-    thread_ = std::thread([this] {
-      loop_.Run();
-      caller_.reset();
-      multi_caller_.reset();
-    });
+    status_ = thread_.Start([this] { ShutDown(); });
   }
 
-  ~Impl() {
-    if (!thread_.joinable()) return;
-    // The event loop runs tasks in order, so this shutdown task runs after all requests that were submitted earlier.
-    loop_.Post([this] {
-      closing_callers_ = (caller_ != nullptr ? 1 : 0) + (multi_caller_ != nullptr ? 1 : 0);
-      const auto closed = [this] {
-        if (--closing_callers_ == 0) loop_.Stop();
-      };
-      if (caller_ != nullptr) caller_->Close(kCloseMicros, closed);
-      if (multi_caller_ != nullptr) multi_caller_->Close(kCloseMicros, closed);
-    });
-    thread_.join();
-  }
-
+  runtime::LoopThread& thread() { return thread_; }
   const absl::Status& status() const { return status_; }
 
-  bool IsOwnThread() const { return std::this_thread::get_id() == thread_.get_id(); }
-
   absl::Status Post(std::function<void(client::MultiCaller&)> task) {
-    if (status_.ok()) loop_.Post([this, task = std::move(task)] { task(UseMultiCaller()); });
-    return status_;
+    if (!status_.ok()) return status_;
+    return thread_.Post([this, task = std::move(task)] { task(UseMultiCaller()); });
   }
 
   void Call(GroupId group, ClientCallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
     if (!status_.ok()) return done({Outcome::kRefused, status_, ""});
+    if (!thread_.CheckRunning().ok()) return;
     const uint64_t size = bytes.size();
     const size_t count = ++open_;
     const uint64_t held = open_bytes_ += size;
@@ -114,17 +99,20 @@ class Client::Impl {
       Release(size);
       return done({Outcome::kRefused, absl::ResourceExhaustedError("this client has too many pending requests"), ""});
     }
-    loop_.Post([this, group, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
-      auto finish = [this, size, done = std::move(done)](Answer answer) {
-        Release(size);
-        done(std::move(answer));
+    auto start = [this, group, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
+      auto finish = [this, size, done = std::move(done)](Answer answer) mutable {
+        thread_.Defer([this, size, done = std::move(done), answer = std::move(answer)]() mutable {
+          Release(size);
+          done(std::move(answer));
+        });
       };
       if (group.has_value()) {
         UseMultiCaller().Call(*group, kind, std::move(bytes), std::move(finish), timeout_micros);
       } else {
         UseCaller().Call(kind, std::move(bytes), std::move(finish), timeout_micros);
       }
-    });
+    };
+    thread_.Post(std::move(start)).IgnoreError();
   }
 
   std::future<Answer> Begin(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
@@ -137,13 +125,24 @@ class Client::Impl {
   }
 
   Answer Await(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
-    if (IsOwnThread()) {
-      return {Outcome::kRefused, absl::FailedPreconditionError("a callback may not wait for its own client"), ""};
-    }
+    if (absl::Status status = thread_.CheckMayWait(); !status.ok()) return {Outcome::kRefused, status, ""};
     return Begin(group, kind, std::move(bytes), timeout_micros).get();
   }
 
  private:
+  void ShutDown() {
+    int open = (caller_ != nullptr ? 1 : 0) + (multi_caller_ != nullptr ? 1 : 0);
+    thread_.RunUntil([&](const std::function<void()>& done) {
+      const auto closed = [&open, done] {
+        if (--open == 0) done();
+      };
+      if (caller_ != nullptr) caller_->Close(kCloseMicros, closed);
+      if (multi_caller_ != nullptr) multi_caller_->Close(kCloseMicros, closed);
+    });
+    caller_.reset();
+    multi_caller_.reset();
+  }
+
   client::Caller::Host host() { return {loop_, loop_, entropy_, *network_}; }
 
   client::Caller& UseCaller() {
@@ -157,7 +156,7 @@ class Client::Impl {
   // this method destroys the Caller if it has never been used.
   client::MultiCaller& UseMultiCaller() {
     if (multi_caller_ != nullptr) return *multi_caller_;
-    if (!has_used_caller_ && closing_callers_ == 0) caller_.reset();
+    if (!has_used_caller_) caller_.reset();
     multi_caller_ = std::make_unique<client::MultiCaller>(host(), addresses_, caller_options_);
     return *multi_caller_;
   }
@@ -174,19 +173,18 @@ class Client::Impl {
   std::atomic<size_t> open_{0};
   std::atomic<uint64_t> open_bytes_{0};
   runtime::EventLoop loop_;
+  runtime::LoopThread thread_{loop_};
   runtime::PosixEntropy entropy_;
   std::unique_ptr<runtime::TcpNetwork> network_;
   std::unique_ptr<client::Caller> caller_;
   std::unique_ptr<client::MultiCaller> multi_caller_;
   bool has_used_caller_ = false;
-  int closing_callers_ = 0;
-  std::thread thread_;
 };
 
 Client::Client(std::vector<std::string> members, const ClientOptions& options)
-    : impl_(std::make_unique<Impl>(std::move(members), options)) {}
+    : impl_(std::make_shared<Impl>(std::move(members), options)) {}
 
-Client::~Client() = default;
+Client::~Client() { impl_->thread().Stop(impl_); }
 
 const absl::Status& Client::status() const { return impl_->status(); }
 
@@ -226,7 +224,9 @@ GroupClient Client::group(uint64_t group) { return {*impl_, group}; }
 
 absl::Status Client::Post(std::function<void(client::MultiCaller&)> task) { return impl_->Post(std::move(task)); }
 
-bool Client::IsOwnThread() const { return impl_->IsOwnThread(); }
+bool Client::IsOwnThread() const { return impl_->thread().IsCurrent(); }
+
+void Client::Defer(std::function<void()> callback) { impl_->thread().Defer(std::move(callback)); }
 
 void GroupClient::Propose(std::string command, Client::Done done, int64_t timeout_micros) const {
   client_->Call(group_, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);

@@ -11,7 +11,7 @@
 //     const lockstep::Answer answer = client.group(7).Propose("add 5");
 //
 // All methods are thread-safe. Callbacks run one at a time on the client's own thread. A callback may submit further
-// requests, but must not wait for them.
+// requests or destroy the client, but must not wait for it; see "Threads and callbacks" in docs/api.md.
 #ifndef LOCKSTEP_CLIENT_CLIENT_H_
 #define LOCKSTEP_CLIENT_CLIENT_H_
 
@@ -22,9 +22,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/answer.h"
+#include "runtime/posix/call_timeout.h"
+#include "runtime/posix/tls_files.h"
 
 namespace lockstep {
 
@@ -34,40 +37,35 @@ class MultiCaller;
 
 class GroupClient;
 
-// ClientTls holds the paths of PEM files. A client's certificate may have any name except that of a member.
-struct ClientTls {
-  std::string certificate;
-  std::string key;
-  // This file holds the certificate of the CA that signed the members' and the client's certificates.
-  std::string authority;
-  std::string revoked;  // The CA's certificate revocation list is optional.
-};
+using ClientTls = TlsFiles;  // Earlier releases used this name.
 
 struct ClientOptions {
   // The cluster id must equal the members' `NodeOptions::cluster`. If it is 0, the client adopts the cluster id of the
   // first member that it reaches.
   uint64_t cluster = 0;
-  int64_t patience_micros = 10'000'000;
+  int64_t patience_micros = 10'000'000;  // This is the default timeout unless `default_timeout` is set.
   // Requests beyond `requests_max` pending requests or `bytes_max` pending bytes are refused. At most `window`
   // requests, which may not exceed 1024, are in flight to a group at a time.
   size_t requests_max = 100'000;
   uint64_t bytes_max = 256 << 20;
   size_t window = 256;
   // A session times out after this long without a command. The members then discard the replies that they keep to
-  // deduplicate this client's retries. The value must be at least `patience_micros`, the default request timeout.
+  // deduplicate this client's retries. The value must be at least the default timeout.
   int64_t session_micros = 600'000'000;
-  std::optional<ClientTls> tls;  // If unset, connections are not encrypted.
+  // Without these files, connections are not encrypted. The certificate may have any name except that of a member.
+  std::optional<TlsFiles> tls;
   // If false, a member's certificate need not carry the member's node name, but must be valid for the host name or
   // IP address that the client connects to.
   bool checks_certificate_names = true;
+  std::optional<CallTimeout> default_timeout = {};  // Applies to the calls that name no timeout.
 };
 
 class Client final {
  public:
   // `members` lists the "host:port" of at least one member; the others are discovered. Starts connecting immediately.
   Client(std::vector<std::string> members, const ClientOptions& options);
-  // Completes all pending requests, and waits at most one second to end the session. No request may be submitted once
-  // the destructor has started.
+  // Completes all pending requests, and waits at most one second to end the session. A request that a callback
+  // submits meanwhile is discarded together with its callback, so that a chain of retries ends.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -84,7 +82,7 @@ class Client final {
   Answer Propose(std::string command);
   Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable);
 
-  // These overloads time out after `timeout_micros`. A timeout of 0 means ClientOptions::patience_micros.
+  // These overloads time out after `timeout_micros`. A timeout of 0 means the default timeout.
   void Propose(std::string command, Done done, int64_t timeout_micros);
   void Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros);
   Answer Propose(std::string command, int64_t timeout_micros);
@@ -104,10 +102,34 @@ class Client final {
   // Returns true if called from a callback or a task of this client. Waiting for the client there would deadlock.
   bool IsOwnThread() const;
 
+  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
+
+  void Propose(std::string command, Done done, CallTimeout timeout) {
+    Propose(std::move(command), std::move(done), timeout.micros());
+  }
+  void Read(std::string query, ReadLevel level, Done done, CallTimeout timeout) {
+    Read(std::move(query), level, std::move(done), timeout.micros());
+  }
+  Answer Propose(std::string command, CallTimeout timeout) { return Propose(std::move(command), timeout.micros()); }
+  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) {
+    return Read(std::move(query), level, timeout.micros());
+  }
+  std::future<Answer> ProposeAsync(std::string command, CallTimeout timeout) {
+    return ProposeAsync(std::move(command), timeout.micros());
+  }
+  std::future<Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
+    return ReadAsync(std::move(query), level, timeout.micros());
+  }
+
  private:
   friend class GroupClient;
+  friend class ObjectClient;
   class Impl;
-  const std::unique_ptr<Impl> impl_;
+
+  // Runs the program's `callback` after the current task of the client's thread, on which it must be called.
+  void Defer(std::function<void()> callback);
+
+  const std::shared_ptr<Impl> impl_;
 };
 
 // GroupClient sends requests to one of many groups. Its methods behave like those of Client. It may be copied, and must
@@ -125,6 +147,27 @@ class GroupClient final {
   std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0) const;
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
                                 int64_t timeout_micros = 0) const;
+
+  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
+
+  void Propose(std::string command, Client::Done done, CallTimeout timeout) const {
+    Propose(std::move(command), std::move(done), timeout.micros());
+  }
+  void Read(std::string query, ReadLevel level, Client::Done done, CallTimeout timeout) const {
+    Read(std::move(query), level, std::move(done), timeout.micros());
+  }
+  Answer Propose(std::string command, CallTimeout timeout) const {
+    return Propose(std::move(command), timeout.micros());
+  }
+  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) const {
+    return Read(std::move(query), level, timeout.micros());
+  }
+  std::future<Answer> ProposeAsync(std::string command, CallTimeout timeout) const {
+    return ProposeAsync(std::move(command), timeout.micros());
+  }
+  std::future<Answer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) const {
+    return ReadAsync(std::move(query), level, timeout.micros());
+  }
 
  private:
   friend class Client;

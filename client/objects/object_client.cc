@@ -118,7 +118,10 @@ class ObjectClient::Impl : public std::enable_shared_from_this<Impl> {
     if (count > kPendingOperationsMax || (count > 1 && held > kPendingBytesMax)) {
       return finish(Refusal<Result>(absl::UnavailableError("too many operations are pending; wait for some to end")));
     }
-    Post([options = options_, start = std::move(start), finish = std::move(finish)](
+    Done<Result> deferred = [&client = client_, finish = std::move(finish)](Result result) mutable {
+      client.Defer([finish = std::move(finish), result = std::move(result)]() mutable { finish(std::move(result)); });
+    };
+    Post([options = options_, start = std::move(start), finish = std::move(deferred)](
              client::MultiCaller& caller) mutable { start(ObjectCaller(caller, options), std::move(finish)); });
   }
 
@@ -141,7 +144,8 @@ class ObjectClient::Impl : public std::enable_shared_from_this<Impl> {
     return *std::move(result);
   }
 
-  // Client::Post fails only if Client::status() is an error. Submit and Await have already ruled that out.
+  // Submit and Await have checked Client::status(), so Client::Post fails only during the client's destructor, which
+  // discards new requests.
   void Post(std::function<void(client::MultiCaller&)> task) { client_.Post(std::move(task)).IgnoreError(); }
 
  private:

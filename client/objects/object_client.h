@@ -10,8 +10,8 @@
 //
 // All methods are thread-safe, and any number of operations may be in flight. A blocking method runs its source, sink
 // and progress callback on the calling thread, so they may block. The callbacks of asynchronous methods run on the
-// Client's thread, or within the call if the operation is refused at once. They may start asynchronous operations, but
-// blocking methods fail there with FailedPrecondition.
+// Client's thread, or within the call if the operation is refused at once. They may start asynchronous operations or
+// destroy the Client, but blocking methods fail there with FailedPrecondition.
 #ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_CLIENT_H_
 #define LOCKSTEP_CLIENT_OBJECTS_OBJECT_CLIENT_H_
 

@@ -16,6 +16,8 @@ using runtime::DiskTable;
 using runtime::DiskTables;
 using runtime::DiskTablesOptions;
 using runtime::DurableMachine;
+using runtime::MakeFilesInMemory;
+using DurableNote = runtime::Note;
 
 }  // namespace lockstep
 

@@ -15,6 +15,7 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 namespace lockstep {
 
 using runtime::GroupId;
+using runtime::GroupSet;
 using runtime::MachineFactory;
 using runtime::MultiNode;
 using runtime::MultiNodeOptions;

@@ -19,6 +19,8 @@ namespace lockstep {
 // These aliases let a program use only the `lockstep` namespace. Answer, Outcome and ReadLevel are already in it.
 using runtime::Command;
 using runtime::CommandEncoding;
+using runtime::DurableMachine;
+using runtime::EventLoop;
 using runtime::FormerCluster;
 using runtime::LogSeverity;
 using runtime::LogToStandardError;
@@ -35,6 +37,9 @@ using runtime::SnapshotSource;
 using runtime::StateMachine;
 using runtime::TextSource;
 using runtime::TlsFiles;
+
+// A node's answer converts to Answer, and also has the entry's index and the known leader.
+using NodeAnswer = runtime::Answer;
 
 // By default, this struct runs the state machine on its own thread, so that it never delays votes and heartbeats.
 // Callbacks, observers and `NodeThread::Run` must therefore use Read instead of accessing the state machine directly.

@@ -110,7 +110,9 @@ class Node final : public Consensus {
   // Gives a learner its vote. Answers: Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done) { group_->Promote(node, std::move(done)); }
   // The node hears of it (OnRemoved), now or when it is back. Answers: Unavailable if it would cost the quorum.
-  void Remove(NodeId node, AnswerDone done) { group_->Remove(node, std::move(done)); }
+  void RemoveMember(NodeId node, AnswerDone done) { group_->Remove(node, std::move(done)); }
+  // Earlier releases used this name.
+  void Remove(NodeId node, AnswerDone done) { RemoveMember(node, std::move(done)); }
 
   // ---- The other members.
 

@@ -2,287 +2,153 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <future>
-#include <mutex>
-#include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/check.h"
 #include "runtime/node/observer_thread.h"
+#include "runtime/node/request_queue.h"
 #include "runtime/posix/absolute_path.h"
+#include "runtime/posix/loop_thread.h"
 
 namespace lockstep::runtime {
-namespace {
 
-Answer Refused(const absl::Status& status) { return {status, effect::Reason::kNone, kNoNode, 0, ""}; }
+struct NodeThread::Impl {
+  // Without a thread of its own, the state machine may be used by a callback, which therefore cannot be deferred.
+  explicit Impl(const DriverOptions& options)
+      : requests(thread, options.requests, /*defers_callbacks=*/options.machine_thread,
+                 [this](uint64_t /*group*/, RequestId id) { node->Cancel(id); }) {}
 
-// Longer timeouts are cut to this, about a century, so that adding the time cannot overflow.
-constexpr int64_t kTimeoutMicrosMax = int64_t{3'000'000'000} * 1'000'000;
-
-Answer TimedOut() {
-  Answer late = Refused(absl::UnknownError("it may have happened, or may yet: not answered within the time allowed"));
-  late.reason = effect::Reason::kTimedOut;
-  return late;
-}
-
-// Returns a future for the answer to the request that `ask` makes with its argument.
-std::future<RequestAnswer> AsFuture(const std::function<absl::Status(AnswerDone)>& ask) {
-  const auto promise = std::make_shared<std::promise<RequestAnswer>>();
-  std::future<RequestAnswer> future = promise->get_future();
-  const absl::Status status = ask([promise](const Answer& answer) { promise->set_value(answer); });
-  if (!status.ok()) promise->set_value(Refused(status));
-  return future;
-}
-
-// Where one caller waits.
-class Waiting {
- public:
-  void Tell(Answer answer) {
-    const std::lock_guard lock(mutex_);
-    answer_ = std::move(answer);
-    told_.notify_one();
-  }
-  std::optional<Answer> Wait(int64_t micros) {
-    std::unique_lock lock(mutex_);
-    told_.wait_for(lock, std::chrono::microseconds(std::min(micros, kTimeoutMicrosMax)),
-                   [this] { return answer_.has_value(); });
-    return std::move(answer_);
+  RequestQueue::Start Proposal() {
+    return [this](SharedBytes command, AnswerDone done) { return node->Propose(std::move(command), std::move(done)); };
   }
 
- private:
-  std::mutex mutex_;
-  std::condition_variable told_;
-  std::optional<Answer> answer_;  // Guarded by mutex_.
+  RequestQueue::Start Query(ReadLevel level) {
+    return [this, level](const SharedBytes& query, AnswerDone done) {
+      return node->Read(std::string(query.view()), level, std::move(done));
+    };
+  }
+
+  // Calls `method` with `arguments` on the node's thread, and waits for its answer.
+  template <typename Result, typename... Parameters, typename... Arguments>
+  Answer Await(int64_t timeout_micros, Result (Node::*method)(Parameters...), Arguments... arguments) {
+    return requests.Await(0, {}, timeout_micros, [=, this](const SharedBytes& /*payload*/, AnswerDone done) {
+      if constexpr (std::is_void_v<Result>) {
+        (*node.*method)(arguments..., std::move(done));
+        return RequestQueue::kNotCancellable;
+      } else {
+        return (*node.*method)(arguments..., std::move(done));
+      }
+    });
+  }
+
+  EventLoop loop;
+  LoopThread thread{loop};
+  RequestQueue requests;
+  std::unique_ptr<ObserverThread> observer_thread;
+  std::unique_ptr<Node> node;
 };
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<NodeThread>> NodeThread::Start(const NodeOptions& options, StateMachine& machine,
                                                               NodeObserver* observer) {
-  std::unique_ptr<NodeThread> thread(new NodeThread(options.driver.requests));
+  auto impl = std::make_shared<Impl>(options.driver);
   NodeOptions used = options;
   if (options.driver.machine_thread && (observer != nullptr || options.log != nullptr)) {
-    thread->observer_thread_ = std::make_unique<ObserverThread>(observer, options.driver.heartbeat_micros);
-    ObserverThread* const notifier = thread->observer_thread_.get();
-    observer = notifier;
-    if (options.log != nullptr) {
-      const auto log = std::make_shared<const LogFunction>(options.log);
-      used.log = [notifier, log](LogSeverity severity, const std::string& message) {
-        notifier->PostOptional([log, severity, message] { (*log)(severity, message); });
-      };
-    }
+    impl->observer_thread = std::make_unique<ObserverThread>(observer, options.driver.heartbeat_micros);
+    observer = impl->observer_thread.get();
+    used.log = impl->observer_thread->WrapLog(options.log);
   }
-  auto node = Node::Start(thread->loop_, used, machine, observer);
+  auto node = Node::Start(impl->loop, used, machine, observer);
   if (!node.ok()) return node.status();
-  thread->node_ = *std::move(node);
-  thread->thread_ = std::thread([loop = &thread->loop_] { loop->Run(); });
-  return thread;
+  impl->node = *std::move(node);
+  const absl::Status started = impl->thread.Start([&self = *impl] {
+    self.node.reset();
+    self.requests.AbandonAll();
+  });
+  if (!started.ok()) return started;
+  return std::unique_ptr<NodeThread>(new NodeThread(std::move(impl)));
 }
 
-NodeThread::NodeThread(const RequestLimits& limits) : limits_(limits) {}
+NodeThread::NodeThread(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 NodeThread::~NodeThread() {
-  if (!thread_.joinable()) return;
-  // Behind everything that has been handed over.
-  std::promise<void> ended;
-  loop_.Post([this, &ended] {
-    node_.reset();
-    ended.set_value();
-  });
-  ended.get_future().wait();
-  // The loop runs until the last handler has returned, because that may call this object.
-  if (observer_thread_ != nullptr) observer_thread_->Join();
-  loop_.Post([this] { loop_.Stop(); });
-  thread_.join();
-}
-
-void NodeThread::CheckCaller() const { LOCKSTEP_CHECK(std::this_thread::get_id() != thread_.get_id()); }
-
-absl::Status NodeThread::Post(uint64_t bytes, Ask ask, AnswerDone done) {
-  const size_t count = ++posted_;
-  const uint64_t held = posted_bytes_ += bytes;
-  if (count > limits_.requests_max || (count > 1 && held > limits_.bytes_max)) {
-    --posted_;
-    posted_bytes_ -= bytes;
-    return absl::ResourceExhaustedError("too many requests wait for this node: try again later");
-  }
-  loop_.Post([this, bytes, ask = std::move(ask), done = std::move(done)] {
-    --posted_;
-    posted_bytes_ -= bytes;
-    if (node_ == nullptr) return done(Refused(absl::FailedPreconditionError("this node is shutting down")));
-    const auto id = ask(*node_, done);
-    if (!id.ok()) done(Refused(id.status()));
-  });
-  return absl::OkStatus();
+  if (impl_->observer_thread != nullptr) impl_->observer_thread->MuteIfCurrent();
+  impl_->thread.Stop(impl_);
+  impl_->observer_thread.reset();
 }
 
 absl::Status NodeThread::Propose(SharedBytes command, AnswerDone done) {
-  const uint64_t bytes = command.size();
-  return Post(
-      bytes,
-      [command = std::move(command)](Node& node, AnswerDone told) { return node.Propose(command, std::move(told)); },
-      std::move(done));
+  return Propose(std::move(command), std::move(done), CallTimeout::kMicrosMax);
 }
 
 absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone done) {
-  const uint64_t bytes = query.size();
-  return Post(
-      bytes,
-      [query = std::move(query), level](Node& node, AnswerDone told) {
-        return node.Read(query, level, std::move(told));
-      },
-      std::move(done));
-}
-
-NodeThread::Ask NodeThread::WithTimeout(Ask ask, int64_t timeout_micros) {
-  return [this, ask = std::move(ask), timeout_micros](Node& node, AnswerDone told) {
-    const auto timer = std::make_shared<Timer>(loop_);
-    // The timer and the request each hold `told`, and whichever comes first takes it.
-    const auto pending = std::make_shared<AnswerDone>(std::move(told));
-    auto id = ask(node, [timer, pending](Answer answer) {
-      timer->Stop();
-      if (*pending != nullptr) std::exchange(*pending, nullptr)(std::move(answer));
-    });
-    if (!id.ok()) return id;
-    timer->Set(std::clamp<int64_t>(timeout_micros, 0, kTimeoutMicrosMax), [this, pending, id = *id] {
-      if (node_ != nullptr) node_->Cancel(id);
-      std::exchange(*pending, nullptr)(TimedOut());
-    });
-    return id;
-  };
+  return Read(std::move(query), level, std::move(done), CallTimeout::kMicrosMax);
 }
 
 absl::Status NodeThread::Propose(SharedBytes command, AnswerDone done, int64_t timeout_micros) {
-  const uint64_t bytes = command.size();
-  Ask ask = [command = std::move(command)](Node& node, AnswerDone told) {
-    return node.Propose(command, std::move(told));
-  };
-  return Post(bytes, WithTimeout(std::move(ask), timeout_micros), std::move(done));
+  return impl_->requests.Submit(0, std::move(command), timeout_micros, impl_->Proposal(), std::move(done));
 }
 
 absl::Status NodeThread::Read(std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros) {
-  const uint64_t bytes = query.size();
-  Ask ask = [query = std::move(query), level](Node& node, AnswerDone told) {
-    return node.Read(query, level, std::move(told));
-  };
-  return Post(bytes, WithTimeout(std::move(ask), timeout_micros), std::move(done));
+  return impl_->requests.Submit(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level), std::move(done));
 }
 
 std::future<RequestAnswer> NodeThread::ProposeAsync(std::string command, int64_t timeout_micros) {
-  return AsFuture(
-      [&](AnswerDone done) { return Propose(SharedBytes(std::move(command)), std::move(done), timeout_micros); });
+  return impl_->requests.Begin<RequestAnswer>(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal());
 }
 
 std::future<RequestAnswer> NodeThread::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return AsFuture([&](AnswerDone done) { return Read(std::move(query), level, std::move(done), timeout_micros); });
-}
-
-Answer NodeThread::Await(uint64_t bytes, const Ask& ask, int64_t timeout_micros) {
-  CheckCaller();
-  const auto waiting = std::make_shared<Waiting>();
-  const auto id = std::make_shared<RequestId>(0);  // Of the node's thread.
-  const absl::Status posted = Post(
-      bytes,
-      [ask, id](Node& node, AnswerDone told) {
-        auto asked = ask(node, std::move(told));
-        if (asked.ok()) *id = *asked;
-        return asked;
-      },
-      [waiting](Answer answer) { waiting->Tell(std::move(answer)); });
-  if (!posted.ok()) return Refused(posted);
-  std::optional<Answer> answer = waiting->Wait(timeout_micros);
-  if (answer.has_value()) return *std::move(answer);
-  loop_.Post([this, id] {
-    if (node_ != nullptr) node_->Cancel(*id);
-  });
-  return TimedOut();
+  return impl_->requests.Begin<RequestAnswer>(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level));
 }
 
 Answer NodeThread::Propose(std::string command, int64_t timeout_micros) {
-  const uint64_t bytes = command.size();
-  return Await(
-      bytes,
-      [shared = SharedBytes(std::move(command))](Node& node, AnswerDone told) {
-        return node.Propose(shared, std::move(told));
-      },
-      timeout_micros);
+  return impl_->requests.Await(0, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal());
 }
 
 Answer NodeThread::Read(std::string query, ReadLevel level, int64_t timeout_micros) {
-  const uint64_t bytes = query.size();
-  return Await(
-      bytes,
-      [query = std::move(query), level](Node& node, AnswerDone told) {
-        return node.Read(query, level, std::move(told));
-      },
-      timeout_micros);
+  return impl_->requests.Await(0, SharedBytes(std::move(query)), timeout_micros, impl_->Query(level));
 }
 
 Answer NodeThread::ChangeConfiguration(const ConfigurationChange& change, int64_t timeout_micros) {
-  return Await(
-      0, [change](Node& node, AnswerDone told) { return node.ChangeConfiguration(change, std::move(told)); },
-      timeout_micros);
+  return impl_->Await(timeout_micros, &Node::ChangeConfiguration, change);
 }
 
 Answer NodeThread::TransferLeadership(NodeId target, int64_t timeout_micros) {
-  return Await(
-      0, [target](Node& node, AnswerDone told) { return node.TransferLeadership(target, std::move(told)); },
-      timeout_micros);
+  return impl_->Await(timeout_micros, &Node::TransferLeadership, target);
 }
 
-Answer NodeThread::AwaitEnd(const std::function<void(Node&, AnswerDone)>& ask, int64_t timeout_micros) {
-  return Await(
-      0,
-      [ask](Node& node, AnswerDone told) {
-        ask(node, std::move(told));
-        return absl::StatusOr<RequestId>(0);
-      },
-      timeout_micros);
+Answer NodeThread::HandOver(int64_t timeout_micros) { return impl_->Await(timeout_micros, &Node::HandOver); }
+
+Answer NodeThread::AddMember(NodeId node, const std::string& address, int64_t timeout_micros) {
+  return impl_->Await(timeout_micros, &Node::AddMember, node, address);
 }
 
-Answer NodeThread::HandOver(int64_t timeout_micros) {
-  return AwaitEnd([](Node& node, AnswerDone told) { node.HandOver(std::move(told)); }, timeout_micros);
+Answer NodeThread::Promote(NodeId node, int64_t timeout_micros) {
+  return impl_->Await(timeout_micros, &Node::Promote, node);
 }
 
-Answer NodeThread::AddMember(NodeId member, const std::string& address, int64_t timeout_micros) {
-  return AwaitEnd([member, address](Node& node, AnswerDone told) { node.AddMember(member, address, std::move(told)); },
-                  timeout_micros);
-}
-
-Answer NodeThread::Promote(NodeId member, int64_t timeout_micros) {
-  return AwaitEnd([member](Node& node, AnswerDone told) { node.Promote(member, std::move(told)); }, timeout_micros);
-}
-
-Answer NodeThread::Remove(NodeId member, int64_t timeout_micros) {
-  return AwaitEnd([member](Node& node, AnswerDone told) { node.Remove(member, std::move(told)); }, timeout_micros);
+Answer NodeThread::Remove(NodeId node, int64_t timeout_micros) {
+  return impl_->Await(timeout_micros, &Node::RemoveMember, node);
 }
 
 Answer NodeThread::Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros) {
-  return AwaitEnd([path = paths::AbsolutePath(directory), level](
-                      Node& node, AnswerDone told) { node.Backup(path, level, std::move(told)); },
-                  timeout_micros);
+  return impl_->Await(timeout_micros, &Node::Backup, paths::AbsolutePath(directory), level);
 }
 
-Answer NodeThread::CompareStates(int64_t timeout_micros) {
-  return AwaitEnd([](Node& node, AnswerDone told) { node.CompareStates(std::move(told)); }, timeout_micros);
-}
+Answer NodeThread::CompareStates(int64_t timeout_micros) { return impl_->Await(timeout_micros, &Node::CompareStates); }
 
 absl::Status NodeThread::WaitUntilReady(int64_t timeout_micros) {
   constexpr std::chrono::milliseconds kRetryDelay(10);
+  if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return status;
   const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::microseconds(std::min(timeout_micros, kTimeoutMicrosMax));
+      std::chrono::steady_clock::now() + std::chrono::microseconds(std::min(timeout_micros, CallTimeout::kMicrosMax));
   while (true) {
     const NodeStatus current = status();
     if (!current.stopped.ok()) return current.stopped;
     absl::Status obstacle = current.ready;
     const auto left =
         std::chrono::duration_cast<std::chrono::microseconds>(deadline - std::chrono::steady_clock::now());
-    if (obstacle.ok()) {
-      const Ask ask = [](Node& node, AnswerDone told) { return node.AwaitCurrentState(std::move(told)); };
-      obstacle = Await(0, ask, left.count()).status;
-    }
+    if (obstacle.ok()) obstacle = impl_->Await(left.count(), &Node::AwaitCurrentState).status;
     if (obstacle.ok()) return obstacle;
     if (std::chrono::steady_clock::now() + kRetryDelay >= deadline) {
       return absl::DeadlineExceededError(absl::StrCat("the node is not ready: ", obstacle.message()));
@@ -292,15 +158,15 @@ absl::Status NodeThread::WaitUntilReady(int64_t timeout_micros) {
 }
 
 absl::Status NodeThread::ServeClients(const std::string& address, const std::string& announced) {
-  absl::Status status = absl::FailedPreconditionError("this node is shutting down");
-  Run([&](Node& node) { status = node.ServeClients(address, announced); });
-  return status;
+  absl::Status status;
+  const absl::Status ran = impl_->thread.Run([&] { status = impl_->node->ServeClients(address, announced); });
+  return ran.ok() ? status : ran;
 }
 
 NodeStatus NodeThread::status() {
   NodeStatus status;
-  status.stopped = status.ready = absl::FailedPreconditionError("this node is shutting down");
-  Run([&status](Node& node) { status = node.status(); });
+  const absl::Status ran = impl_->thread.Run([&] { status = impl_->node->status(); });
+  if (!ran.ok()) status.stopped = status.ready = ran;
   return status;
 }
 
@@ -311,13 +177,7 @@ std::string NodeThread::Metrics() {
 }
 
 void NodeThread::Run(const std::function<void(Node&)>& work) {
-  CheckCaller();
-  std::promise<void> ran;
-  loop_.Post([this, &work, &ran] {
-    if (node_ != nullptr) work(*node_);
-    ran.set_value();
-  });
-  ran.get_future().wait();
+  impl_->thread.Run([&] { work(*impl_->node); }).IgnoreError();
 }
 
 }  // namespace lockstep::runtime

@@ -1,8 +1,7 @@
 // NodeThread: a node on its own thread, for programs that call it from other threads.
 //
-// Any thread may make any call, with one exception: calls that wait must not come from the node's own thread, on which
-// answers run, nor from the state machine. Requests that the node has not taken up yet count against the same limits as
-// open ones.
+// Any thread may make any call. "Threads and callbacks" in docs/api.md says what callbacks, handlers and the state
+// machine may call. Requests that the node has not taken up yet count against the same limits as open ones.
 //
 // If the state machine has its own thread (`driver.machine_thread`), the observer has one too (observer_thread.h), and
 // its handlers may be slow and may call this object. Otherwise they run on the node's thread.
@@ -16,13 +15,13 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "runtime/node/node.h"
+#include "runtime/posix/call_timeout.h"
 
 namespace lockstep::runtime {
-
-class ObserverThread;
 
 class NodeThread final {
  public:
@@ -35,8 +34,8 @@ class NodeThread final {
   NodeThread& operator=(const NodeThread&) = delete;
 
   // ---- Without waiting: `done` runs once, on the node's thread.
-  // Errors: ResourceExhausted if the budgets do not allow the request; then `done` does not run. What the node itself
-  // refuses (Driver), a command that is too large for one, is an answer.
+  // Errors: ResourceExhausted if the budgets do not allow the request, FailedPrecondition during the destructor; then
+  // `done` does not run. What the node itself refuses (Driver), a command that is too large for one, is an answer.
 
   absl::Status Propose(SharedBytes command, AnswerDone done);
   absl::Status Read(std::string query, ReadLevel level, AnswerDone done);
@@ -56,7 +55,8 @@ class NodeThread final {
   Answer HandOver(int64_t timeout_micros);
   Answer AddMember(NodeId node, const std::string& address, int64_t timeout_micros);
   Answer Promote(NodeId node, int64_t timeout_micros);
-  Answer Remove(NodeId node, int64_t timeout_micros);
+  Answer RemoveMember(NodeId node, int64_t timeout_micros) { return Remove(node, timeout_micros); }
+  Answer Remove(NodeId node, int64_t timeout_micros);  // Earlier releases used this name.
   // See Node::Backup. A backup that times out goes on.
   Answer Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros);
   Answer CompareStates(int64_t timeout_micros);
@@ -73,26 +73,46 @@ class NodeThread final {
   // Runs `work` on the node's thread and waits for its end: for everything else.
   void Run(const std::function<void(Node&)>& work);
 
+  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
+
+  absl::Status Propose(SharedBytes command, AnswerDone done, CallTimeout timeout) {
+    return Propose(std::move(command), std::move(done), timeout.micros());
+  }
+  absl::Status Read(std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
+    return Read(std::move(query), level, std::move(done), timeout.micros());
+  }
+  std::future<RequestAnswer> ProposeAsync(std::string command, CallTimeout timeout) {
+    return ProposeAsync(std::move(command), timeout.micros());
+  }
+  std::future<RequestAnswer> ReadAsync(std::string query, ReadLevel level, CallTimeout timeout) {
+    return ReadAsync(std::move(query), level, timeout.micros());
+  }
+  Answer Propose(std::string command, CallTimeout timeout) { return Propose(std::move(command), timeout.micros()); }
+  Answer Read(std::string query, ReadLevel level, CallTimeout timeout) {
+    return Read(std::move(query), level, timeout.micros());
+  }
+  Answer ChangeConfiguration(const ConfigurationChange& change, CallTimeout timeout) {
+    return ChangeConfiguration(change, timeout.micros());
+  }
+  Answer TransferLeadership(NodeId target, CallTimeout timeout) { return TransferLeadership(target, timeout.micros()); }
+  Answer HandOver(CallTimeout timeout) { return HandOver(timeout.micros()); }
+  Answer AddMember(NodeId node, const std::string& address, CallTimeout timeout) {
+    return AddMember(node, address, timeout.micros());
+  }
+  Answer Promote(NodeId node, CallTimeout timeout) { return Promote(node, timeout.micros()); }
+  Answer RemoveMember(NodeId node, CallTimeout timeout) { return Remove(node, timeout.micros()); }
+  Answer Backup(const std::string& directory, ReadLevel level, CallTimeout timeout) {
+    return Backup(directory, level, timeout.micros());
+  }
+  Answer CompareStates(CallTimeout timeout) { return CompareStates(timeout.micros()); }
+  absl::Status WaitUntilReady(CallTimeout timeout) { return WaitUntilReady(timeout.micros()); }
+
  private:
-  // Asks the node, on its thread, for something whose answer goes to `done`.
-  using Ask = std::function<absl::StatusOr<RequestId>(Node&, AnswerDone)>;
+  struct Impl;
 
-  explicit NodeThread(const RequestLimits& limits);
-  absl::Status Post(uint64_t bytes, Ask ask, AnswerDone done);
-  // Returns an Ask that withdraws its request after `timeout_micros`.
-  Ask WithTimeout(Ask ask, int64_t timeout_micros);
-  Answer Await(uint64_t bytes, const Ask& ask, int64_t timeout_micros);
-  // For what ends by itself, and cannot be withdrawn.
-  Answer AwaitEnd(const std::function<void(Node&, AnswerDone)>& ask, int64_t timeout_micros);
-  void CheckCaller() const;
+  explicit NodeThread(std::shared_ptr<Impl> impl);
 
-  const RequestLimits limits_;
-  std::atomic<size_t> posted_{0};  // Handed over, and not taken up yet:
-  std::atomic<uint64_t> posted_bytes_{0};
-  EventLoop loop_;
-  std::unique_ptr<ObserverThread> observer_thread_;
-  std::unique_ptr<Node> node_;  // It is null while the destructor waits for the observer.
-  std::thread thread_;
+  const std::shared_ptr<Impl> impl_;
 };
 
 }  // namespace lockstep::runtime

@@ -1,6 +1,8 @@
 #include "runtime/node/observer_thread.h"
 
 #include <chrono>
+#include <condition_variable>
+#include <mutex>
 #include <utility>
 
 namespace lockstep::runtime {
@@ -13,53 +15,77 @@ constexpr size_t kTasksMax = 65'536;
 
 }  // namespace
 
+struct ObserverThread::Progress {
+  void Run(const std::function<void()>& task) {
+    std::unique_lock lock(mutex);
+    if (is_muted) return;
+    running_on = threading::CurrentThreadId();
+    lock.unlock();
+    task();
+    lock.lock();
+    running_on = 0;
+    ++completed;
+    changed.notify_all();
+  }
+
+  std::mutex mutex;  // The mutex guards all other fields.
+  std::condition_variable changed;
+  uint64_t posted = 0;
+  uint64_t completed = 0;
+  threading::ThreadId running_on = 0;
+  bool is_muted = false;
+};
+
 ObserverThread::ObserverThread(NodeObserver* next, int64_t wait_micros)
-    : ForwardingObserver(next), has_observer_(next != nullptr), wait_micros_(wait_micros), thread_([this] { Run(); }) {}
+    : ForwardingObserver(next),
+      has_observer_(next != nullptr),
+      wait_micros_(wait_micros),
+      progress_(std::make_shared<Progress>()) {}
 
 ObserverThread::~ObserverThread() { Join(); }
 
 void ObserverThread::Join() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_ending_ = true;
-  }
-  changed_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  MuteIfCurrent();
+  thread_.Finish();
 }
 
-void ObserverThread::Run() {
-  std::unique_lock lock(mutex_);
-  while (true) {
-    changed_.wait(lock, [this] { return is_ending_ || !tasks_.empty(); });
-    if (tasks_.empty()) return;
-    const std::function<void()> task = std::move(tasks_.front());
-    tasks_.pop_front();
-    lock.unlock();
-    task();
-    lock.lock();
-    ++completed_;
-    changed_.notify_all();
-  }
+void ObserverThread::MuteIfCurrent() {
+  const std::lock_guard lock(progress_->mutex);
+  if (progress_->running_on != threading::CurrentThreadId()) return;
+  progress_->is_muted = true;
+  progress_->changed.notify_all();
 }
 
-void ObserverThread::PostOptional(std::function<void()> task) {
-  const std::lock_guard lock(mutex_);
-  if (tasks_.size() >= kOptionalTasksMax) return;
-  tasks_.push_back(std::move(task));
-  ++posted_;
-  changed_.notify_all();
+LogFunction ObserverThread::WrapLog(LogFunction log) {
+  if (log == nullptr) return nullptr;
+  return
+      [this, log = std::make_shared<const LogFunction>(std::move(log))](LogSeverity severity, const std::string& line) {
+        PostOptional([log, severity, line] { (*log)(severity, line); });
+      };
 }
+
+uint64_t ObserverThread::Post(std::function<void()> task, bool is_optional) {
+  Progress& progress = *progress_;
+  std::unique_lock lock(progress.mutex);
+  if (is_optional && progress.posted - progress.completed >= kOptionalTasksMax) return 0;
+  progress.changed.wait(lock, [&] { return progress.is_muted || progress.posted - progress.completed < kTasksMax; });
+  if (progress.is_muted) return 0;
+  const uint64_t number = ++progress.posted;
+  lock.unlock();
+  thread_.Post([shared = progress_, task = std::move(task)] { shared->Run(task); });
+  return number;
+}
+
+void ObserverThread::PostOptional(std::function<void()> task) { Post(std::move(task), /*is_optional=*/true); }
 
 void ObserverThread::Deliver(std::function<void()> task, bool is_optional) {
-  if (!has_observer_) return;
-  std::unique_lock lock(mutex_);
-  if (is_optional && tasks_.size() >= kOptionalTasksMax) return;
-  changed_.wait(lock, [this] { return tasks_.size() < kTasksMax; });
-  tasks_.push_back(std::move(task));
-  const uint64_t number = ++posted_;
-  changed_.notify_all();
-  const bool is_done = completed_ >= overdue_ && changed_.wait_for(lock, std::chrono::microseconds(wait_micros_),
-                                                                   [this, number] { return completed_ >= number; });
+  const uint64_t number = has_observer_ ? Post(std::move(task), is_optional) : 0;
+  if (number == 0) return;
+  Progress& progress = *progress_;
+  std::unique_lock lock(progress.mutex);
+  const auto has_ended = [&] { return progress.is_muted || progress.completed >= number; };
+  const bool is_done = progress.completed >= overdue_ &&
+                       progress.changed.wait_for(lock, std::chrono::microseconds(wait_micros_), has_ended);
   if (!is_done) overdue_ = number;
 }
 

@@ -6,15 +6,14 @@
 #ifndef LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
 #define LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
 
-#include <condition_variable>
 #include <cstdint>
-#include <deque>
 #include <functional>
-#include <mutex>
+#include <memory>
 #include <string>
-#include <thread>
 
 #include "runtime/group/forwarding_observer.h"
+#include "runtime/node/event_logger.h"
+#include "runtime/posix/threads.h"
 
 namespace lockstep::runtime {
 
@@ -27,8 +26,12 @@ class ObserverThread final : public ForwardingObserver {
   ObserverThread(const ObserverThread&) = delete;
   ObserverThread& operator=(const ObserverThread&) = delete;
 
-  // Delivers what is queued and ends the thread. Nothing may be posted afterwards.
+  // Calls MuteIfCurrent, delivers what is queued and ends the thread. Nothing may be posted afterwards.
   void Join();
+  // If a handler is calling, drops all later notifications, because they could run only after that handler.
+  void MuteIfCurrent();
+  // Returns a function that passes its lines to `log` through PostOptional, or null if `log` is null.
+  LogFunction WrapLog(LogFunction log);
   // Queues a task without waiting for it to run. The task is dropped if too many tasks are queued already.
   void PostOptional(std::function<void()> task);
 
@@ -47,19 +50,17 @@ class ObserverThread final : public ForwardingObserver {
   void OnDiverged(NodeId node, const absl::Status& why) override;
 
  private:
+  struct Progress;
+
+  // Returns the number of the queued task, or 0 if it was dropped.
+  uint64_t Post(std::function<void()> task, bool is_optional);
   void Deliver(std::function<void()> task, bool is_optional = false);
-  void Run();
 
   const bool has_observer_;
   const int64_t wait_micros_;
-  std::mutex mutex_;  // The mutex guards the members below.
-  std::condition_variable changed_;
-  std::deque<std::function<void()>> tasks_;
-  uint64_t posted_ = 0;
-  uint64_t completed_ = 0;
-  uint64_t overdue_ = 0;  // The node's thread has given up waiting for the task with this number.
-  bool is_ending_ = false;
-  std::thread thread_;
+  const std::shared_ptr<Progress> progress_;  // The tasks share it, because a handler may destroy this object.
+  uint64_t overdue_ = 0;                      // The node's thread has given up waiting for the task with this number.
+  threading::TaskThread thread_{threading::StartPlainThread};
 };
 
 }  // namespace lockstep::runtime

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/posix/folders.h"
+#include "runtime/posix/loop_thread.h"
 
 namespace lockstep::runtime {
 
@@ -77,6 +78,7 @@ void PooledFiles::RunInBackground(std::function<absl::Status()> work, Completion
   // so that `done` is destroyed on the loop's thread.
   pool_.Add(queue_,
             [&loop = loop_, alive = lifetime_.alive(), work = std::move(work), done = std::move(done)]() mutable {
+              const LoopThread::Helping helping(loop);
               absl::Status status = work();
               work = nullptr;
               loop.Post([alive, status = std::move(status), done = std::exchange(done, nullptr)] {

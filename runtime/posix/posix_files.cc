@@ -11,6 +11,7 @@
 #include "runtime/lifetime.h"
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/io_uring_queue.h"
+#include "runtime/posix/loop_thread.h"
 #include "runtime/posix/worker.h"
 
 namespace lockstep::runtime {
@@ -68,6 +69,7 @@ class PosixFiles::Background {
 
   void Add(std::function<absl::Status()> work, Completion done) {
     worker_.Add([this, work = std::move(work), done = std::move(done)] {
+      const LoopThread::Helping helping(loop_);
       loop_.Post(lifetime_.Guard([status = work(), done] { done(status); }));
     });
   }

@@ -42,11 +42,12 @@ struct TaskThread::Queue {
   std::vector<std::shared_ptr<Task>> tasks;
   bool is_running = false;
   bool is_finishing = false;
+  Starter start;
   Thread thread;
   std::atomic<size_t> backlog = 0;  // This is the only field that the mutex does not guard.
 };
 
-TaskThread::TaskThread() : queue_(std::make_shared<Queue>()) {}
+TaskThread::TaskThread(Starter start) : queue_(std::make_shared<Queue>()) { queue_->start = std::move(start); }
 
 void TaskThread::Post(std::shared_ptr<Task> task) {
   std::vector<std::shared_ptr<Task>> tasks = {std::move(task)};
@@ -60,7 +61,7 @@ void TaskThread::PostAll(std::vector<std::shared_ptr<Task>>& tasks) {
   const std::shared_ptr<Queue> queue = queue_;  // Keep the queue alive, because a task may destroy this object.
   std::unique_lock lock(queue->mutex);
   if (!queue->is_running && !queue->is_finishing) {
-    if (auto thread = StartThread([queue] { queue->Work(); }); thread.ok()) {
+    if (auto thread = queue->start([queue] { queue->Work(); }); thread.ok()) {
       queue->thread = *std::move(thread);
       queue->is_running = true;
     }

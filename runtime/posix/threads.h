@@ -21,7 +21,10 @@ class Task {
 // task, and a task may call Finish on its own TaskThread. Any thread may call any method.
 class TaskThread {
  public:
-  TaskThread();
+  using Starter = std::function<absl::StatusOr<Thread>(std::function<void()> work)>;
+
+  // `start` creates the thread, and thus chooses its signal mask.
+  explicit TaskThread(Starter start = StartThread);
   ~TaskThread() { Finish(); }
   TaskThread(const TaskThread&) = delete;
   TaskThread& operator=(const TaskThread&) = delete;

@@ -2,11 +2,10 @@
 #ifndef LOCKSTEP_RUNTIME_POSIX_WORKER_H_
 #define LOCKSTEP_RUNTIME_POSIX_WORKER_H_
 
-#include <condition_variable>
-#include <deque>
+#include <atomic>
 #include <functional>
-#include <mutex>
-#include <thread>
+
+#include "runtime/posix/threads.h"
 
 namespace lockstep::runtime {
 
@@ -22,14 +21,9 @@ class Worker {
   void Add(std::function<void()> job);
 
  private:
-  bool Begin();
-  void Work();
-
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<std::function<void()>> jobs_;  // Guarded by mutex_.
-  bool ending_ = false;                     // Guarded by mutex_.
-  std::thread thread_;                      // Guarded by mutex_ until the end.
+  std::atomic<bool> is_ending_ = false;
+  // Jobs run the program's state machine, so the thread keeps the signal mask of the thread that adds them.
+  threading::TaskThread thread_{threading::StartPlainThread};
 };
 
 }  // namespace lockstep::runtime

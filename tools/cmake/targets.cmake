@@ -140,22 +140,29 @@ lockstep_library(lockstep.runtime.recording.recording
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
     lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
     lockstep.traces.traces pkg:protobuf)
+lockstep_library(lockstep.runtime.posix.threads
+  DIRECTORY runtime/posix
+  SOURCES thread_primitives.cc threads.cc
+  PARTS 1
+  LINKS -pthread absl::statusor absl::strings)
 lockstep_library(lockstep.runtime.posix.posix
   DIRECTORY runtime/posix
-  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc name_lookup.cc
-    open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc system_calls.cc
-    tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc worker.cc
+  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc loop_thread.cc
+    name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc
+    system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc
+    worker.cc
   PARTS 3
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.runtime pkg:libcrypto
-    pkg:libssl pkg:liburing)
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
+    lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
-  SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc
+  SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc request_queue.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.clients.clients
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.peers.peers
-    lockstep.runtime.posix.posix lockstep.runtime.recording.recording lockstep.runtime.runtime)
+    lockstep.runtime.posix.posix lockstep.runtime.posix.threads lockstep.runtime.recording.recording
+    lockstep.runtime.runtime)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
 lockstep_library(lockstep.runtime.multi.transport.transport
@@ -194,7 +201,7 @@ lockstep_library(lockstep.runtime.posix.pooled
   LINKS -pthread absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.node.multi.multi_node
   DIRECTORY runtime/node/multi
-  SOURCES linux_process.cc multi_metrics.cc multi_node.cc multi_node_options.cc observers.cc request_queue.cc
+  SOURCES linux_process.cc multi_metrics.cc multi_node.cc multi_node_options.cc observers.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.driver.driver
     lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
@@ -247,11 +254,6 @@ lockstep_library(lockstep.server.etcd.service.keys
     lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_component(kv
   LINKS Lockstep::node lockstep.server.etcd.service.keys)
-lockstep_library(lockstep.runtime.posix.threads
-  DIRECTORY runtime/posix
-  SOURCES thread_primitives.cc threads.cc
-  PARTS 1
-  LINKS -pthread absl::statusor absl::strings)
 lockstep_library(lockstep.server.rpc.rpc
   DIRECTORY server/rpc
   SOURCES memory_rpc.cc rpc.cc

@@ -144,6 +144,18 @@ void LinuxProcess::Close(const std::function<void()>& done) {
   recorder_->Flush([done](const absl::Status& /*status*/) { done(); });
 }
 
+void LinuxProcess::Release() {
+  metrics_network_.reset();
+  client_network_.reset();
+  network_.reset();
+  observers_.reset();
+  recorder_.reset();
+  recording_files_.reset();
+  log_files_.reset();
+  bulk_disk_.lock.reset();
+  disk_.lock.reset();
+}
+
 FileCache& LinuxProcess::CacheOf(DiskRole disk) {
   return disk == DiskRole::kData && bulk_cache_ != nullptr ? *bulk_cache_ : *cache_;
 }

@@ -39,6 +39,8 @@ class LinuxProcess final : private ReplicaDisks {
   void StopWorkers();
   // Stops all replicas, flushes the trace recording, and then calls `done`. Requires: StopWorkers has returned.
   void Close(const std::function<void()>& done);
+  // Waits for the queued log lines, closes the files and unlocks the directories. Requires: Close has completed.
+  void Release();
 
   absl::Status ServeClients(const std::string& address, const std::string& announced);
   // Stops leader balancing, and ends the pending replica moves.

@@ -10,22 +10,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "core/check.h"
 #include "runtime/multi/transport/multi_transport.h"
 #include "runtime/node/addresses.h"
 #include "runtime/node/multi/linux_process.h"
 #include "runtime/node/multi/multi_metrics.h"
-#include "runtime/node/multi/request_queue.h"
+#include "runtime/node/request_queue.h"
+#include "runtime/posix/loop_thread.h"
 
 namespace lockstep::runtime {
 namespace {
 
 using Started = absl::StatusOr<RequestId>;
-constexpr RequestId kNotCancellable = 0;
-
-absl::Status WaitsOnLoop() {
-  return absl::FailedPreconditionError("a callback or an observer must not call a blocking method of the MultiNode");
-}
+constexpr RequestId kNotCancellable = RequestQueue::kNotCancellable;
 
 // Pick selects between two members of one group that are on the same process. That happens after a process has lost
 // its disk, while its new, empty replica replaces the lost one.
@@ -101,89 +97,35 @@ class MultiNode::Impl {
  public:
   explicit Impl(const MultiNodeOptions& options)
       : process(options),
-        requests(process.loop(), {.requests_max = options.requests_max, .bytes_max = options.request_bytes_max},
-                 [this](GroupId id, RequestId request) {
+        requests(thread, {.requests_max = options.requests_max, .bytes_max = options.request_bytes_max},
+                 /*defers_callbacks=*/true, [this](GroupId id, RequestId request) {
                    if (Group* const group = groups().Find(id); group != nullptr) group->Cancel(request);
                  }) {}
 
-  absl::Status StartThread() {
-    std::promise<void> promise;
-    const std::future<void> has_begun = promise.get_future();
-    try {
-      thread_ = std::thread([this, began = std::move(promise)]() mutable {
-        loop_thread_ = std::this_thread::get_id();
-        began.set_value();
-        process.loop().Run();
-      });
-    } catch (const std::system_error& error) {
-      return absl::ResourceExhaustedError(absl::StrCat("cannot start the thread of the event loop: ", error.what()));
-    }
-    has_begun.wait();
-    return absl::OkStatus();
-  }
-
-  void Stop() {
-    LOCKSTEP_CHECK(!IsOnLoop());
-    requests.Close();
+  void ShutDown() {
     // Wait at most this long for PrepareShutdown, so that a hung log cannot block the shutdown. PrepareShutdown
     // saves how much of the Raft log each peer has acknowledged. That is needed only to detect a peer whose disk
     // was later rolled back to an older copy.
     constexpr int64_t kPrepareMicros = 5'000'000;
-    const auto prepared = std::make_shared<std::promise<void>>();
-    const std::future<void> is_prepared = prepared->get_future();
-    process.loop().Post([this, prepared] {
-      groups().PrepareShutdown([prepared](const absl::Status& /*status*/) { prepared->set_value(); });
+    thread.RunUntil([this](const std::function<void()>& done) {
+      process.loop().RunAfter(kPrepareMicros, done);
+      groups().PrepareShutdown([done](const absl::Status& /*status*/) { done(); });
     });
-    is_prepared.wait_for(std::chrono::microseconds(kPrepareMicros));
     process.StopWorkers();
-    process.loop().Post([this] {
-      is_closed_ = true;
-      requests.AbandonAll();
-      process.Close([this] { process.loop().Stop(); });
-    });
-    thread_.join();
+    thread.RunPosted();
+    requests.AbandonAll();
+    thread.RunUntil([this](const std::function<void()>& done) { process.Close(done); });
   }
 
   GroupSet& groups() { return process.groups(); }
-  bool IsOnLoop() const { return std::this_thread::get_id() == loop_thread_; }
   int64_t NowMicros() { return process.loop().ReadMonotonic().micros; }
-  int64_t Deadline(int64_t timeout_micros) {
-    return NowMicros() + std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros);
-  }
-
-  absl::Status Run(const std::function<void()>& work) {
-    if (IsOnLoop()) return WaitsOnLoop();
-    // A packaged_task lets an exception thrown by `work` propagate to the calling thread.
-    const auto task = std::make_shared<std::packaged_task<absl::Status()>>([this, &work] {
-      if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
-      work();
-      return absl::OkStatus();
-    });
-    std::future<absl::Status> result = task->get_future();
-    process.loop().Post([task] { (*task)(); });
-    return result.get();
-  }
 
   // Returns the result of `work`, or an empty value if it cannot run.
   template <typename Work>
   auto Get(const Work& work) {
     decltype(work()) result{};
-    Run([&] { result = work(); }).IgnoreError();
+    thread.Run([&] { result = work(); }).IgnoreError();
     return result;
-  }
-
-  // Submits a request to the event loop, and blocks until it is answered or times out. `start` may run after the
-  // timeout, so it must not refer to the caller's variables.
-  Answer Await(GroupId group, SharedBytes payload, int64_t timeout_micros, RequestQueue::Start start) {
-    if (IsOnLoop()) return {.status = WaitsOnLoop()};
-    const auto promise = std::make_shared<std::promise<Answer>>();
-    std::future<Answer> future = promise->get_future();
-    absl::Status queued = requests.Submit(group, std::move(payload), timeout_micros, std::move(start),
-                                          [promise](Answer answer) { promise->set_value(std::move(answer)); });
-    if (!queued.ok()) return {.status = std::move(queued)};
-    // The calling thread enforces the timeout too, so that the call returns even if the event loop is stuck.
-    const std::chrono::microseconds timeout(std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros));
-    return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
   }
 
   // Returns a request that calls `start(Group&, AnswerDone)` on this process's replica of group `id`. The request fails
@@ -201,7 +143,7 @@ class MultiNode::Impl {
   // group's member on the process `number`.
   template <typename Call>
   Answer AwaitOnMember(GroupId id, uint32_t number, Pick pick, int64_t timeout_micros, Call start) {
-    return Await(
+    return requests.Await(
         id, {}, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
           const std::optional<NodeId> member = FindMember(group, number, pick);
           // If this replica is not the leader, call `start` even for an unknown member, because its configuration
@@ -216,11 +158,12 @@ class MultiNode::Impl {
   // Calls `start(GroupSet&, AnswerDone)` on the event loop and waits for its answer.
   template <typename Call>
   absl::Status AwaitOnSet(int64_t timeout_micros, Call start) {
-    return Await(0, {}, timeout_micros,
-                 [this, start](const SharedBytes& /*payload*/, AnswerDone done) -> Started {
-                   start(groups(), std::move(done));
-                   return kNotCancellable;
-                 })
+    return requests
+        .Await(0, {}, timeout_micros,
+               [this, start](const SharedBytes& /*payload*/, AnswerDone done) -> Started {
+                 start(groups(), std::move(done));
+                 return kNotCancellable;
+               })
         .status;
   }
 
@@ -242,30 +185,29 @@ class MultiNode::Impl {
   }
 
   LinuxProcess process;
+  LoopThread thread{process.loop()};
   RequestQueue requests;
   // These directories stay open, because the background work of a replica that stopped during a backup may still use
   // them.
   std::vector<std::shared_ptr<BackupDirectory>> interrupted_backups;
-
- private:
-  std::thread thread_;
-  std::thread::id loop_thread_;
-  bool is_closed_ = false;  // Only the event loop's thread accesses this flag.
 };
 
 absl::StatusOr<std::unique_ptr<MultiNode>> MultiNode::Start(const MultiNodeOptions& options,
                                                             MachineFactory make_machine) {
   if (absl::Status status = ValidateMultiNodeOptions(options); !status.ok()) return status;
   if (make_machine == nullptr) return absl::InvalidArgumentError("a MultiNode needs a factory of state machines");
-  auto impl = std::make_unique<Impl>(options);
+  auto impl = std::make_shared<Impl>(options);
   if (absl::Status status = impl->process.Open(std::move(make_machine)); !status.ok()) return status;
-  if (absl::Status status = impl->StartThread(); !status.ok()) return status;
+  if (absl::Status status = impl->thread.Start([&self = *impl] { self.ShutDown(); }); !status.ok()) return status;
   return std::unique_ptr<MultiNode>(new MultiNode(std::move(impl)));
 }
 
-MultiNode::MultiNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+MultiNode::MultiNode(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
-MultiNode::~MultiNode() { impl_->Stop(); }
+MultiNode::~MultiNode() {
+  impl_->thread.Stop(impl_);
+  impl_->process.Release();
+}
 
 // ---- Creating and removing replicas ----------------------------------------------------------------------
 
@@ -309,28 +251,38 @@ absl::Status MultiNode::DestroyGroup(GroupId group, int64_t timeout_micros) {
 // ---- Commands and queries --------------------------------------------------------------------------------
 
 Answer MultiNode::Propose(GroupId group, std::string command, int64_t timeout_micros) {
-  return impl_->Await(group, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(group));
+  return impl_->requests.Await(group, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(group));
 }
 
 Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Await(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level));
+  return impl_->requests.Await(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level));
 }
 
 absl::Status MultiNode::Propose(GroupId group, SharedBytes command, AnswerDone done, int64_t timeout_micros) {
-  if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
   return impl_->requests.Submit(group, std::move(command), timeout_micros, impl_->Proposal(group), std::move(done));
 }
 
 absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
                              int64_t timeout_micros) {
-  if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
   return impl_->requests.Submit(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level),
                                 std::move(done));
 }
 
+std::future<RequestAnswer> MultiNode::ProposeAsync(GroupId group, std::string command, CallTimeout timeout) {
+  return impl_->requests.Begin<RequestAnswer>(group, SharedBytes(std::move(command)), timeout.micros(),
+                                              impl_->Proposal(group));
+}
+
+std::future<RequestAnswer> MultiNode::ReadAsync(GroupId group, std::string query, ReadLevel level,
+                                                CallTimeout timeout) {
+  return impl_->requests.Begin<RequestAnswer>(group, SharedBytes(std::move(query)), timeout.micros(),
+                                              impl_->Query(group, level));
+}
+
 absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
   constexpr int64_t kRetryMicros = 10'000;
-  const int64_t deadline = impl_->Deadline(timeout_micros);
+  if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return status;
+  const int64_t deadline = impl_->requests.Deadline(timeout_micros);
   while (true) {
     const absl::StatusOr<ReplicaStatus> replica = status(group);
     if (!replica.ok()) return replica.status();
@@ -340,7 +292,7 @@ absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
     absl::Status obstacle = is_running ? replica->node.ready : absl::UnavailableError("the replica is not running");
     if (obstacle.ok()) {
       const auto start = [](Group& running, AnswerDone done) { return running.AwaitCurrentState(std::move(done)); };
-      obstacle = impl_->Await(group, {}, deadline - impl_->NowMicros(), impl_->OnGroup(group, start)).status;
+      obstacle = impl_->requests.Await(group, {}, deadline - impl_->NowMicros(), impl_->OnGroup(group, start)).status;
     }
     if (obstacle.ok()) return obstacle;
     if (impl_->NowMicros() + kRetryMicros >= deadline) {
@@ -354,10 +306,11 @@ absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
 
 Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", replica.address, true); !status.ok()) return {.status = status};
-  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
-    running.AddMember(replica.id, replica.address, std::move(done));
-    return kNotCancellable;
-  }));
+  return impl_->requests.Await(group, {}, timeout_micros,
+                               impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
+                                 running.AddMember(replica.id, replica.address, std::move(done));
+                                 return kNotCancellable;
+                               }));
 }
 
 Answer MultiNode::Promote(GroupId group, uint32_t process, int64_t timeout_micros) {
@@ -398,20 +351,21 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
                                     std::move(done));
     return kNotCancellable;
   };
-  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, start));
+  return impl_->requests.Await(group, {}, timeout_micros, impl_->OnGroup(group, start));
 }
 
 absl::Status MultiNode::HandOver(int64_t timeout_micros) {
-  const int64_t deadline = impl_->Deadline(timeout_micros);
+  const int64_t deadline = impl_->requests.Deadline(timeout_micros);
   // Repeat the pass over all groups until one finds no leadership to transfer, because a transfer that was already
   // under way can make this process a leader during a pass.
   for (bool is_first = true;; is_first = false) {
-    const Answer round = impl_->Await(0, {}, deadline - impl_->NowMicros(),
-                                      [&impl = *impl_, is_first](const SharedBytes& /*payload*/, AnswerDone done) {
-                                        if (is_first) impl.process.StopBalancing();
-                                        HandOverAll(impl.groups(), std::move(done));
-                                        return kNotCancellable;
-                                      });
+    const Answer round =
+        impl_->requests.Await(0, {}, deadline - impl_->NowMicros(),
+                              [&impl = *impl_, is_first](const SharedBytes& /*payload*/, AnswerDone done) {
+                                if (is_first) impl.process.StopBalancing();
+                                HandOverAll(impl.groups(), std::move(done));
+                                return kNotCancellable;
+                              });
     if (round.index == 0) return round.status;
     if (impl_->NowMicros() >= deadline) return TimeoutAnswer().status;
   }
@@ -420,6 +374,7 @@ absl::Status MultiNode::HandOver(int64_t timeout_micros) {
 // ---- Backups ---------------------------------------------------------------------------------------------
 
 Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros) {
+  if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return {.status = status};
   if (const auto replica = status(group); !replica.ok()) return {.status = replica.status()};
   auto created = CreateBackupDirectory(impl_->process.loop(), directory);
   if (!created.ok()) return {.status = created.status()};
@@ -435,7 +390,7 @@ Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel 
     });
     return kNotCancellable;
   };
-  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, std::move(start)));
+  return impl_->requests.Await(group, {}, timeout_micros, impl_->OnGroup(group, std::move(start)));
 }
 
 absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
@@ -458,13 +413,13 @@ absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, con
 
 absl::Status MultiNode::ServeClients(const std::string& address, const std::string& announced) {
   absl::Status status;
-  const absl::Status ran = impl_->Run([&] { status = impl_->process.ServeClients(address, announced); });
+  const absl::Status ran = impl_->thread.Run([&] { status = impl_->process.ServeClients(address, announced); });
   return ran.ok() ? status : ran;
 }
 
 absl::StatusOr<ReplicaStatus> MultiNode::status(GroupId group) {
   std::optional<ReplicaStatus> replica;
-  if (absl::Status ran = impl_->Run([&] { replica = impl_->groups().status(group); }); !ran.ok()) return ran;
+  if (absl::Status ran = impl_->thread.Run([&] { replica = impl_->groups().status(group); }); !ran.ok()) return ran;
   if (!replica.has_value()) return absl::NotFoundError(absl::StrCat("this process has no replica of group ", group));
   return *std::move(replica);
 }
@@ -494,11 +449,12 @@ absl::Status MultiNode::SetAddress(NodeId process, const std::string& address) {
     return absl::InvalidArgumentError(absl::StrCat(ToString(process), " is not the id of another process"));
   }
   if (absl::Status status = CheckAddress("address", address, true); !status.ok()) return status;
-  return impl_->Run([&] { impl_->groups().transport().peers().SetAddress(process, address); });
+  return impl_->thread.Run([&] { impl_->groups().transport().peers().SetAddress(process, address); });
 }
 
 absl::Status MultiNode::Run(const std::function<void(GroupSet&)>& work) {
-  return impl_->Run([&] { work(impl_->groups()); });
+  if (absl::Status status = impl_->thread.CheckMayWait(); !status.ok()) return status;
+  return impl_->thread.Run([&] { work(impl_->groups()); });
 }
 
 }  // namespace lockstep::runtime

@@ -6,18 +6,20 @@
 // All groups share one port, one event loop, one log and one worker pool. Each has its own members, leader, snapshots
 // and state machine. docs/groups.md has an example.
 //
-// All methods are thread-safe. Callbacks run one at a time on the event loop, and must be brief. They may call the
-// methods that take a callback; a method that waits returns FailedPrecondition there. A state machine must not call a
-// method that waits.
+// All methods are thread-safe. Callbacks run one at a time on the event loop, and must be brief. "Threads and
+// callbacks" in docs/api.md says what they may call.
 //
 // A call that exceeds its timeout returns Unknown: it may have taken effect, or may still do so.
 #ifndef LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_NODE_H_
 #define LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_NODE_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -28,6 +30,7 @@
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/replica_machine.h"
 #include "runtime/node/multi/multi_node_options.h"
+#include "runtime/posix/call_timeout.h"
 
 namespace lockstep::runtime {
 
@@ -40,6 +43,7 @@ struct NewReplica {
 class MultiNode final {
  public:
   static constexpr int64_t kDefaultTimeoutMicros = 10'000'000;
+  static constexpr std::chrono::microseconds kDefaultTimeout{kDefaultTimeoutMicros};
 
   // Locks and opens the directories, or creates them, listens, and reopens all replicas. `make_machine` is called for
   // each replica that is created or reopened, one call at a time. All groups wait for it, so it should be brief.
@@ -48,8 +52,8 @@ class MultiNode final {
   // directory of a Node or of another process; DataLoss; any error from the disk, the addresses or the certificates.
   static absl::StatusOr<std::unique_ptr<MultiNode>> Start(const MultiNodeOptions& options, MachineFactory make_machine);
   // Waits for running state machine calls to return, and stops the node. Pending requests are answered, and may have
-  // taken effect. Call HandOver first, so that the groups need not wait for an election. The destructor must not run in
-  // a callback, or while another thread is in a call of this object.
+  // taken effect. Call HandOver first, so that the groups need not wait for an election. The destructor must not run
+  // while another thread is in a call of this object.
   ~MultiNode();
   MultiNode(const MultiNode&) = delete;
   MultiNode& operator=(const MultiNode&) = delete;
@@ -85,6 +89,10 @@ class MultiNode final {
                        int64_t timeout_micros = kDefaultTimeoutMicros);
   absl::Status Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
                     int64_t timeout_micros = kDefaultTimeoutMicros);
+  // These methods return a future, which also carries those errors.
+  std::future<RequestAnswer> ProposeAsync(GroupId group, std::string command, CallTimeout timeout = kDefaultTimeout);
+  std::future<RequestAnswer> ReadAsync(GroupId group, std::string query, ReadLevel level = ReadLevel::kLinearizable,
+                                       CallTimeout timeout = kDefaultTimeout);
   // Waits until this process's replica is a member, has a leader, and has applied everything committed before the call.
   // Errors: DeadlineExceeded, with the last reason for waiting; NotFound; the replica's error if it has failed or
   // stopped.
@@ -129,7 +137,7 @@ class MultiNode final {
   // Errors: FailedPrecondition if clients are served already; any error from the address or the certificates.
   absl::Status ServeClients(const std::string& address, const std::string& announced = "");
 
-  // ---- Status. When called from a callback, the methods that cannot return an error return an empty value.
+  // ---- Status. During the destructor, the methods that cannot return an error return an empty value.
 
   // Returns the status of this process's replica of `group`, or NotFound if there is none.
   absl::StatusOr<ReplicaStatus> status(GroupId group);
@@ -148,12 +156,61 @@ class MultiNode final {
   // a callback it does nothing and returns FailedPrecondition.
   absl::Status Run(const std::function<void(GroupSet&)>& work);
 
+  // ---- These overloads take the timeout as a std::chrono duration. Prefer them to those above.
+
+  absl::Status CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
+                           CallTimeout timeout) {
+    return CreateGroup(group, kind, founders, timeout.micros());
+  }
+  absl::StatusOr<NewReplica> AddReplica(GroupId group, const std::string& kind, CallTimeout timeout) {
+    return AddReplica(group, kind, timeout.micros());
+  }
+  absl::Status RemoveReplica(GroupId group, Removal removal, CallTimeout timeout) {
+    return RemoveReplica(group, removal, timeout.micros());
+  }
+  absl::Status DestroyGroup(GroupId group, CallTimeout timeout) { return DestroyGroup(group, timeout.micros()); }
+  Answer Propose(GroupId group, std::string command, CallTimeout timeout) {
+    return Propose(group, std::move(command), timeout.micros());
+  }
+  Answer Read(GroupId group, std::string query, ReadLevel level, CallTimeout timeout) {
+    return Read(group, std::move(query), level, timeout.micros());
+  }
+  absl::Status Propose(GroupId group, SharedBytes command, AnswerDone done, CallTimeout timeout) {
+    return Propose(group, std::move(command), std::move(done), timeout.micros());
+  }
+  absl::Status Read(GroupId group, std::string query, ReadLevel level, AnswerDone done, CallTimeout timeout) {
+    return Read(group, std::move(query), level, std::move(done), timeout.micros());
+  }
+  absl::Status WaitUntilReady(GroupId group, CallTimeout timeout) { return WaitUntilReady(group, timeout.micros()); }
+  Answer AddMember(GroupId group, const NewReplica& replica, CallTimeout timeout) {
+    return AddMember(group, replica, timeout.micros());
+  }
+  Answer Promote(GroupId group, uint32_t process, CallTimeout timeout) {
+    return Promote(group, process, timeout.micros());
+  }
+  Answer RemoveMember(GroupId group, uint32_t process, CallTimeout timeout) {
+    return RemoveMember(group, process, timeout.micros());
+  }
+  Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, CallTimeout timeout) {
+    return MoveReplica(group, from, to, timeout.micros());
+  }
+  Answer TransferLeadership(GroupId group, uint32_t process, CallTimeout timeout) {
+    return TransferLeadership(group, process, timeout.micros());
+  }
+  absl::Status HandOver(CallTimeout timeout) { return HandOver(timeout.micros()); }
+  Answer Backup(GroupId group, const std::string& directory, ReadLevel level, CallTimeout timeout) {
+    return Backup(group, directory, level, timeout.micros());
+  }
+  absl::Status RestoreGroup(GroupId group, const std::string& kind, const std::string& directory, CallTimeout timeout) {
+    return RestoreGroup(group, kind, directory, timeout.micros());
+  }
+
  private:
   class Impl;
 
-  explicit MultiNode(std::unique_ptr<Impl> impl);
+  explicit MultiNode(std::shared_ptr<Impl> impl);
 
-  const std::unique_ptr<Impl> impl_;
+  const std::shared_ptr<Impl> impl_;
 };
 
 }  // namespace lockstep::runtime

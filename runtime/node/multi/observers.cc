@@ -59,6 +59,7 @@ ProcessObservers::ProcessObservers(const MultiNodeOptions& options, SharedRecord
     : options_(options),
       recorder_(recorder),
       log_thread_(options.log == nullptr ? nullptr : std::make_unique<ObserverThread>(nullptr, 0)),
+      log_(log_thread_ == nullptr ? nullptr : log_thread_->WrapLog(options.log)),
       connections_(
           options.id, [this](LogSeverity severity, const std::string& line) { Log(severity, line); }, nullptr) {}
 
@@ -69,7 +70,7 @@ void ProcessObservers::Log(LogSeverity severity, std::string line) {
   // A log line may quote an error message from the program. Line breaks in that message must not start a new log line.
   std::ranges::replace_if(
       line, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
-  log_thread_->PostOptional([&log = options_.log, severity, line = std::move(line)] { log(severity, line); });
+  log_(severity, line);
 }
 
 GroupSetHooks ProcessObservers::hooks() {

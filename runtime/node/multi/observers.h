@@ -36,6 +36,7 @@ class ProcessObservers final : public PeersObserver {
   const MultiNodeOptions& options_;
   SharedRecorder* const recorder_;
   const std::unique_ptr<ObserverThread> log_thread_;  // The thread is null if logging is disabled.
+  const LogFunction log_;
   EventLogger connections_;
 };
 

@@ -1,7 +1,10 @@
-#include "runtime/node/multi/request_queue.h"
+#include "runtime/node/request_queue.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
+
+#include "runtime/posix/call_timeout.h"
 
 namespace lockstep::runtime {
 
@@ -10,28 +13,44 @@ Answer TimeoutAnswer() {
           .reason = effect::Reason::kTimedOut};
 }
 
-RequestQueue::RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel)
-    : loop_(loop), limits_(limits), cancel_(std::move(cancel)), timer_(loop) {}
+RequestQueue::RequestQueue(LoopThread& thread, const RequestLimits& limits, bool defers_callbacks, Cancel cancel)
+    : thread_(thread),
+      loop_(thread.loop()),
+      limits_(limits),
+      defers_callbacks_(defers_callbacks),
+      cancel_(std::move(cancel)),
+      timer_(loop_) {}
 
-absl::Status RequestQueue::Submit(GroupId group, SharedBytes payload, int64_t timeout_micros, Start start,
+int64_t RequestQueue::Deadline(int64_t timeout_micros) const {
+  return loop_.ReadMonotonic().micros + std::clamp<int64_t>(timeout_micros, 0, CallTimeout::kMicrosMax);
+}
+
+absl::Status RequestQueue::Submit(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start,
                                   AnswerDone done) {
-  const uint64_t bytes = payload.size();
-  const int64_t deadline = loop_.ReadMonotonic().micros + std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros);
+  if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
+  return Push(
+      {group, Deadline(timeout_micros), std::move(payload), std::move(start), std::move(done), defers_callbacks_});
+}
+
+Answer RequestQueue::Await(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start) {
+  if (absl::Status status = thread_.CheckMayWait(); !status.ok()) return {.status = std::move(status)};
+  std::future<Answer> future = Begin<Answer>(group, std::move(payload), timeout_micros, std::move(start));
+  // The calling thread enforces the timeout too, so that the call returns even if the event loop is stuck.
+  const std::chrono::microseconds timeout(std::clamp<int64_t>(timeout_micros, 0, CallTimeout::kMicrosMax));
+  return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
+}
+
+absl::Status RequestQueue::Push(Queued request) {
+  const uint64_t bytes = request.payload.size();
   const std::lock_guard lock(mutex_);
-  if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
   if (!queued_.empty() && (queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max)) {
     return absl::ResourceExhaustedError("this node has too many pending requests: try again later");
   }
-  queued_.push_back({group, deadline, std::move(payload), std::move(start), std::move(done)});
+  absl::Status status = queued_.empty() ? thread_.Post([this] { StartQueued(); }) : thread_.CheckRunning();
+  if (!status.ok()) return status;
+  queued_.push_back(std::move(request));
   queued_bytes_ += bytes;
-  // Post StartQueued while holding the lock, so that it runs before any event loop task that is posted after Close.
-  if (queued_.size() == 1) loop_.Post([this] { StartQueued(); });
-  return absl::OkStatus();
-}
-
-void RequestQueue::Close() {
-  const std::lock_guard lock(mutex_);
-  is_closed_ = true;
+  return status;
 }
 
 void RequestQueue::StartQueued() {
@@ -49,7 +68,7 @@ void RequestQueue::StartQueued() {
     free_slots_.pop_back();
     Slot& slot = slots_[index];
     const uint32_t generation = slot.generation;
-    slot = {generation, queued.group, 0, queued.deadline_micros, std::move(queued.done)};
+    slot = {generation, queued.group, 0, queued.deadline_micros, std::move(queued.done), queued.is_deferred};
     ExpireAt(queued.deadline_micros);
     const absl::StatusOr<RequestId> id =
         queued.start(std::move(queued.payload),
@@ -68,7 +87,9 @@ void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
   if (slot.generation != generation) return;
   ++slot.generation;
   free_slots_.push_back(index);
-  std::exchange(slot.done, nullptr)(std::move(answer));
+  AnswerDone done = std::exchange(slot.done, nullptr);
+  if (!slot.is_deferred) return done(std::move(answer));
+  thread_.Defer([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
 }
 
 // Makes sure that Expire runs no later than `micros`. The timer is not reset when a request completes, so it may fire
@@ -93,7 +114,7 @@ void RequestQueue::Expire() {
       continue;
     }
     Finish(index, slot.generation, TimeoutAnswer());
-    if (slot.id != 0) cancel_(slot.group, slot.id);
+    if (slot.id != kNotCancellable) cancel_(slot.group, slot.id);
   }
   if (next != INT64_MAX) ExpireAt(std::max(next, now + static_cast<int64_t>(slots_.size() / kSlotsPerMicro)));
 }
