@@ -1,6 +1,7 @@
 // A counter on three machines: every line read is a number to add, and the total is the same on all of them.
 //
 //   counter 1 FOLDER HOST1:PORT HOST2:PORT HOST3:PORT     (and with 2 and 3 on the others)
+#include <chrono>
 #include <iostream>
 #include <string>
 
@@ -28,6 +29,8 @@ class Counter final : public lockstep::StateMachine {
   long long total_ = 0;
 };
 
+constexpr std::chrono::seconds kTimeout(5);
+
 int main(int argc, char** argv) {
   if (argc < 4) {
     std::cerr << "usage: counter NUMBER DIR HOST1:PORT [HOST2:PORT ...]\n";
@@ -48,8 +51,8 @@ int main(int argc, char** argv) {
   const auto node = lockstep::NodeThread::Start(options, counter, nullptr);
   if (!node.ok()) return std::cerr << node.status() << "\n", 1;
   for (std::string line; std::getline(std::cin, line);) {
-    const lockstep::Answer answer = line == "?" ? (*node)->Read("", lockstep::ReadLevel::kLinearizable, 5'000'000)
-                                                : (*node)->Propose(line, 5'000'000);
-    std::cout << (answer.done() ? answer.reply : std::string(answer.why.message())) << std::endl;
+    const lockstep::Answer answer = line == "?" ? (*node)->Read("", lockstep::ReadLevel::kLinearizable, kTimeout)
+                                                : (*node)->Propose(line, kTimeout);
+    std::cout << (answer.ok() ? answer.reply : std::string(answer.why.message())) << std::endl;
   }
 }

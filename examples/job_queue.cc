@@ -6,6 +6,7 @@
 //
 // A member reads lines from standard input: "backup DIRECTORY", "compare" and "metrics". It hands over its leadership
 // and exits at the end of the input. The environment variable CLUSTER replaces the default cluster id.
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <iostream>
@@ -22,7 +23,7 @@
 
 namespace {
 
-constexpr int64_t kTimeoutMicros = 10'000'000;
+constexpr std::chrono::seconds kTimeout(10);
 // Version 2 added the command "clear".
 constexpr uint16_t kVersion = 2;
 // If a job is not reported as done within this time after a client took it, the queue hands it out again.
@@ -107,13 +108,13 @@ void Operate(lockstep::NodeThread& node) {
   for (std::string line; std::getline(std::cin, line);) {
     lockstep::Answer answer{.why = absl::InvalidArgumentError("expected: backup DIRECTORY, compare, or metrics")};
     if (line.starts_with("backup ")) {
-      answer = node.Backup(line.substr(7), lockstep::ReadLevel::kLinearizable, kTimeoutMicros);
+      answer = node.Backup(line.substr(7), lockstep::ReadLevel::kLinearizable, kTimeout);
     } else if (line == "compare") {
-      answer = node.CompareStates(kTimeoutMicros);
+      answer = node.CompareStates(kTimeout);
     } else if (line == "metrics") {
-      answer = {.outcome = lockstep::Outcome::kDone, .reply = node.Metrics()};
+      answer = {.outcome = lockstep::Outcome::kOk, .reply = node.Metrics()};
     }
-    std::cout << answer.reply << (answer.done() ? "ok" : answer.why.message()) << std::endl;
+    std::cout << answer.reply << (answer.ok() ? "ok" : answer.why.message()) << std::endl;
   }
 }
 
@@ -141,12 +142,12 @@ int Serve(const std::vector<std::string>& arguments) {
   if (!node.ok()) return Fail(node.status());
   if (const absl::Status status = (*node)->ServeClients(clients); !status.ok()) return Fail(status);
   // The member keeps running if this wait times out, because the other members may start later.
-  const absl::Status ready = (*node)->WaitUntilReady(kTimeoutMicros);
+  const absl::Status ready = (*node)->WaitUntilReady(kTimeout);
   (*node)->Run([&ready](lockstep::Node& inner) {
     std::cout << (ready.ok() ? "ready" : "waiting") << " at " << inner.client_address() << std::endl;
   });
   Operate(**node);
-  (*node)->HandOver(kTimeoutMicros);
+  (*node)->HandOver(kTimeout);
   return 0;
 }
 
@@ -164,8 +165,8 @@ int Restore(const std::vector<std::string>& arguments) {
 int Ask(const std::vector<std::string>& arguments) {
   lockstep::Client client({arguments[1]}, {});
   const lockstep::Answer answer = arguments[2] == "count" ? client.Read("") : client.Propose(arguments[2]);
-  if (answer.outcome == lockstep::Outcome::kMayHaveHappened) std::cerr << "The command may have taken effect.\n";
-  if (!answer.done()) return Fail(answer.why);
+  if (answer.outcome == lockstep::Outcome::kUnknown) std::cerr << "The command may have taken effect.\n";
+  if (!answer.ok()) return Fail(answer.why);
   std::cout << answer.reply << "\n";
   return 0;
 }

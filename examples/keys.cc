@@ -1,16 +1,16 @@
 // A key-value store inside this program, with no network around it: on the disk, in one process.
 //
 //   keys FOLDER     then lines: "put KEY VALUE", "get KEY", "del KEY"
+#include <chrono>
 #include <iostream>
 #include <sstream>
 #include <string>
 
 #include "lockstep/kv.h"
 
-namespace runtime = lockstep::runtime;
 namespace kv = lockstep::kv;
 
-constexpr int64_t kPatienceMicros = 5'000'000;
+constexpr std::chrono::seconds kTimeout(5);
 
 int main(int argc, char** argv) {
   if (argc != 2) return std::cerr << "usage: keys DIR\n", 2;
@@ -26,8 +26,8 @@ int main(int argc, char** argv) {
     std::istringstream words(line);
     words >> word >> key >> value;
     if (word == "get") {
-      const auto answer = (*node)->Read(kv::Get(key), runtime::ReadLevel::kLinearizable, kPatienceMicros);
-      const auto keys = answer.status.ok() ? kv::KeysOf(answer.reply) : answer.status;
+      const auto answer = (*node)->Read(kv::Get(key), lockstep::ReadLevel::kLinearizable, kTimeout);
+      const auto keys = answer.ok() ? kv::KeysOf(answer.reply) : answer.status;
       if (!keys.ok()) {
         std::cout << keys.status() << std::endl;  // For a moment after the start nobody leads.
         continue;
@@ -37,8 +37,8 @@ int main(int argc, char** argv) {
         std::cout << found.value << " (of revision " << found.modified << ")";
       }
     } else {
-      const auto answer = (*node)->Propose(word == "put" ? kv::Put(key, value) : kv::Delete(key), kPatienceMicros);
-      const auto change = answer.status.ok() ? kv::ChangeOf(answer.reply) : answer.status;
+      const auto answer = (*node)->Propose(word == "put" ? kv::Put(key, value) : kv::Delete(key), kTimeout);
+      const auto change = answer.ok() ? kv::ChangeOf(answer.reply) : answer.status;
       if (!change.ok()) {
         std::cout << change.status() << std::endl;
         continue;

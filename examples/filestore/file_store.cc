@@ -15,7 +15,7 @@ namespace filestore {
 namespace {
 
 absl::Status ToStatus(const lockstep::Answer& answer) {
-  if (answer.outcome != lockstep::Outcome::kMayHaveHappened) return answer.why;
+  if (answer.outcome != lockstep::Outcome::kUnknown) return answer.why;
   return absl::UnknownError(absl::StrCat("the change may or may not have been made: ", answer.why.message()));
 }
 
@@ -52,24 +52,24 @@ absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSourc
   }
   File file{.name = name};
   const lockstep::Answer reserved = names_.Propose(absl::StrCat("reserve ", lease_millis));
-  if (!reserved.done()) return reserved.why;
+  if (!reserved.ok()) return reserved.why;
   if (!absl::SimpleAtoi(reserved.reply, &file.object)) return Unexpected(reserved.reply);
   const Renewer renewer(names_, file.object, lease_millis);
 
   file.group = kFirstDataGroup + file.object % (kLastDataGroup - kFirstDataGroup + 1);
   const lockstep::ObjectWriteResult stored = objects_.Put(file.group, absl::StrCat(file.object), source, progress);
-  if (!stored.done()) return stored.status;
+  if (!stored.ok()) return stored.status;
   file.size = stored.object.length;
 
   const lockstep::Answer published = names_.Propose("publish " + FormatFile(file));
-  if (!published.done()) return ToStatus(published);
+  if (!published.ok()) return ToStatus(published);
   if (published.reply == "expired") return absl::AbortedError("the reservation expired; put the file again");
   return published.reply == "ok" ? absl::OkStatus() : Unexpected(published.reply);
 }
 
 absl::StatusOr<File> FileStore::Stat(const std::string& name) {
   const lockstep::Answer answer = names_.Read("stat " + absl::CEscape(name));
-  if (!answer.done()) return answer.why;
+  if (!answer.ok()) return answer.why;
   if (answer.reply == "none") return NoSuchFile(name);
   std::optional<File> file = ParseFile(answer.reply);
   if (!file.has_value()) return Unexpected(answer.reply);
@@ -88,7 +88,7 @@ absl::Status FileStore::Get(const File& file, const lockstep::ObjectRange& range
 absl::Status FileStore::List(const std::string& prefix, const std::function<void(const File&)>& visit) {
   for (std::string from = prefix;;) {
     const lockstep::Answer page = names_.Read("list " + absl::CEscape(from));
-    if (!page.done() || page.reply.empty()) return page.why;
+    if (!page.ok() || page.reply.empty()) return page.why;
     for (const auto line : absl::StrSplit(page.reply, '\n', absl::SkipEmpty())) {
       const std::optional<File> file = ParseFile(std::string(line));
       if (!file.has_value()) return Unexpected(std::string(line));
@@ -102,7 +102,7 @@ absl::Status FileStore::List(const std::string& prefix, const std::function<void
 
 absl::Status FileStore::Delete(const std::string& name) {
   const lockstep::Answer answer = names_.Propose("delete " + absl::CEscape(name));
-  if (!answer.done()) return ToStatus(answer);
+  if (!answer.ok()) return ToStatus(answer);
   if (answer.reply == "none") return NoSuchFile(name);
   return answer.reply == "ok" ? absl::OkStatus() : Unexpected(answer.reply);
 }
@@ -122,7 +122,7 @@ absl::Status FileStore::CollectGarbage(uint64_t group, const std::function<bool(
     std::string command = "dead";
     for (const lockstep::ObjectInfo& object : page.objects) absl::StrAppend(&command, " ", object.key);
     const lockstep::Answer dead = names_.Propose(command);
-    if (!dead.done()) return dead.why;
+    if (!dead.ok()) return dead.why;
     if (dead.reply == "invalid") return absl::FailedPreconditionError("the group has a key that is not an object id");
     for (const auto key : absl::StrSplit(dead.reply, ' ', absl::SkipEmpty())) {
       if (cancelled()) break;

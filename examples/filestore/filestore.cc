@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
@@ -128,7 +129,7 @@ int Main(Arguments arguments) {
       arguments.Text("--servers")
           .value_or(configured != nullptr ? configured : "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403");
   lockstep::ClientOptions options{.cluster = kCluster};
-  options.patience_micros = static_cast<int64_t>(arguments.Number("--timeout", 30, 1, 600)) * 1'000'000;
+  options.default_timeout = std::chrono::seconds(arguments.Number("--timeout", 30, 1, 600));
   const auto command = ParseCommand(arguments);
   if (const absl::Status flags = arguments.Check(); command == nullptr || !flags.ok()) {
     if (command != nullptr) std::cerr << "filestore: " << flags.message() << "\n";

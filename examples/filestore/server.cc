@@ -1,6 +1,7 @@
 // This program runs one of the three to five servers of the file store. It hosts replicas of some Raft groups.
 // While it leads the group that holds the file names, it also deletes the objects that no file uses.
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <iostream>
@@ -53,7 +54,8 @@ absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t ser
     std::vector<lockstep::NodeId> founders;
     for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
     if (std::ranges::count(founders, lockstep::NodeId{number, 0}) == 0) continue;
-    absl::Status status = node.CreateGroup(group, group == kNamesGroup ? "names" : "objects", founders, 60 * kSecond);
+    absl::Status status =
+        node.CreateGroup(group, group == kNamesGroup ? "names" : "objects", founders, std::chrono::minutes(1));
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -66,7 +68,7 @@ void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, tim
     const timespec timeout{seconds, 0};
     return stopping = stopping || sigtimedwait(&signals, nullptr, &timeout) > 0;
   };
-  lockstep::Client client({node.client_address()}, {.cluster = kCluster, .patience_micros = 5 * kSecond});
+  lockstep::Client client({node.client_address()}, {.cluster = kCluster, .default_timeout = std::chrono::seconds(5)});
   FileStore store(client);
   while (!wait(interval_seconds)) {
     const absl::StatusOr<lockstep::ReplicaStatus> names = node.status(kNamesGroup);
@@ -121,7 +123,7 @@ int Main(Arguments arguments) {
   std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
   CollectGarbageUntil(signals, **node, gc_micros / kSecond);
   // The leadership transfer fails if the other servers are stopping too, which is harmless.
-  (*node)->HandOver(kSecond).IgnoreError();
+  (*node)->HandOver(std::chrono::seconds(1)).IgnoreError();
   return 0;
 }
 

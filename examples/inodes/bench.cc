@@ -176,7 +176,7 @@ class Load {
         ++open_;
       }
       const auto done = [this, &check, asked = Clock::now()](const lockstep::Answer& answer) {
-        const std::string wrong = answer.done() ? check(answer.reply) : std::string(answer.why.message());
+        const std::string wrong = answer.ok() ? check(answer.reply) : std::string(answer.why.message());
         if (!wrong.empty()) Fail(wrong);
         const std::lock_guard lock(mutex_);
         millis_.push_back(static_cast<float>(SecondsSince(asked) * 1000));
@@ -242,7 +242,7 @@ class Bench {
         open_(std::stoull(options.at("open"))) {
     if (files_ == 0 || paths_ == 0 || open_ == 0) Fail("at least 1000 inodes, a path and an open request are required");
     client_options_.window = std::min<size_t>(open_, 1024);
-    client_options_.patience_micros = 600'000'000;
+    client_options_.default_timeout = std::chrono::minutes(10);
   }
 
   void Do(const std::string& verb) {
@@ -251,7 +251,7 @@ class Bench {
     // The "list" benchmark keeps at most 32 requests in flight. A listing of 1000 names takes a master half a
     // millisecond, and Raft messages wait behind all pending listings.
     Load load(client, verb == "list" ? std::min<size_t>(open_, 32) : open_);
-    if (const lockstep::Answer ready = client.Read("/"); !ready.done()) Fail(std::string(ready.why.message()));
+    if (const lockstep::Answer ready = client.Read("/"); !ready.ok()) Fail(std::string(ready.why.message()));
     if (verb == "load") return LoadAll(load);
     if (verb == "create") return Create(load);
     if (verb == "lookup") return Lookup(load);
@@ -381,7 +381,7 @@ class Bench {
       masters_.Start();
       lockstep::Client client(masters_.clients(), client_options_);
       const lockstep::Answer answer = client.Read("stat " + FilePath(files_ - 1));
-      if (!answer.done() || !answer.reply.starts_with("file ")) Fail("after a restart: " + answer.reply);
+      if (!answer.ok() || !answer.reply.starts_with("file ")) Fail("after a restart: " + answer.reply);
       std::printf("%-42s %9.2f s to the first fresh answer\n",
                   signal == SIGTERM ? "restart: after an orderly end" : "restart: after a kill", SecondsSince(begin));
       std::fflush(stdout);

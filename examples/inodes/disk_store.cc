@@ -7,9 +7,9 @@
 namespace inodes {
 namespace {
 
-using lockstep::runtime::DiskRows;
-using lockstep::runtime::DiskTables;
-using lockstep::runtime::SnapshotSource;
+using lockstep::DiskRows;
+using lockstep::DiskTables;
+using lockstep::SnapshotSource;
 
 // Numbers are big-endian, so that keys sort in numeric order. An id and its directory flag are packed into one number.
 constexpr size_t kInodes = 0;  // This table maps an inode's id to its parent, directory flag and name.
@@ -73,7 +73,7 @@ class EdgeSource final : public SnapshotSource {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<DiskStore>> DiskStore::Make(lockstep::runtime::DiskTablesOptions options) {
+absl::StatusOr<std::unique_ptr<DiskStore>> DiskStore::Make(lockstep::DiskTablesOptions options) {
   std::unique_ptr<DiskStore> store(new DiskStore);
   // Only the edge table needs a Bloom filter: each create looks up a missing name, but nobody looks up a missing inode.
   options.tables = {{.name = "inodes"}, {.name = "edges", .has_filter = true}, {.name = "numbers"}};

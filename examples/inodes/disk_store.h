@@ -18,7 +18,7 @@ class DiskStore final : public InodeStore {
  public:
   // Opens the store. The fields `tables`, `load` and `replaced` of `options` are ignored, because the store supplies
   // its own. Errors: those of DiskTables::Make.
-  static absl::StatusOr<std::unique_ptr<DiskStore>> Make(lockstep::runtime::DiskTablesOptions options);
+  static absl::StatusOr<std::unique_ptr<DiskStore>> Make(lockstep::DiskTablesOptions options);
 
   Entry Find(InodeId parent, std::string_view name) override;
   void Expect(const std::vector<Edge>& edges) override;
@@ -28,16 +28,16 @@ class DiskStore final : public InodeStore {
   void Remove(InodeId parent, std::string_view name, const Entry& entry) override;
   InodeId TakeIds(uint64_t count) override;
   void EndBatch() override;
-  std::unique_ptr<lockstep::runtime::SnapshotSource> Freeze() override;
-  absl::Status Restore(lockstep::runtime::SnapshotSource& source) override { return tables_->Load(source); }
-  lockstep::runtime::DurableMachine* durable() override { return tables_->lasts() ? tables_.get() : nullptr; }
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override;
+  absl::Status Restore(lockstep::SnapshotSource& source) override { return tables_->Load(source); }
+  lockstep::DurableMachine* durable() override { return tables_->lasts() ? tables_.get() : nullptr; }
 
  private:
   DiskStore() = default;
   InodeId last_id();
-  absl::Status Load(lockstep::runtime::SnapshotSource& source);
+  absl::Status Load(lockstep::SnapshotSource& source);
 
-  std::unique_ptr<lockstep::runtime::DiskTables> tables_;
+  std::unique_ptr<lockstep::DiskTables> tables_;
   std::optional<InodeId> last_id_;  // Caches the last allocated inode id. If empty, it must be read from RocksDB.
   bool has_taken_ids_ = false;      // Is true if the current batch of commands has allocated inode ids.
 };

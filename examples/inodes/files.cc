@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
     const bool is_question = word == "list" || word == "stat" || word == "path";
     const lockstep::Answer answer =
         is_question ? client.Read(word == "list" ? path : command) : client.Propose(command);
-    if (answer.done()) {
+    if (answer.ok()) {
       std::cout << (answer.reply.empty() ? "done" : answer.reply) << std::endl;
     } else {
       std::cout << (answer.outcome == lockstep::Outcome::kRefused ? "no: " : "perhaps: ") << answer.why << std::endl;

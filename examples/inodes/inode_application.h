@@ -143,7 +143,7 @@ class PathModel {
 
 class InodeApplication : public lockstep::sim::ModelledApplication {
  public:
-  std::unique_ptr<lockstep::runtime::StateMachine> MakeMachine() override { return std::make_unique<InodeMachine>(); }
+  std::unique_ptr<lockstep::StateMachine> MakeMachine() override { return std::make_unique<InodeMachine>(); }
   lockstep::sim::Model MakeModel() override { return PathModel(); }
 
   lockstep::sim::Operation Draw(lockstep::sim::Choices& choices) override {

@@ -25,20 +25,20 @@
 
 namespace inodes {
 
-class InodeMachine final : public lockstep::runtime::StateMachine {
+class InodeMachine final : public lockstep::StateMachine {
  public:
   explicit InodeMachine(std::unique_ptr<InodeStore> store = std::make_unique<MemoryStore>())
       : store_(std::move(store)) {}
 
-  void Apply(std::span<const lockstep::runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     for (const auto& command : commands) replies.emplace_back(Do(command.bytes).message());
     store_->EndBatch();
   }
   void ExpectLookups(std::span<const std::string> questions) override;
   absl::StatusOr<std::string> Lookup(std::string_view question) override;
-  std::unique_ptr<lockstep::runtime::SnapshotSource> Freeze() override { return store_->Freeze(); }
-  absl::Status Restore(lockstep::runtime::SnapshotSource& source) override { return store_->Restore(source); }
-  lockstep::runtime::DurableMachine* durable() override { return store_->durable(); }
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override { return store_->Freeze(); }
+  absl::Status Restore(lockstep::SnapshotSource& source) override { return store_->Restore(source); }
+  lockstep::DurableMachine* durable() override { return store_->durable(); }
 
  private:
   absl::Status Do(std::string_view command);

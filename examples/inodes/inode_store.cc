@@ -25,7 +25,7 @@ void AppendLine(InodeId parent, std::string_view name, const Entry& entry, std::
   to.append(name).push_back('\n');
 }
 
-absl::Status ReadLines(lockstep::runtime::SnapshotSource& source, const std::function<void(InodeId last_id)>& begin,
+absl::Status ReadLines(lockstep::SnapshotSource& source, const std::function<void(InodeId last_id)>& begin,
                        const AddLine& add) {
   const absl::Status damaged = absl::DataLossError("the snapshot is malformed");
   std::string bytes;

@@ -60,17 +60,17 @@ class InodeStore {
 
   // A snapshot has the last allocated id, and then one line for each edge in order: parent, child, directory flag and
   // name.
-  virtual std::unique_ptr<lockstep::runtime::SnapshotSource> Freeze() = 0;
-  virtual absl::Status Restore(lockstep::runtime::SnapshotSource& source) = 0;
+  virtual std::unique_ptr<lockstep::SnapshotSource> Freeze() = 0;
+  virtual absl::Status Restore(lockstep::SnapshotSource& source) = 0;
   // Returns null unless the store keeps its state on disk and recovers it from there after a restart.
-  virtual lockstep::runtime::DurableMachine* durable() { return nullptr; }
+  virtual lockstep::DurableMachine* durable() { return nullptr; }
 };
 
 void AppendLine(InodeId parent, std::string_view name, const Entry& entry, std::string& to);
 // ReadLines parses a snapshot incrementally. Errors: DataLoss if the input is not a snapshot, or if `add` returns
 // false.
 using AddLine = std::function<bool(InodeId parent, std::string_view name, const Entry& entry)>;
-absl::Status ReadLines(lockstep::runtime::SnapshotSource& source, const std::function<void(InodeId last_id)>& begin,
+absl::Status ReadLines(lockstep::SnapshotSource& source, const std::function<void(InodeId last_id)>& begin,
                        const AddLine& add);
 
 }  // namespace inodes

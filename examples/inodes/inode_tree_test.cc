@@ -13,12 +13,11 @@
 namespace inodes {
 namespace {
 
-namespace runtime = lockstep::runtime;
 using Names = std::vector<std::string>;
 
-runtime::DiskTablesOptions OptionsOfTests(const std::shared_ptr<rocksdb::Env>& files, bool is_killed = false) {
+lockstep::DiskTablesOptions OptionsOfTests(const std::shared_ptr<rocksdb::Env>& files, bool is_killed = false) {
   return {.folder = "/inodes",
-          .cache_bytes = runtime::DiskTablesOptions::kCacheBytesMin,
+          .cache_bytes = lockstep::DiskTablesOptions::kCacheBytesMin,
           .memory = files,
           .is_killed = is_killed};
 }
@@ -27,12 +26,12 @@ enum class Kind : uint8_t { kMemory, kDisk };
 
 std::unique_ptr<InodeStore> MakeStore(Kind kind) {
   if (kind == Kind::kMemory) return std::make_unique<MemoryStore>();
-  auto store = DiskStore::Make(OptionsOfTests(runtime::MakeFilesInMemory()));
+  auto store = DiskStore::Make(OptionsOfTests(lockstep::MakeFilesInMemory()));
   EXPECT_TRUE(store.ok()) << store.status();
   return *std::move(store);
 }
 
-std::string Save(InodeStore& store) { return *runtime::ReadToEnd(*store.Freeze()); }
+std::string Save(InodeStore& store) { return *lockstep::ReadToEnd(*store.Freeze()); }
 
 class InodeTreeTest : public testing::TestWithParam<Kind> {
  protected:
@@ -106,7 +105,7 @@ TEST_P(InodeTreeTest, ASnapshotIsTheSameTreeInMemoryAndOnDisk) {
   EXPECT_EQ(Save(*store_), text);
   for (const Kind kind : {Kind::kMemory, Kind::kDisk}) {
     const auto again = MakeStore(kind);
-    runtime::TextSource source(text);
+    lockstep::TextSource source(text);
     ASSERT_TRUE(again->Restore(source).ok());
     EXPECT_EQ(Save(*again), text);
     EXPECT_EQ(*InodeTree(*again).PathOf(3), "/a directory/a file");
@@ -116,7 +115,7 @@ TEST_P(InodeTreeTest, ASnapshotIsTheSameTreeInMemoryAndOnDisk) {
 
 TEST_P(InodeTreeTest, WhatIsNoSnapshotIsRefused) {
   for (const char* text : {"", "3", "3\n1 2 0 a", "x\n", "3\n1 2 0 a\n1 2 0 a\n", "3\n1 4 0 a\n"}) {
-    runtime::TextSource source(text);
+    lockstep::TextSource source(text);
     EXPECT_EQ(MakeStore(GetParam())->Restore(source).code(), absl::StatusCode::kDataLoss) << text;
   }
 }
@@ -166,7 +165,7 @@ std::unique_ptr<InodeMachine> Begin(const std::shared_ptr<rocksdb::Env>& files, 
   auto store = DiskStore::Make(OptionsOfTests(files, /*is_killed=*/true));
   EXPECT_TRUE(store.ok()) << store.status();
   auto machine = std::make_unique<InodeMachine>(*std::move(store));
-  std::vector<runtime::Note> notes;
+  std::vector<lockstep::DurableNote> notes;
   const auto found = machine->durable()->Open(notes);
   EXPECT_TRUE(found.ok()) << found.status();
   *last = *found;
@@ -177,13 +176,13 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
   for (uint32_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     Drawn drawn(seed);
-    const std::shared_ptr<rocksdb::Env> files = runtime::MakeFilesInMemory();
+    const std::shared_ptr<rocksdb::Env> files = lockstep::MakeFilesInMemory();
     lockstep::LogPosition last;
     std::unique_ptr<InodeMachine> on_disk = Begin(files, &last);
     auto in_memory = std::make_unique<InodeMachine>();
     std::vector<std::string> log;
     const auto apply = [&log](InodeMachine& machine, size_t first) {
-      std::vector<runtime::Command> commands;
+      std::vector<lockstep::Command> commands;
       for (size_t i = first; i < log.size(); ++i) commands.push_back({i + 1, 1, log[i]});
       std::vector<std::string> replies;
       machine.Apply(commands, replies);
@@ -198,8 +197,8 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
       const auto answer = on_disk->Lookup(question);
       ASSERT_EQ(answer, in_memory->Lookup(question)) << question;
       // Both state machines must produce the same snapshot even while some applied commands are not on disk yet.
-      const std::string state = *runtime::ReadToEnd(*in_memory->Freeze());
-      ASSERT_EQ(*runtime::ReadToEnd(*on_disk->Freeze()), state);
+      const std::string state = *lockstep::ReadToEnd(*in_memory->Freeze());
+      ASSERT_EQ(*lockstep::ReadToEnd(*on_disk->Freeze()), state);
       ASSERT_TRUE(on_disk->durable()->Commit({log.size(), 1}, {}).ok());
       switch (drawn.Below(12)) {
         case 0:

@@ -6,6 +6,7 @@
 //
 //   --storage=disk       keeps the inodes in RocksDB, in FOLDER/inodes, instead of in memory; masters may differ
 //   --cache-bytes=N      limits the memory of that storage; the default is 512 MiB
+#include <chrono>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -17,8 +18,6 @@
 #include "examples/inodes/disk_store.h"
 #include "examples/inodes/inode_machine.h"
 #include "lockstep/node.h"
-
-namespace runtime = lockstep::runtime;
 
 // Primary prints this master's leadership changes. A real file system would start and stop managing its storage
 // workers in these callbacks.
@@ -37,7 +36,7 @@ int Usage() {
 
 int main(int argc, char** argv) {
   std::vector<std::string> arguments;
-  runtime::DiskTablesOptions tables;
+  lockstep::DiskTablesOptions tables;
   bool on_disk = false;
   for (const std::string& argument : std::vector<std::string>(argv + 1, argv + argc)) {
     if (argument.starts_with("--cache-bytes=")) {
@@ -92,12 +91,12 @@ int main(int argc, char** argv) {
     return std::cerr << tables.folder << " has this master's inodes: start it with --storage=disk\n", 1;
   }
   inodes::InodeMachine inodes(std::move(store));
-  runtime::SessionMachine machine(inodes);
+  lockstep::SessionMachine machine(inodes);
   Primary primary;
   const auto node = lockstep::NodeThread::Start(options, machine, &primary);
   if (!node.ok()) return std::cerr << node.status() << "\n", 1;
   if (const absl::Status status = (*node)->ServeClients(clients); !status.ok()) return std::cerr << status << "\n", 1;
   int signal = 0;
   sigwait(&ends, &signal);
-  (*node)->HandOver(1'000'000);
+  (*node)->HandOver(std::chrono::seconds(1));
 }

@@ -82,8 +82,8 @@ void MemoryStore::Remove(InodeId parent, std::string_view name, const Entry& ent
   edges_->erase(key);
 }
 
-std::unique_ptr<lockstep::runtime::SnapshotSource> MemoryStore::Freeze() {
-  class Source final : public lockstep::runtime::SnapshotSource {
+std::unique_ptr<lockstep::SnapshotSource> MemoryStore::Freeze() {
+  class Source final : public lockstep::SnapshotSource {
    public:
     explicit Source(std::shared_ptr<Frozen> frozen) : frozen_(std::move(frozen)) {}
     absl::StatusOr<std::string> Read(size_t bytes_wanted) override { return frozen_->Read(bytes_wanted); }
@@ -96,7 +96,7 @@ std::unique_ptr<lockstep::runtime::SnapshotSource> MemoryStore::Freeze() {
   return std::make_unique<Source>(std::move(frozen));
 }
 
-absl::Status MemoryStore::Restore(lockstep::runtime::SnapshotSource& source) {
+absl::Status MemoryStore::Restore(lockstep::SnapshotSource& source) {
   inodes_.clear();
   edges_ = std::make_shared<Edges>();
   frozen_.clear();

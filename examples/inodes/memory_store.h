@@ -35,8 +35,8 @@ class MemoryStore final : public InodeStore {
   void Add(InodeId parent, std::string_view name, const Entry& entry) override;
   void Remove(InodeId parent, std::string_view name, const Entry& entry) override;
   InodeId TakeIds(uint64_t count) override { return std::exchange(last_id_, last_id_ + count) + 1; }
-  std::unique_ptr<lockstep::runtime::SnapshotSource> Freeze() override;
-  absl::Status Restore(lockstep::runtime::SnapshotSource& source) override;
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override;
+  absl::Status Restore(lockstep::SnapshotSource& source) override;
 
  private:
   using Key = std::pair<InodeId, std::string>;

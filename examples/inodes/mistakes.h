@@ -21,23 +21,21 @@
 
 namespace inodes {
 
-namespace runtime = lockstep::runtime;
-
 // Mistaken forwards every call to the correct inode state machine. Each subclass overrides part of it to add one bug.
-class Mistaken : public runtime::StateMachine {
+class Mistaken : public lockstep::StateMachine {
  public:
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     inodes_.Apply(commands, replies);
   }
   absl::StatusOr<std::string> Lookup(std::string_view path) override { return inodes_.Lookup(path); }
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override { return inodes_.Freeze(); }
-  absl::Status Restore(runtime::SnapshotSource& source) override { return inodes_.Restore(source); }
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override { return inodes_.Freeze(); }
+  absl::Status Restore(lockstep::SnapshotSource& source) override { return inodes_.Restore(source); }
 
  protected:
-  std::string Save() { return *runtime::ReadToEnd(*inodes_.Freeze()); }
+  std::string Save() { return *lockstep::ReadToEnd(*inodes_.Freeze()); }
   std::string Do(std::string_view command) {
     std::vector<std::string> replies;
-    inodes_.Apply(std::vector<runtime::Command>{{.bytes = command}}, replies);
+    inodes_.Apply(std::vector<lockstep::Command>{{.bytes = command}}, replies);
     return replies[0];
   }
 
@@ -47,12 +45,12 @@ class Mistaken : public runtime::StateMachine {
 template <typename Machine>
 class With : public InodeApplication {
  public:
-  std::unique_ptr<runtime::StateMachine> MakeMachine() override { return std::make_unique<Machine>(); }
+  std::unique_ptr<lockstep::StateMachine> MakeMachine() override { return std::make_unique<Machine>(); }
 };
 
 // This state machine's snapshot stores the largest id in use instead of the last allocated id.
 class ForgetsAField final : public Mistaken {
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override {
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
     std::vector<std::string> lines = absl::StrSplit(Save(), '\n');
     uint64_t last = kRoot;
     for (size_t i = 1; i < lines.size(); ++i) {
@@ -61,21 +59,21 @@ class ForgetsAField final : public Mistaken {
       if (fields.size() > 1 && absl::SimpleAtoi(fields[1], &id)) last = std::max(last, id);
     }
     lines[0] = std::to_string(last);
-    return std::make_unique<runtime::TextSource>(absl::StrJoin(lines, "\n"));
+    return std::make_unique<lockstep::TextSource>(absl::StrJoin(lines, "\n"));
   }
 };
 
 // This state machine writes its snapshot in the order of a hash table, which depends on the table's history.
 class WritesInHashOrder final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     Mistaken::Apply(commands, replies);
     Follow();
   }
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override {
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
     const std::string saved = Save();
-    return std::make_unique<runtime::TextSource>(saved.substr(0, saved.find('\n') + 1) + absl::StrJoin(lines_, ""));
+    return std::make_unique<lockstep::TextSource>(saved.substr(0, saved.find('\n') + 1) + absl::StrJoin(lines_, ""));
   }
-  absl::Status Restore(runtime::SnapshotSource& source) override {
+  absl::Status Restore(lockstep::SnapshotSource& source) override {
     const absl::Status status = Mistaken::Restore(source);
     Follow();
     return status;
@@ -93,8 +91,8 @@ class WritesInHashOrder final : public Mistaken {
 
 // This state machine is nondeterministic: it refuses a deletion whenever the clock's microsecond count is odd.
 class ReadsTheClock final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
-    for (const runtime::Command& command : commands) {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
+    for (const lockstep::Command& command : commands) {
       const auto now = std::chrono::steady_clock::now().time_since_epoch();
       const bool is_odd = std::chrono::duration_cast<std::chrono::microseconds>(now).count() % 2 != 0;
       replies.push_back(command.bytes.starts_with("delete") && is_odd ? "try later" : Do(command.bytes));
@@ -104,8 +102,8 @@ class ReadsTheClock final : public Mistaken {
 
 // This state machine renames by deleting and creating, so the source is lost if the second step fails.
 class RenamesInTwoSteps final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
-    for (const runtime::Command& command : commands) {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
+    for (const lockstep::Command& command : commands) {
       const size_t line = command.bytes.find('\n');
       if (line == std::string_view::npos) {
         replies.push_back(Do(command.bytes));
@@ -120,7 +118,7 @@ class RenamesInTwoSteps final : public Mistaken {
 
 // This state machine caches query results until the next command, even when a snapshot replaces the state.
 class AnswersFromBeforeTheSnapshot final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     known_.clear();
     Mistaken::Apply(commands, replies);
   }
@@ -134,7 +132,7 @@ class AnswersFromBeforeTheSnapshot final : public Mistaken {
 
 // This state machine's snapshots include commands that were applied after Freeze.
 class FreezesNothing final : public Mistaken {
-  class Live final : public runtime::SnapshotSource {
+  class Live final : public lockstep::SnapshotSource {
    public:
     explicit Live(FreezesNothing& machine) : machine_(machine) {}
     absl::StatusOr<std::string> Read(size_t) override { return std::exchange(done_, true) ? "" : machine_.Save(); }
@@ -143,26 +141,26 @@ class FreezesNothing final : public Mistaken {
     FreezesNothing& machine_;
     bool done_ = false;
   };
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override { return std::make_unique<Live>(*this); }
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override { return std::make_unique<Live>(*this); }
 };
 
 // This state machine adds a snapshot's inodes to its old state instead of replacing it.
 class KeepsTheOldState final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     count_ += commands.size();
     Mistaken::Apply(commands, replies);
   }
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override {
-    return std::make_unique<runtime::TextSource>(std::to_string(count_) + "\n" + Save());
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
+    return std::make_unique<lockstep::TextSource>(std::to_string(count_) + "\n" + Save());
   }
-  absl::Status Restore(runtime::SnapshotSource& source) override {
-    const absl::StatusOr<std::string> read = runtime::ReadToEnd(source);
+  absl::Status Restore(lockstep::SnapshotSource& source) override {
+    const absl::StatusOr<std::string> read = lockstep::ReadToEnd(source);
     if (!read.ok()) return read.status();
     const std::string& bytes = *read;
     uint64_t count = 0;
     if (!absl::SimpleAtoi(bytes.substr(0, bytes.find('\n')), &count)) return absl::DataLossError("no count");
     count_ += count;
-    runtime::TextSource inodes(bytes.substr(bytes.find('\n') + 1));
+    lockstep::TextSource inodes(bytes.substr(bytes.find('\n') + 1));
     return Mistaken::Restore(inodes);
   }
   uint64_t count_ = 0;
@@ -176,7 +174,7 @@ class MakesWhatIsAskedFor final : public Mistaken {
 };
 
 class TurnsRepliesRound final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     std::vector<std::string> batch;
     Mistaken::Apply(commands, batch);
     replies.insert(replies.end(), batch.rbegin(), batch.rend());
@@ -184,7 +182,7 @@ class TurnsRepliesRound final : public Mistaken {
 };
 
 class Throws final : public Mistaken {
-  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     Mistaken::Apply(commands, replies);
     if (replies.back().ends_with("not empty")) throw std::out_of_range("no such inode");
   }

@@ -15,7 +15,7 @@ namespace inodes {
 
 class MixedApplication final : public InodeApplication {
  public:
-  absl::StatusOr<std::unique_ptr<lockstep::runtime::StateMachine>> MakeDurableMachine(
+  absl::StatusOr<std::unique_ptr<lockstep::StateMachine>> MakeDurableMachine(
       const lockstep::sim::ServerDisk& disk) override {
     auto store = DiskStore::Make(lockstep::sim::SimulatedTablesOptions(disk));
     if (!store.ok()) return store.status();
