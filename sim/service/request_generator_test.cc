@@ -7,8 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "runtime/protos/descriptors.h"
-
 namespace lockstep::sim {
 namespace {
 
@@ -31,24 +29,25 @@ void EraseDrawn(const google::protobuf::Message& message, Names& names) {
   std::vector<const google::protobuf::FieldDescriptor*> fields;
   access.ListFields(message, &fields);
   for (const auto* field : fields) {
-    names.erase(runtime::WireName(field->full_name()));
+    names.erase(std::string(field->full_name()));
     const bool is_list = field->is_repeated();
     if (field->message_type() != nullptr) {
       EraseDrawn(is_list ? access.GetRepeatedMessage(message, field, 0) : access.GetMessage(message, field), names);
     } else if (field->enum_type() != nullptr) {
       const auto* value = is_list ? access.GetRepeatedEnum(message, field, 0) : access.GetEnum(message, field);
-      names.erase(runtime::WireName(value->full_name()));
+      names.erase(std::string(value->full_name()));
     }
   }
 }
 
 TEST(RequestGeneratorTest, DrawsEveryCallFieldAndOptionOfTheApi) {
+  using google::protobuf::DescriptorPool;
   std::vector<std::string> files;
   ASSERT_TRUE(DescriptorPool::internal_generated_database()->FindAllFileNames(&files));
   Names missing;
   for (const std::string& name : files) {
-    if (!name.starts_with("kvsm/api/")) continue;
-    const auto& file = *runtime::WirePool().FindFileByName(name);
+    if (name.find("/kvsm/api/") == std::string::npos) continue;
+    const auto& file = *DescriptorPool::generated_pool()->FindFileByName(name);
     for (int service = 0; service < file.service_count(); ++service) {
       for (int i = 0; i < file.service(service)->method_count(); ++i) {
         missing.emplace(file.service(service)->method(i)->full_name());
@@ -60,7 +59,7 @@ TEST(RequestGeneratorTest, DrawsEveryCallFieldAndOptionOfTheApi) {
   Choices choices = Choices::Seeded(1);
   for (int i = 0; i < 5000; ++i) {
     const auto& method = DrawMethod(choices);
-    missing.erase(runtime::WireName(method.full_name()));
+    missing.erase(std::string(method.full_name()));
     EraseDrawn(*DrawMessage(choices, *method.input_type(), {.revision = 10}), missing);
   }
   EXPECT_EQ(missing, Names());
