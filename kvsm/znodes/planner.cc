@@ -1,7 +1,10 @@
 #include "kvsm/znodes/planner.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_format.h"
 #include "kvsm/znodes/path.h"
+#include "kvsm/znodes/quota.h"
 
 namespace lockstep::znodes {
 namespace {
@@ -126,8 +129,11 @@ Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   if (step.node == nullptr) return Error::kNoNode;
   if (!IsPermitted(step.node->acl.list(), kPermitAdmin)) return Error::kNoAuth;
   if (!IsVersionMatch(operation.version, step.node->aversion)) return Error::kBadVersion;
-  if (options_.no_space && step.acl.encoded().size() > step.node->acl.encoded().size()) return Error::kNoSpace;
-  return Error::kOk;
+  const size_t bytes = step.acl.encoded().size();
+  if (!options_.no_space || bytes <= step.node->acl.encoded().size()) return Error::kOk;
+  // The releases that do not know the marker refuse all growth.
+  const bool is_marked = std::ranges::count(identities_, kSaslAllowed) > 0;
+  return is_marked && bytes <= kFullStoreAclBytesMax ? Error::kOk : Error::kNoSpace;
 }
 
 bool Planner::Resolve(std::span<const Acl> requested, SharedAcl& acl) {

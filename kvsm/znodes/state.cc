@@ -4,16 +4,12 @@
 
 #include "kvsm/znodes/acl.h"
 #include "kvsm/znodes/commands.h"
+#include "kvsm/znodes/quota.h"
 #include "kvsm/znodes/reads.h"
 #include "kvsm/znodes/row_loader.h"
 #include "kvsm/znodes/tables.h"
 
 namespace lockstep::znodes {
-namespace {
-
-constexpr int64_t kSessionQuotaBytes = 64;
-
-}  // namespace
 
 bool Permits(std::span<const Acl> acl, int32_t permissions, Identities identities) {
   return (GrantedPermissions(acl, identities) & permissions) != 0;

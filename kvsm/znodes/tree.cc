@@ -4,11 +4,11 @@
 #include <iterator>
 
 #include "kvsm/znodes/path.h"
+#include "kvsm/znodes/quota.h"
 
 namespace lockstep::znodes {
 namespace {
 
-constexpr size_t kNodeOverheadBytes = 96;
 constexpr size_t kCacheSlotsPerNode = 4;
 constexpr size_t kCacheSlotsMax = 1 << 18;
 

@@ -1,4 +1,4 @@
-// Reads the section Server of a JAAS file, in which a ZooKeeper installation keeps its SASL credentials.
+// Reads the servers' section of a JAAS file, in which a ZooKeeper installation keeps its SASL credentials.
 #ifndef LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_
 #define LOCKSTEP_SERVER_LOCKSTEPD_JAAS_FILE_H_
 
@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "server/lockstepd/java_properties.h"
 
 namespace lockstep::runtime {
 
@@ -17,8 +18,10 @@ struct JaasServer {
   std::string principal;
 };
 
+// `properties` has the value of each ${NAME} in that section.
 // Errors: InvalidArgument, with the line. No message quotes the file, because it holds passwords.
-absl::StatusOr<JaasServer> ParseJaasFile(std::string_view text);
+absl::StatusOr<JaasServer> ParseJaasFile(std::string_view text, const std::string& section = "Server",
+                                         const JavaProperties& properties = {});
 
 }  // namespace lockstep::runtime
 

@@ -137,9 +137,7 @@ int Main(const std::vector<std::string>& arguments) {
   if (!output.ok()) return refuse(output.status());
   const LogLines log(*level, *output);
   // An import checks its data against the ZooKeeper flags, even without a port.
-  if (line->backup.has_value()) {
-    std::erase_if(settings->remarks, [](const std::string& remark) { return remark.ends_with(kNeedsZooKeeperPort); });
-  }
+  if (!line->backup.has_value()) RemarkOnUnusedZooKeeperFlags(*flags, *settings);
   TellOfFlags(*flags, *settings, log);
   if (!line->backup.has_value()) {
     const absl::Status chosen = ChooseDataDirectory(*flags, *settings, log);

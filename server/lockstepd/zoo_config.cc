@@ -13,9 +13,12 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
+#include "server/lockstepd/java_properties.h"
+#include "server/lockstepd/zookeeper_flags.h"
+#include "server/member/shell_word.h"
 #include "server/zookeeper/four_letter_words.h"
 #include "server/zookeeper/hashes.h"
+#include "server/zookeeper/principal_rules.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -26,12 +29,8 @@ using NamePair = std::pair<const char*, const char*>;
 
 // These settings have a flag that takes the same value.
 constexpr NamePair kSameValue[] = {
-    {"clientPort", "zookeeper-client-port"},
-    {"secureClientPort", "zookeeper-secure-client-port"},
-    {"snapCount", "snapshot-count"},
     {"DigestAuthenticationProvider.superDigest", "zookeeper-super-digest"},
-    {"kerberos.removeHostFromPrincipal", "zookeeper-kerberos-remove-host"},
-    {"kerberos.removeRealmFromPrincipal", "zookeeper-kerberos-remove-realm"},
+    {"sasl.serverconfig", "zookeeper-jaas-section"},
 };
 
 // ZooKeeper turns an unknown setting X into the system property "zookeeper.X", so no other property can be set here.
@@ -64,43 +63,27 @@ constexpr NamePair kAdviceByPrefix[] = {
     {"server.", "add an observer with 'etcdctl member add --learner'; a voter needs HOST:PORT:PORT"},
 };
 
-// Parses a file of Java properties.
-std::map<std::string, std::string> ParseProperties(const std::string& text) {
-  std::map<std::string, std::string> properties;
-  std::string line;
-  for (const absl::string_view piece : absl::StrSplit(text, '\n')) {
-    absl::StrAppend(&line, absl::StripAsciiWhitespace(piece));
-    if (line.starts_with('#') || line.starts_with('!')) line.clear();
-    if (line.ends_with('\\')) {
-      line.pop_back();
-    } else if (!line.empty()) {
-      const size_t end = std::min(line.size(), line.find_first_of("=: \t"));
-      absl::string_view value = absl::StripAsciiWhitespace(absl::string_view(line).substr(end));
-      if (!absl::ConsumePrefix(&value, "=")) absl::ConsumePrefix(&value, ":");
-      properties[line.substr(0, end)] =
-          absl::StrReplaceAll(absl::StripAsciiWhitespace(value), {{"\\:", ":"}, {"\\=", "="}, {"\\\\", "\\"}});
-      line.clear();
-    }
-  }
-  return properties;
-}
-
 // Translation removes each setting that it has translated, so that the remaining ones can be named.
 class Translation {
  public:
-  explicit Translation(std::string_view text) : settings_(ParseProperties(std::string(text) + "\n")) {}
+  explicit Translation(std::string_view text) : settings_(ParseJavaProperties(text)) {}
 
   std::string Run() {
     TranslateServers();
     TranslateAddress();
+    TranslateNumber("clientPort", "zookeeper-client-port", UINT16_MAX);
+    TranslateNumber("secureClientPort", "zookeeper-secure-client-port", UINT16_MAX);
+    TranslateNumber("snapCount", "snapshot-count", INT32_MAX);
     for (const auto& [name, flag] : kSameValue) {
       if (const auto value = Take(name)) Print(flag, *value);
     }
-    Print("zookeeper-max-client-connections", Take("maxClientCnxns").value_or("60"));
+    settings_.try_emplace("maxClientCnxns", "60");
+    TranslateNumber("maxClientCnxns", "zookeeper-max-client-connections", INT32_MAX);
     TranslateWhitelist();
     TranslateDigestAlgorithm();
     TranslateTimeouts();
     TranslateAccess();
+    TranslateKerberos();
     for (const auto& setting : settings_) {
       const auto* const advice = std::ranges::find_if(
           kAdviceByPrefix, [&setting](const NamePair& entry) { return setting.first.starts_with(entry.first); });
@@ -117,14 +100,23 @@ class Translation {
   }
 
   void Print(const char* flag, const std::string& value) {
-    const bool is_plain = std::ranges::all_of(value, [](char c) {
-      return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-             std::string_view("+,-./:=@_").find(c) != std::string_view::npos;
-    });
-    absl::StrAppend(&out_, "--", flag, "=", is_plain ? value : "'" + absl::StrReplaceAll(value, {{"'", "'\\''"}}) + "'",
-                    "\n");
+    absl::StrAppend(&out_, "--", flag, "=", ShellWord(value), "\n");
   }
   void PrintList(const char* flag, const std::string& list) { Print(flag, absl::StrReplaceAll(list, {{" ", ""}})); }
+
+  // Prints a comment, and returns nothing, if `value` is not a number within the limits.
+  std::optional<int64_t> ReadNumber(const std::string& name, const std::string& value, int64_t least, int64_t most) {
+    int64_t number = 0;
+    if (absl::SimpleAtoi(value, &number) && number >= least && number <= most) return number;
+    absl::StrAppend(&out_, "# ", name, " is left out, because it is not a number from ", least, " to ", most, ".\n");
+    return std::nullopt;
+  }
+
+  void TranslateNumber(const char* name, const char* flag, int64_t most) {
+    const std::optional<std::string> value = Take(name);
+    if (!value.has_value()) return;
+    if (const auto number = ReadNumber(name, *value, 0, most)) Print(flag, absl::StrCat(*number));
+  }
 
   // A server is "HOST:PEER_PORT:ELECTION_PORT[:ROLE][;[ADDRESS:]CLIENT_PORT]".
   void TranslateServers() {
@@ -134,8 +126,9 @@ class Translation {
       if (!name.starts_with("server.") || value.find(":observer") != std::string::npos) continue;
       const size_t port = value.find(':', value.starts_with('[') ? value.find(']') : 0);
       if (port == std::string::npos) continue;
-      members.push_back(
-          absl::StrCat("m", name.substr(7), "=http://", value.substr(0, value.find_first_of(":;", port + 1))));
+      const std::string peer = value.substr(0, value.find_first_of(":;", port + 1));
+      if (!ReadNumber("The port of " + name, peer.substr(port + 1), 1, UINT16_MAX).has_value()) continue;
+      members.push_back(absl::StrCat("m", name.substr(7), "=http://", peer));
       if (const size_t at = value.find(';'); at != std::string::npos)
         client_addresses[name.substr(7)] = value.substr(at + 1);
       settings_.erase(name);
@@ -143,6 +136,8 @@ class Translation {
     if (!members.empty()) Print("initial-cluster", absl::StrJoin(members, ","));
     for (const auto& [number, address] : client_addresses) {
       const size_t colon = address.rfind(':');
+      if (!ReadNumber("The client port of server." + number, address.substr(colon + 1), 0, UINT16_MAX).has_value())
+        continue;
       absl::StrAppend(&out_, "# On m", number, " only: ");
       Print("zookeeper-client-port", address.substr(colon + 1));
       absl::StrAppend(&out_, "# On m", number, " only: ");
@@ -186,15 +181,31 @@ class Translation {
 
   // By default, ZooKeeper grants session timeouts from 2 to 20 ticks.
   void TranslateTimeouts() {
-    int32_t tick_millis = 0;
-    if (!absl::SimpleAtoi(Take("tickTime").value_or("3000"), &tick_millis)) out_ += "# tickTime is not a number.\n";
-    const auto translate = [&](const char* name, const char* flag, int64_t ticks) {
-      const std::string given = Take(name).value_or("-1");
-      if (given != "-1" || tick_millis > 0)
-        Print(flag, (given == "-1" ? absl::StrCat(ticks * tick_millis) : given) + "ms");
+    const auto tick_millis = ReadNumber("tickTime", Take("tickTime").value_or("3000"), 1, INT32_MAX);
+    const auto read = [&](const char* name, int64_t ticks) {
+      std::string given = Take(name).value_or("-1");
+      if (given == "-1") given = absl::StrCat(ticks * tick_millis.value_or(0));
+      return ReadNumber(name, given, 1, kSessionTimeoutMillisMax);
     };
-    translate("minSessionTimeout", "zookeeper-min-session-timeout", 2);
-    translate("maxSessionTimeout", "zookeeper-max-session-timeout", 20);
+    const auto least = read("minSessionTimeout", 2), most = read("maxSessionTimeout", 20);
+    const zookeeper::Options defaults;
+    if (least.value_or(defaults.session_timeout_millis_min) > most.value_or(defaults.session_timeout_millis_max)) {
+      out_ += "# minSessionTimeout and maxSessionTimeout are left out, because the first exceeds the second.\n";
+      return;
+    }
+    if (least.has_value()) Print("zookeeper-min-session-timeout", absl::StrCat(*least, "ms"));
+    if (most.has_value()) Print("zookeeper-max-session-timeout", absl::StrCat(*most, "ms"));
+  }
+
+  void TranslateKerberos() {
+    if (Take("kerberos.removeHostFromPrincipal") == "true") Print("zookeeper-kerberos-remove-host", "true");
+    if (Take("kerberos.removeRealmFromPrincipal") == "true") Print("zookeeper-kerberos-remove-realm", "true");
+    const std::optional<std::string> rules = Take("security.auth_to_local");
+    if (!rules.has_value()) return;
+    const std::string line = absl::StrReplaceAll(*rules, {{"\n", " "}});
+    const absl::Status status = zookeeper::CompilePrincipalRules({line}).status();
+    if (status.ok()) return Print("zookeeper-kerberos-auth-to-local", line);
+    absl::StrAppend(&out_, "# security.auth_to_local is left out: ", status.message(), ".\n");
   }
 
   void TranslateAccess() {
@@ -204,6 +215,7 @@ class Translation {
     if (!is_true("enforce.auth.enabled")) schemes.clear();
     if (is_true("sessionRequireClientSASLAuth")) schemes = "sasl";
     if (!schemes.empty()) PrintList("zookeeper-enforce-auth-schemes", schemes);
+    if (is_true("allowSaslFailedClients")) Print("zookeeper-allow-failed-sasl", "true");
     std::vector<std::string> users;
     for (const auto& [name, value] : std::map(settings_)) {
       if (name == "superUser" || name.starts_with("superUser.")) users.push_back(*Take(name));
@@ -211,7 +223,7 @@ class Translation {
     if (!users.empty()) Print("zookeeper-sasl-super-users", absl::StrJoin(users, ","));
   }
 
-  std::map<std::string, std::string> settings_;
+  JavaProperties settings_;
   std::string out_;
 };
 

@@ -13,10 +13,11 @@
 #include "runtime/codec/frame.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/socket_address.h"
+#include "server/lockstepd/gssapi_loader.h"
 #include "server/lockstepd/jaas_file.h"
-#include "server/lockstepd/kerberos.h"
 #include "server/member/posix/memory_limit.h"
 #include "server/zookeeper/hashes.h"
+#include "server/zookeeper/kerberos.h"
 #include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
@@ -65,9 +66,8 @@ absl::Status ReadZooKeeperAddresses(const FlagValues& flags, Settings& settings)
 }
 
 absl::Status ReadSessionTimeout(const FlagValues& flags, const std::string& flag, int32_t& millis) {
-  constexpr int64_t kMillisMax = 24 * 3600 * 1000;
   const int64_t given = flags.DurationMicros(flag) / 1000;
-  if (given < 1 || given > kMillisMax)
+  if (given < 1 || given > kSessionTimeoutMillisMax)
     return BadZooKeeperFlag(flag, "must be from 1ms to 24h, with a unit, such as 4s");
   millis = static_cast<int32_t>(given);
   return absl::OkStatus();
@@ -127,21 +127,37 @@ absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& option
                               absl::AsciiStrToLower(options.digest_algorithm) + " -binary | base64 -w0'");
 }
 
+// Returns the content of the file that `flag` names, or "" if it names none.
+absl::StatusOr<std::string> ReadFileOfFlag(const FlagValues& flags, const std::string& flag) {
+  if (flags.Text(flag).empty()) return std::string();
+  auto text = ReadWhole(SystemCalls::Kernel(), flags.Text(flag));
+  if (!text.ok()) return BadZooKeeperFlag(flag, std::string(text.status().message()));
+  return text;
+}
+
 absl::Status ReadSasl(const FlagValues& flags, zookeeper::Options& options) {
   options.sasl_super_users = flags.List("zookeeper-sasl-super-users");
+  options.allows_failed_sasl = flags.Switch("zookeeper-allow-failed-sasl");
+  const auto mapper = zookeeper::CompilePrincipalRules({flags.Text("zookeeper-kerberos-auth-to-local"),
+                                                        flags.Switch("zookeeper-kerberos-remove-host"),
+                                                        flags.Switch("zookeeper-kerberos-remove-realm")});
+  if (!mapper.ok()) return BadZooKeeperFlag("zookeeper-kerberos-auth-to-local", std::string(mapper.status().message()));
   const std::string path = flags.Text("zookeeper-jaas-file");
   if (path.empty()) return absl::OkStatus();
   const auto refuse = [&path](const absl::Status& why) {
     return BadZooKeeperFlag("zookeeper-jaas-file", absl::StrCat(path, ": ", why.message()));
   };
-  const auto text = ReadWhole(SystemCalls::Kernel(), path);
-  if (!text.ok()) return BadZooKeeperFlag("zookeeper-jaas-file", std::string(text.status().message()));
-  const auto server = ParseJaasFile(*text);
+  const auto text = ReadFileOfFlag(flags, "zookeeper-jaas-file");
+  if (!text.ok()) return text.status();
+  const auto properties = ReadFileOfFlag(flags, "zookeeper-jaas-properties-file");
+  if (!properties.ok()) return properties.status();
+  const auto server = ParseJaasFile(*text, flags.Text("zookeeper-jaas-section"), ParseJavaProperties(*properties));
   if (!server.ok()) return refuse(server.status());
   options.sasl_passwords = server->passwords;
   if (!server->has_kerberos) return absl::OkStatus();
-  auto kerberos = OpenKerberos({server->keytab, server->principal, flags.Switch("zookeeper-kerberos-remove-host"),
-                                flags.Switch("zookeeper-kerberos-remove-realm")});
+  const auto library = LoadGssapi();
+  if (!library.ok()) return refuse(library.status());
+  auto kerberos = zookeeper::OpenKerberos(*library, {server->keytab, server->principal, *mapper});
   if (!kerberos.ok()) return refuse(kerberos.status());
   options.start_kerberos = *std::move(kerberos);
   return absl::OkStatus();
@@ -161,15 +177,18 @@ absl::Status ReadRequiredSchemes(const FlagValues& flags, Settings& settings) {
   return status.ok() ? status : BadZooKeeperFlag(flag, std::string(status.message()));
 }
 
+}  // namespace
+
 void RemarkOnUnusedZooKeeperFlags(const FlagValues& flags, Settings& settings) {
+  if (settings.zookeeper.is_enabled()) return;
   for (const Flag& flag : AllFlags()) {
     if (!flag.name.starts_with("zookeeper-") || flags.Text(flag.name) == flag.fallback) continue;
     if (flag.help.starts_with("Restore only")) continue;
-    settings.remarks.push_back(absl::StrCat("--", std::string(flag.name), kNeedsZooKeeperPort));
+    settings.remarks.push_back(
+        absl::StrCat("--", std::string(flag.name),
+                     " has no effect without --zookeeper-client-port or --zookeeper-secure-client-port"));
   }
 }
-
-}  // namespace
 
 absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   zookeeper::Options& options = settings.zookeeper.options;
@@ -185,7 +204,6 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   options.allows_read_only = flags.Switch("zookeeper-read-only-mode");
   options.connections_per_address_max = flags.Number("zookeeper-max-client-connections");
   DeriveZooKeeperLimits(settings);
-  if (!settings.zookeeper.is_enabled()) RemarkOnUnusedZooKeeperFlags(flags, settings);
   return absl::OkStatus();
 }
 

@@ -1,3 +1,5 @@
+#include "server/lockstepd/zookeeper_flags.h"
+
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -5,10 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/flags.h"
 #include "server/lockstepd/jaas_file.h"
 #include "server/lockstepd/zoo_config.h"
+#include "server/zookeeper/principal_rules.h"
 #include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
@@ -17,7 +21,9 @@ namespace {
 absl::StatusOr<Settings> SettingsOfArguments(const std::vector<std::string>& arguments) {
   const auto flags = ReadFlags(arguments, [](const std::string&) { return std::optional<std::string>(); });
   if (!flags.ok()) return flags.status();
-  return MakeSettings(*flags);
+  auto settings = MakeSettings(*flags);
+  if (settings.ok()) RemarkOnUnusedZooKeeperFlags(*flags, *settings);
+  return settings;
 }
 
 TEST(ZooKeeperFlagsTest, ThePortsAreOffByDefaultAndTheDefaultsAreTheServers) {
@@ -125,6 +131,12 @@ TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
       {"--zookeeper-super-digest=super"},
       {"--zookeeper-super-digest=super:D/InIHSb7yEEbrWz8b9l71RjZJU"},
       {"--zookeeper-super-digest=super:hunter22"},
+      {"--zookeeper-kerberos-auth-to-local=DEFAULT x"},
+      {"--zookeeper-kerberos-auth-to-local=RULE:[1:$2]"},
+      {"--zookeeper-kerberos-auth-to-local=RULE:[1:$1]([a)"},
+      {"--zookeeper-kerberos-auth-to-local=RULE:[1:$1](\\Aa)"},
+      {"--zookeeper-kerberos-auth-to-local=RULE:[1:$1]([a-z&&b])"},
+      {"--zookeeper-kerberos-auth-to-local=RULE:[1:$1]s/a/$&/"},
   };
   for (const std::vector<std::string>& arguments : cases) {
     const std::string message(SettingsOfArguments(arguments).status().message());
@@ -144,6 +156,33 @@ TEST(JaasFileTest, OnlyTheSectionServerCounts) {
   EXPECT_EQ(server->keytab + server->principal, "/kz/h@R");
 }
 
+TEST(JaasFileTest, EscapesAndPropertiesAreThoseOfJava) {
+  const std::string text = R"(Zk { a.Krb5LoginModule required keyTab="file:${/}k"
+                                  user_a="\101\t\344\477\q" user_b="${p}${{p}}${p"; };)";
+  const JaasServer server = ParseJaasFile(text, "Zk", ParseJavaProperties("p=${p}\\u0041\\q\\\\\nq=1")).value();
+  EXPECT_EQ(server.passwords, (JavaProperties{{"a", "A\t\u00e4'7q"}, {"b", "${p}Aq\\${{p}}${p"}}));
+  EXPECT_EQ(server.keytab, "/k");
+  EXPECT_EQ(ParseJaasFile(text, "Zk").status().message(),
+            "line 2: define its Java property in --zookeeper-jaas-properties-file");
+}
+
+TEST(PrincipalRulesTest, TheFirstRuleThatAppliesNamesTheUser) {
+  const std::string rules =
+      R"(RULE:[2:$1@$0](.*@\QB.C\E$)s/@.*/-b/ RULE:[1:$1](ann)s/(n)/$1o/g RULE:[1:$1@$0](x@A) DEFAULT)";
+  const auto identity_of = zookeeper::CompilePrincipalRules({rules, true, true}).value();
+  for (const auto& [principal, identity] : JavaProperties{{"k/h@B.C", "k-b"},
+                                                          {"k/h@BxC", "k/h@BxC"},
+                                                          {"k/h@A", "k"},
+                                                          {"ann@Z", "anono"},
+                                                          {"x@A", "x@A"},
+                                                          {"a/b/c@A", ""},
+                                                          {"a@b@A", ""},
+                                                          {std::string(600, 'a') + "@A", ""}}) {
+    EXPECT_EQ(identity_of(principal, "A").value_or(""), identity);
+  }
+  EXPECT_EQ(zookeeper::CompilePrincipalRules({rules}).value()("k/h@B.C", "A").value(), "k-b/h@B.C");
+}
+
 TEST(JaasFileTest, EveryTruncationIsRefusedWithoutThePassword) {
   const std::string text = R"(Server { a.Digest required user_ann="secret\\"; /**/ };)";
   for (size_t size = 0; size < text.size(); ++size) {
@@ -158,11 +197,11 @@ TEST(ZooConfigTest, EachSettingBecomesAFlagOrIsNamed) {
                          "server.1=[::1]:2888:3888;2182\nserver.2=b\\:2888\\:3888;b:2183\n"
                          "DigestAuthenticationProvider.digestAlg=SHA\n"
                          "4lw.commands.whitelist=ruok, foo, \\\n *\nsessionRequireClientSASLAuth=true\nother=secret"),
-      "--initial-cluster='m1=http://[::1]:2888,m2=http://b:2888'\n"
+      "--initial-cluster=m1=http://\\[::1\\]:2888,m2=http://b:2888\n"
       "# On m1 only: --zookeeper-client-port=2182\n# On m1 only: --zookeeper-client-address=0.0.0.0\n"
       "# On m2 only: --zookeeper-client-port=2183\n# On m2 only: --zookeeper-client-address=b\n"
       "--zookeeper-max-client-connections=60\n# The whitelist's 'foo' is no four-letter word, and is left out.\n"
-      "--zookeeper-4lw-commands-whitelist='ruok,*'\n--zookeeper-digest-algorithm=SHA1\n"
+      "--zookeeper-4lw-commands-whitelist=ruok,\\*\n--zookeeper-digest-algorithm=SHA1\n"
       "--zookeeper-min-session-timeout=2000ms\n--zookeeper-max-session-timeout=90000ms\n"
       "--zookeeper-skip-acl=true\n--zookeeper-enforce-auth-schemes=sasl\n# other has no flag.\n");
 }
@@ -171,6 +210,18 @@ TEST(ZooConfigTest, WhatZooKeeperIgnoresBecomesNoFlag) {
   for (const std::string name : {"zookeeper.skipACL", "jute.maxbuffer", "readonlymode.enabled"}) {
     EXPECT_TRUE(TranslateZooConfig(name + "=yes")
                     .starts_with(TranslateZooConfig("") + "# " + name + " has no flag: ZooKeeper ignores"));
+  }
+}
+
+TEST(ZooConfigTest, AnUnusableValueIsNamedAndBecomesNoFlag) {
+  for (const std::string line :
+       {"clientPort=abc", "secureClientPort=65536", "snapCount=x", "maxClientCnxns=-1", "tickTime=0",
+        "minSessionTimeout=70000", "maxSessionTimeout=1s", "server.1=a:b:c", "security.auth_to_local=x"}) {
+    const std::string output = TranslateZooConfig(line);
+    EXPECT_NE(output.find(line.substr(0, line.find('='))), std::string::npos) << output;
+    std::vector<std::string> flags = absl::StrSplit(output, '\n');
+    std::erase_if(flags, [](const std::string& flag) { return !flag.starts_with("--"); });
+    EXPECT_EQ(SettingsOfArguments(flags).status(), absl::OkStatus()) << line;
   }
 }
 

@@ -24,6 +24,7 @@
 #include "server/etcd/files/bbolt_reader.h"
 #include "server/http/http_pages.h"
 #include "server/member/settings.h"
+#include "server/telemetry/process_metrics.h"
 
 namespace lockstep::kvsm {
 class DiskDatabase;
@@ -115,6 +116,8 @@ class MemberEnvironment {
   virtual std::unique_ptr<Executor> MakeExecutor() = 0;
   // Adds the metrics of the process and of its event loop.
   virtual void AddProcessMetrics(MetricsText& metrics) const = 0;
+  // The result is empty in an environment without file descriptors.
+  virtual FileUsage file_usage() const { return {}; }
   // Halts the member at once, as a crash would, after an error that has been logged. Any thread may call it.
   [[noreturn]] virtual void Exit() = 0;
 

@@ -4,32 +4,14 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
 #include "server/etcd/files/bbolt_reader.h"
+#include "server/member/shell_word.h"
 
 namespace lockstep::runtime {
-namespace {
-
-// Escapes `text` so that a POSIX shell reads it as one word.
-std::string ShellWord(std::string_view text) {
-  constexpr std::string_view kPlain = "_-+=/.,:@%";
-  std::string word;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '\n') {
-      word += "\"\n\"";
-      continue;
-    }
-    if (byte < 0x80 && !absl::ascii_isalnum(byte) && kPlain.find(c) == std::string_view::npos) word += '\\';
-    word += c;
-  }
-  return word;
-}
-
-}  // namespace
+namespace {}  // namespace
 
 std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory) {
   auto input = env.OpenInput(EtcdDatabasePath(directory));

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "server/etcd/restore/restored_image.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/etcd_advice.h"
 #include "server/member/restore_finish.h"
@@ -60,11 +61,13 @@ void RemoveScratchKeys(MemberEnvironment& env, const Settings& settings) {
 
 absl::StatusOr<RestorePlan> Stage(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
                                   const Settings& settings, const RestoreOptions& options,
-                                  const RestoreContext& context) {
+                                  const RestoreContext& context, bool& is_complete) {
   if (absl::Status status = BeginRestore(context.files); !status.ok()) return status;
   RemoveScratchKeys(env, settings);
   const auto backup = open(path, options.skip_hash_check, context);
   if (!backup.ok()) return backup.status();
+  const auto* const foreign = dynamic_cast<const ForeignImage*>(backup->get());
+  is_complete = foreign != nullptr && foreign->is_complete();
   auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options),
                            [&context](uint64_t bytes) { context.progress.Report("writing the snapshot", bytes); });
   if (!absl::IsDataLoss(plan.status())) return plan;
@@ -94,8 +97,10 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   }
 
   RestoreProgress progress(env.clock(), log);
-  const auto plan =
-      Stage(env, path, open, settings, options, {files, progress, log, options.zookeeper_data_log_dir, &settings});
+  // A complete import has all writes of a stopped ensemble, and continues above its zxids.
+  bool is_complete = false;
+  const auto plan = Stage(env, path, open, settings, options,
+                          {files, progress, log, options.zookeeper_data_log_dir, &settings}, is_complete);
   RemoveScratchKeys(env, settings);
   if (!plan.ok()) {
     // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.
@@ -122,7 +127,7 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   } else {
     fields.emplace_back("next", "restore the same backup on the other members, and start all of them");
   }
-  if (options.bump_revision <= 0) {
+  if (options.bump_revision <= 0 && !is_complete) {
     log.Warn(
         "the revision is that of the backup. If the old cluster accepted later writes, revisions and fencing tokens go "
         "back; to prevent that, restore again with --bump-revision and --mark-compacted");

@@ -81,7 +81,8 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper
   if (!converted.ok()) return converted.status();
   for (const std::string& warning : converted->warnings) log.Warn(warning);
   fields.emplace_back("new-zxid", zookeeper::files::Hex(converted->zxid));
-  fields.emplace_back("nodes", absl::StrCat(converted->nodes));
+  // The operator compares this number with that of `srvr`, which counts the root twice.
+  fields.emplace_back("nodes", absl::StrCat(converted->nodes + 1));
   fields.emplace_back("ephemerals", absl::StrCat(converted->ephemerals));
   fields.emplace_back("sessions", absl::StrCat(converted->sessions));
   log.Write(LogLevel::kInfo, "read ZooKeeper's data", fields);
@@ -115,8 +116,10 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std:
                  /*is_complete=*/false, context.settings, context.log);
 }
 
-absl::Status ReportZooKeeperImport(zookeeper::files::Recovered recovered, const Settings& settings,
-                                   const LogLines& log) {
+absl::Status ReportZooKeeperImport(const ZooKeeperRecovery& recover, const Settings& settings, const LogLines& log) {
+  auto recovered = recover();
+  // A running ZooKeeper may purge, truncate or add a file while the directory is being read.
+  for (int retries = 2; retries > 0 && !recovered.ok(); --retries) recovered = recover();
   return ImageOf(std::move(recovered), /*is_complete=*/true, &settings, log).status();
 }
 

@@ -3,6 +3,7 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
 #define LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -24,9 +25,11 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zoo
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
                                                                       const RestoreContext& context);
 
-// Logs the summary and the warnings that an import of `recovered` would log. Errors: those of Convert.
-absl::Status ReportZooKeeperImport(zookeeper::files::Recovered recovered, const Settings& settings,
-                                   const LogLines& log);
+using ZooKeeperRecovery = std::function<absl::StatusOr<zookeeper::files::Recovered>()>;
+
+// Logs the summary and the warnings that an import would log. It calls `recover` again after an error.
+// Errors: those of `recover` and Convert.
+absl::Status ReportZooKeeperImport(const ZooKeeperRecovery& recover, const Settings& settings, const LogLines& log);
 
 }  // namespace lockstep::runtime
 

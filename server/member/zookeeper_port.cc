@@ -2,14 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
-#include "server/telemetry/metrics.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -57,16 +54,6 @@ bool ProtectsEtcdPorts(const Settings& settings) {
   return std::ranges::all_of(settings.listen_clients, [&settings](const Url& url) {
     return url.is_secure && !settings.client_tls.files.authority.empty();
   });
-}
-
-std::optional<int64_t> FindGauge(const std::string& metrics, const char* name) {
-  const std::string prefix = absl::StrCat("\n", name, " ");
-  const size_t line = metrics.find(prefix);
-  if (line == std::string::npos) return std::nullopt;
-  const size_t start = line + prefix.size();
-  double value = 0;
-  if (!absl::SimpleAtod(metrics.substr(start, metrics.find('\n', start) - start), &value)) return std::nullopt;
-  return static_cast<int64_t>(std::min<double>(value, INT32_MAX));
 }
 
 }  // namespace
@@ -163,14 +150,13 @@ zookeeper::ReplicaStatus ZooKeeperPort::status() const {
 zookeeper::ReplicaHealth ZooKeeperPort::health() const {
   const State& state = member_.node.state();
   const kvsm::Machine& machine = *member_.machine.state();
-  MetricsText process;
-  member_.env.AddProcessMetrics(process);
+  const FileUsage files = member_.env.file_usage();
   zookeeper::ReplicaHealth health{.voters = static_cast<int64_t>(state.configuration().voters.size()),
                                   .is_full = machine.HasAlarm(etcdserverpb::NOSPACE) || !member_.has_disk_space(),
                                   .store_bytes = machine.bytes(),
                                   .quota_bytes = member_.settings.quota_bytes,
-                                  .open_files = FindGauge(process.text(), "process_open_fds"),
-                                  .open_files_max = FindGauge(process.text(), "process_max_fds")};
+                                  .open_files = files.open,
+                                  .open_files_max = files.limit};
   if (state.role != Role::kLeader) return health;
   for (const auto& [id, progress] : state.leading.peers) {
     if (progress.acked_round == 0 || std::pair(state.current_term, progress.acked_round) < earlier_round_) continue;

@@ -1,8 +1,11 @@
 // This file collects the metrics that Linux reports about this process. The simulator does not run it.
+#include "server/telemetry/process_metrics.h"
+
 #include <dirent.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <ctime>
 #include <fstream>
 
@@ -29,6 +32,12 @@ int CountOpenFiles() {
 
 }  // namespace
 
+FileUsage ReadFileUsage() {
+  rlimit files{};
+  getrlimit(RLIMIT_NOFILE, &files);
+  return {CountOpenFiles(), static_cast<int64_t>(std::min<rlim_t>(files.rlim_cur, INT32_MAX))};
+}
+
 void MetricsText::AddProcess() {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
@@ -36,16 +45,15 @@ void MetricsText::AddProcess() {
   uint64_t resident = 0;
   std::ifstream("/proc/self/statm") >> pages >> resident;
   const auto page_bytes = static_cast<double>(sysconf(_SC_PAGESIZE));
-  rlimit files{};
-  getrlimit(RLIMIT_NOFILE, &files);
+  const FileUsage files = ReadFileUsage();
   Counter("process_cpu_seconds_total", "User and system CPU time, in seconds.",
           Seconds(usage.ru_utime) + Seconds(usage.ru_stime));
   Gauge("process_start_time_seconds", "When this process started, in seconds since the Unix epoch.",
         static_cast<double>(kStartTime));
   Gauge("process_resident_memory_bytes", "Resident memory size, in bytes.", static_cast<double>(resident) * page_bytes);
   Gauge("process_virtual_memory_bytes", "Virtual memory size, in bytes.", static_cast<double>(pages) * page_bytes);
-  Gauge("process_open_fds", "Open files and connections.", CountOpenFiles());
-  Gauge("process_max_fds", "Maximum number of open file descriptors.", static_cast<double>(files.rlim_cur));
+  Gauge("process_open_fds", "Open files and connections.", static_cast<double>(files.open.value_or(0)));
+  Gauge("process_max_fds", "Maximum number of open file descriptors.", static_cast<double>(files.limit.value_or(0)));
 }
 
 }  // namespace lockstep::runtime

@@ -222,8 +222,7 @@ void ClientConnection::Advance() {
 }
 
 bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
-  return !credentials_.is_admitted() && request.op != OpCode::kAuth && request.op != OpCode::kSasl &&
-         request.op != OpCode::kCloseSession;
+  return !credentials_.is_admitted() && request.op != OpCode::kAuth && request.op != OpCode::kSasl;
 }
 
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
@@ -279,12 +278,19 @@ void ClientConnection::Login(int32_t xid, const znodes::Request& request) {
 void ClientConnection::StepSasl(int32_t xid, const znodes::Request& request) {
   const auto token = credentials_.StepSasl(request.data.value_or(""), context_.entropy);
   if (token.ok()) return AppendSaslResponse(xid, Error::kOk, *token, channel_.output());
-  AppendSaslResponse(xid, Error::kAuthFailed, std::nullopt, channel_.output());
+  const Options& options = context_.options;
+  const bool is_required = std::ranges::count(options.required_schemes, "sasl") > 0;
+  if (!options.has_sasl() || (options.allows_failed_sasl && !is_required)) {
+    // The client goes on without a sasl identity. The operator learns why when the connection ends.
+    drain_reason_.Update(absl::UnauthenticatedError(absl::StrCat("it had no SASL login: ", token.status().message())));
+    return AppendSaslResponse(xid, Error::kOk, std::nullopt, channel_.output());
+  }
+  AppendSaslResponse(xid, is_required ? Error::kAuthRequired : Error::kAuthFailed, std::nullopt, channel_.output());
   Drain(token.status());
 }
 
 int64_t ClientConnection::Submit(const QueuedRequest& write) {
-  const bool is_marked = write.has_sasl_acl && context_.replica.status().allows_sasl;
+  const bool is_marked = (write.has_sasl_acl || write.op == OpCode::kSetAcl) && context_.replica.status().allows_sasl;
   const std::string marked = is_marked ? credentials_.EncodeWith(znodes::kSaslAllowed) : "";
   return context_.batcher.Add(znodes::Write{.session = session_.session,
                                             .epoch = epoch_,
@@ -396,7 +402,7 @@ void ClientConnection::Flush() {
 void ClientConnection::Drain(absl::Status why) {
   if (stage_ >= Stage::kDraining) return;
   stage_ = Stage::kDraining;
-  drain_reason_ = std::move(why);
+  if (!why.ok()) drain_reason_ = std::move(why);
   deadline_micros_ = context_.clock.ReadMonotonic().micros + kDeadlineMicros;
   channel_.IgnoreInput();
   ResumeSoon();

@@ -10,6 +10,28 @@
 #include "server/zookeeper/hashes.h"
 
 namespace lockstep::zookeeper {
+namespace {
+
+// Replaces each malformed sequence with U+FFFD as Java does, for which an encoded surrogate is a single sequence.
+std::string DecodeAsJava(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const auto at = [bytes](size_t i) { return i < bytes.size() ? static_cast<unsigned char>(bytes[i]) : 0; };
+    const int lead = at(0);
+    const size_t needed = lead < 0xc2 || lead > 0xf4 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
+    const bool is_out_of_range =
+        (lead == 0xe0 && at(1) < 0xa0) || (lead == 0xf0 && at(1) < 0x90) || (lead == 0xf4 && at(1) >= 0x90);
+    size_t size = 1;
+    while (!is_out_of_range && size < needed && (at(size) & 0xc0) == 0x80) ++size;
+    const bool is_surrogate = lead == 0xed && at(1) >= 0xa0;
+    const bool is_valid = needed == 1 ? lead < 0x80 : size == needed && !is_surrogate;
+    text += is_valid ? bytes.substr(0, size) : "\xef\xbf\xbd";
+    bytes.remove_prefix(size);
+  }
+  return text;
+}
+
+}  // namespace
 
 std::string_view HostOf(std::string_view address) {
   const std::string_view host = address.substr(0, address.rfind(':'));
@@ -31,8 +53,14 @@ Credentials::Credentials(std::string_view address, std::string_view subject, con
 
 absl::Status Credentials::Login(std::string_view scheme, std::string_view secret) {
   if (scheme == "digest") {
-    const std::string digest = DigestOf(secret, options_.digest_algorithm);
-    return AddLogin({"digest", digest}, digest == options_.super_digest);
+    // ZooKeeper hashes the decoded text, but the ACLs that earlier releases of Lockstep made have the hash of the
+    // bytes. The two identities are equal for valid UTF-8.
+    absl::Status status;
+    for (const std::string& form : {DecodeAsJava(secret), std::string(secret)}) {
+      const std::string digest = DigestOf(form, options_.digest_algorithm);
+      status.Update(AddLogin({"digest", digest}, digest == options_.super_digest));
+    }
+    return status;
   }
   // An ip or x509 login adds no identity, because the connection got those identities when it was accepted.
   const bool has_certificate = std::ranges::any_of(identities_, [](const auto& id) { return id.scheme == "x509"; });
@@ -42,6 +70,7 @@ absl::Status Credentials::Login(std::string_view scheme, std::string_view secret
 }
 
 absl::StatusOr<std::optional<std::string>> Credentials::StepSasl(std::string_view token, runtime::Entropy& entropy) {
+  if (has_ended_sasl_) return absl::UnauthenticatedError("the client began a second SASL login on its connection");
   // The protocol does not name the mechanism, but only DIGEST-MD5 begins with an empty token.
   if (sasl_ == nullptr && token.empty() && !options_.sasl_passwords.empty()) {
     sasl_ = StartDigestMd5(options_.sasl_passwords, entropy);
@@ -55,6 +84,7 @@ absl::StatusOr<std::optional<std::string>> Credentials::StepSasl(std::string_vie
   const absl::StatusOr<SaslStep> step = sasl_->Step(token);
   if (step.ok() && !step->user.has_value()) return step->token;
   sasl_.reset();
+  has_ended_sasl_ = true;
   if (!step.ok()) return step.status();
   const bool is_super = std::ranges::count(options_.sasl_super_users, *step->user) > 0;
   if (absl::Status status = AddLogin({"sasl", *step->user}, is_super); !status.ok()) return status;

@@ -35,7 +35,8 @@ class Credentials {
   // Handles an auth request. As in ZooKeeper, a digest login with a wrong password succeeds, and yields an identity
   // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the identities would exceed kBytesMax.
   absl::Status Login(std::string_view scheme, std::string_view secret);
-  // Handles one step of a SASL login, and returns the token for the client. Errors: Unauthenticated.
+  // Handles one step of a SASL login, and returns the token for the client. As in ZooKeeper, a connection has
+  // one attempt. Errors: Unauthenticated.
   absl::StatusOr<std::optional<std::string>> StepSasl(std::string_view token, runtime::Entropy& entropy);
 
   // Returns true if the identities satisfy Options::required_schemes.
@@ -53,6 +54,7 @@ class Credentials {
 
   const Options& options_;
   bool is_admitted_;
+  bool has_ended_sasl_ = false;
   std::shared_ptr<SaslExchange> sasl_;  // This is null unless a SASL login is in progress.
   std::string encoded_;
   std::vector<znodes::Id> identities_;  // The identities point into `encoded_`.

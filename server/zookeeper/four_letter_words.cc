@@ -127,7 +127,7 @@ class Report {
     line("packets_sent", traffic.packets_sent);
     line("num_alive_connections", connections_.size());
     line("outstanding_requests", requests_in_flight_);
-    line("znode_count", statistics_.nodes);
+    line("znode_count", node_count());
     line("watch_count", context_.watches.watch_count());
     line("ephemerals_count", statistics_.ephemerals);
     line("approximate_data_size", statistics_.bytes);
@@ -230,6 +230,9 @@ class Report {
     return found == connections_.end() || found->id != id ? 0 : found->session;
   }
 
+  // ZooKeeper counts the root twice.
+  int64_t node_count() const { return statistics_.nodes + 1; }
+
   void AppendServerStatistics() {
     const Traffic& traffic = context_.traffic;
     StrAppendFormat(&out_, "Latency min/avg/max: %d/%.4f/%d\n", traffic.latency_millis_min,
@@ -237,7 +240,7 @@ class Report {
     StrAppendFormat(&out_, "Received: %d\nSent: %d\nConnections: %d\nOutstanding: %d\n", traffic.packets_received,
                     traffic.packets_sent, connections_.size(), requests_in_flight_);
     StrAppendFormat(&out_, "Zxid: 0x%x\nMode: %s\nNode count: %d\n", state_ == nullptr ? 0 : state_->zxid(),
-                    NameOf(context_.replica.status().mode), statistics_.nodes);
+                    NameOf(context_.replica.status().mode), node_count());
     if (context_.replica.health().is_full) out_ += "Store: full\n";
   }
 

@@ -66,6 +66,8 @@ struct Options {
   bool skips_acls = false;
   // If true, a server without a majority serves reads to the clients that ask for read-only mode.
   bool allows_read_only = true;
+  // If true, a connection stays open after a failed SASL login, unless `required_schemes` has "sasl".
+  bool allows_failed_sasl = false;
 
   bool has_sasl() const { return !sasl_passwords.empty() || start_kerberos != nullptr; }
 };

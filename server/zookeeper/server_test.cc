@@ -389,7 +389,10 @@ TEST(ZooKeeperServerTest, BadFramesAndRefusedFeaturesNeverReachTheLog) {
   sasl->Send(Make(OpCode::kSasl));
   test.Run();
   EXPECT_THAT(Received(*malformed), ElementsAre("1:-5", "2:-123", "3:-6"));
-  EXPECT_THAT(Received(*sasl), ElementsAre("1:-115"));
+  EXPECT_THAT(Received(*sasl), ElementsAre("1:0"));
+  ASSERT_NE(sasl->handler, nullptr);
+  sasl->handler->OnClosed(absl::OkStatus());
+  test.Run();
   EXPECT_EQ(test.server.statistics().connections, 0);
   EXPECT_EQ(test.drops.size(), 3u);
   EXPECT_EQ(test.batches_applied, batches);
@@ -417,10 +420,29 @@ TEST(ZooKeeperServerTest, NothingPassesAnUnfinishedOrMalformedSaslLogin) {
     failing->Send(Make(OpCode::kSasl, "", token));
     for (const auto& client : {failing, unfinished}) client->Send(Make(OpCode::kCreate, "/a"));
     test.Run();
-    EXPECT_THAT(Received(*failing), ElementsAre("1:0", "2:-115"));
+    EXPECT_THAT(Received(*failing), ElementsAre("1:0", "2:-124"));
     EXPECT_THAT(Received(*unfinished), ElementsAre("1:0", "2:-124"));
   }
   EXPECT_FALSE(test.tree.Find("/a").has_value());
+}
+
+TEST(ZooKeeperServerTest, AFailedSaslLoginEndsTheConnectionUnlessThatIsAllowed) {
+  const auto answers = [](const Options& options) {
+    TestServer test(options);
+    const auto client = test.Open();
+    client->Send(Make(OpCode::kSasl, "", "ticket"));
+    client->Send(Make(OpCode::kCloseSession));
+    test.Run();
+    return Received(*client);
+  };
+  EXPECT_THAT(answers({}), ElementsAre("1:0", "2:0"));
+  EXPECT_THAT(answers({.required_schemes = {"digest"}}), ElementsAre("1:0", "2:-124"));
+  Options options{.sasl_passwords = {{"ann", "secret"}}};
+  EXPECT_THAT(answers(options), ElementsAre("1:-115"));
+  options.allows_failed_sasl = true;
+  EXPECT_THAT(answers(options), ElementsAre("1:0", "2:0"));
+  options.required_schemes = {"sasl"};
+  EXPECT_THAT(answers(options), ElementsAre("1:-124"));
 }
 
 TEST(ZooKeeperServerTest, ReadOnlyModeLastsWhileTheMajorityIsMissingAndTheClientSpeaks) {
@@ -515,7 +537,7 @@ TEST(ZooKeeperServerTest, ShutdownAnswersWhatHasArrivedAndKeepsSessions) {
 
 TEST(ZooKeeperServerTest, FourLetterWordsFollowTheWhitelist) {
   TestServer restricted;
-  EXPECT_THAT(Command(restricted, "srvr"), HasSubstr("Mode: follower\nNode count: 4\n"));
+  EXPECT_THAT(Command(restricted, "srvr"), HasSubstr("Mode: follower\nNode count: 5\n"));
   EXPECT_EQ(Command(restricted, "ruok"), "ruok is not executed because it is not in the whitelist.\n");
   EXPECT_EQ(Command(restricted, "isro"), "rw");
   EXPECT_EQ(Command(restricted, "what"), "");

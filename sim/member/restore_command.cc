@@ -7,7 +7,6 @@
 #include "server/etcd/restore/sha256.h"
 #include "server/member/etcd_replay.h"
 #include "server/member/restore.h"
-#include "server/member/zookeeper_import.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/process.h"
 #include "sim/member/zookeeper_import.h"
@@ -54,11 +53,8 @@ void RestoreCommand::DrawRepetition(const runtime::MemoryDisk& disk) {
 void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, const runtime::Settings& settings,
                          const runtime::LogLines& log) {
   const auto restore = [&](const Backup& backup) {
-    const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
-      if (backup.zookeeper.has_value()) {
-        return runtime::ReadZooKeeperDirectory(zookeeper::files::MemoryFileSystem(backup.zookeeper->contents),
-                                               backup.zookeeper->options.data_dir, skip_hash_check, context);
-      }
+    const auto open = [&](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
+      if (backup.zookeeper.has_value()) return OpenZooKeeperFiles(context_, server_, *backup.zookeeper, context);
       if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
       return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
     };

@@ -176,13 +176,15 @@ TEST(MemberSimulationTest, ZooKeeperClientsReachTheirGoals) {
   };
   const Case cases[] = {
       {{Fault::kCrashLeader, Fault::kPartition},
-       {kSessionMoved,      kSessionExpiredByOwner, kSessionExpiredByLog, kElectionSurvived, kWriteSkipped,
-        kReadBetweenWrites, kMultiApplied,          kEphemeralExpired,    kIdleNodeDeleted,  kOneShotEvent,
-        kRecursiveEvent,    kEventWithheld,         kWatchCaughtUp,       kLockAwaited,      kWrongPasswordRefused,
-        kBadFrameRefused,   kWordAnswered,          kReloadedFromMemory,  kReloadedFromDisk, kSnapshotInstalled,
-        kRecovered}},
-      {{Fault::kRestore, Fault::kForceNewCluster}, {kZnodesInherited, kInheritedSessionRefused}},
-      {{Fault::kVersionChange, Fault::kStalledClient}, {kOldReleaseWaitedFor, kStalledClientStopped}},
+       {kSessionMoved,      kSessionExpiredByOwner, kSessionExpiredByLog,  kElectionSurvived, kWriteSkipped,
+        kReadBetweenWrites, kMultiApplied,          kEphemeralExpired,     kIdleNodeDeleted,  kOneShotEvent,
+        kRecursiveEvent,    kEventWithheld,         kWatchCaughtUp,        kLockAwaited,      kWrongPasswordRefused,
+        kBadFrameRefused,   kWordAnswered,          kReloadedFromMemory,   kReloadedFromDisk, kSnapshotInstalled,
+        kSaslLogin,         kKerberosLogin,         kFailedLoginTolerated, kRecovered}},
+      {{Fault::kRestore, Fault::kForceNewCluster},
+       {kZnodesInherited, kInheritedSessionRefused, kImportRehearsed, kIncompleteImport}},
+      {{Fault::kVersionChange, Fault::kStalledClient}, {kOldReleaseWaitedFor}},
+      {{Fault::kStalledClient}, {kStalledClientStopped}},
   };
   for (const Case& each : cases) {
     std::vector<zk::Goal> missing = each.goals;

@@ -1,9 +1,21 @@
 #include "sim/zookeeper/context.h"
 
+#include <array>
+
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "server/zookeeper/hashes.h"
+#include "sim/zookeeper/kerberos.h"
 
 namespace lockstep::sim::zk {
+namespace {
+
+std::string DigestWith(const std::string& algorithm, std::string_view login) {
+  return std::string(login.substr(0, login.find(':') + 1)) + absl::Base64Escape(zookeeper::HashOf(algorithm, login));
+}
+
+}  // namespace
 
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
@@ -19,8 +31,13 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   options.buffer_bytes_max = 1 << 20;
   if (choices.Below(3) == 2) options.requests_in_flight_max = 1 + choices.Below(8);
   if (choices.Below(4) != 3) options.four_letter_words = {"*"};
-  options.super_digest = kSuper.identity;
-  if (choices.Below(4) != 3) options.sasl_passwords.emplace(kCarol.identity, kCarol.credential);
+  options.digest_algorithm = std::array{"SHA1", "SHA-256", "SHA3-256", "SHA-512"}[choices.Below(4)];
+  options.super_digest = DigestWith(options.digest_algorithm, kSuper.credential);
+  const uint64_t mechanisms = choices.Below(4);
+  if (mechanisms <= 1) options.sasl_passwords.emplace(kSaslUser, kSaslPassword);
+  if (mechanisms == 1 || mechanisms == 2) EnableKerberos(options);
+  options.sasl_super_users = {"admin"};
+  options.allows_failed_sasl = choices.Below(4) == 3;
   if (choices.Below(4) == 3) options.required_schemes = {"digest", "sasl"};
   options.skips_acls = choices.Below(12) == 11;
   options.allows_read_only = choices.Below(8) != 7;
@@ -29,6 +46,10 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
 
 void Context::Log(uint32_t server, std::string_view text) const {
   if (is_observed()) world.observer->OnLog(world.now, {server, 0}, text);
+}
+
+std::string_view Context::DigestOf(std::string_view login) {
+  return *digests.insert(DigestWith(options.digest_algorithm, login)).first;
 }
 
 // The IP address starts with 0, because the simulated network (StackWires) treats such hosts as clients.

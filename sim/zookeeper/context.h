@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,16 +23,17 @@ namespace lockstep::sim::zk {
 
 class Ledger;
 
-// A Login is a digest credential and the identity that it proves.
+// A Login is a digest credential, as the client sends it and as ZooKeeper decodes it.
 struct Login {
   std::string_view credential;
-  std::string_view identity;
+  std::string_view decoded = credential;
 };
 
-inline constexpr Login kAlice{"alice:a", "alice:AIueg8ag5ALfqeEyKdLnva1Wvi0="};
-inline constexpr Login kBob{"bob:b", "bob:LcrmCNs/wfVD+i5a5yaz89GyjIM="};
-inline constexpr Login kSuper{"super:s", "super:BDYfsKZtexvW+zRgsJ2N0pMNlLY="};
-inline constexpr Login kCarol{"c", "carol"};  // This is a SASL user and her password.
+inline constexpr Login kAlice{"alice:\xe4", "alice:\ufffd"};
+inline constexpr Login kBob{"bob:b"};
+inline constexpr Login kSuper{"super:s"};
+inline constexpr std::string_view kSaslUser = "carol";
+inline constexpr std::string_view kSaslPassword = "c";
 
 // Draws the options of all servers of a run. The timeouts and limits are small, so that a short run reaches them.
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
@@ -60,6 +63,8 @@ struct Context {
   // Returns an IPv4 address that no other connection of the run has, within 0.`client`.0.0/16. Each write in the log
   // includes its connection's address, by which the Ledger identifies the sender.
   std::string NewAddress(uint32_t client);
+  // Returns the identity of "user:password" with the run's digest algorithm. It stays valid for the run.
+  std::string_view DigestOf(std::string_view login);
 
   World& world;
   runtime::Scheduler& tasks;
@@ -73,6 +78,9 @@ struct Context {
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
   const std::function<PortStamp(uint32_t server)> stamp_of;
   uint32_t addresses = 0;
+  std::set<std::string> digests;
+  // Maps the last token of each correct SASL login to the identity that it proves.
+  std::map<std::string, std::string_view, std::less<>> sasl_proofs;
 };
 
 }  // namespace lockstep::sim::zk

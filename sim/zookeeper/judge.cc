@@ -66,13 +66,18 @@ void Judge::Fail(std::string property, const std::string& evidence) {
 
 void Judge::LogIn(OpCode op, std::string_view body, std::vector<znodes::Id>& identities) {
   const znodes::Request auth = Decoded(op, body);
-  // A wrong SASL password is sent as a bad frame, so every answer to a challenge that comes here is right.
-  if (op == OpCode::kSasl && auth.data != "") return identities.push_back({"sasl", kCarol.identity});
-  for (const Login& login : {kAlice, kBob, kSuper}) {
-    const znodes::Id identity{"digest", login.identity};
-    if (auth.data != login.credential || std::ranges::count(identities, identity) != 0) continue;
+  const auto add = [&identities](const znodes::Id& identity, bool is_super) {
+    if (std::ranges::count(identities, identity) != 0) return;
     identities.push_back(identity);
-    if (login.identity == kSuper.identity) identities.push_back({"super", ""});
+    if (is_super) identities.push_back({"super", ""});
+  };
+  if (const auto proof = context_.sasl_proofs.find(auth.data.value_or("")); proof != context_.sasl_proofs.end()) {
+    add({"sasl", proof->second}, std::ranges::count(context_.options.sasl_super_users, proof->second) != 0);
+  }
+  for (const Login& login : {kAlice, kBob, kSuper}) {
+    if (auth.data != login.credential) continue;
+    for (const auto form : {login.decoded, login.credential})
+      add({"digest", context_.DigestOf(form)}, form == kSuper.credential);
   }
 }
 

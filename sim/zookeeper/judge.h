@@ -62,7 +62,7 @@ class Judge {
   void Begin(WriteStream& stream);
   void Rely(int64_t sent_micros);
   // Adds the identities that an auth or SASL request proves.
-  static void LogIn(znodes::OpCode op, std::string_view body, std::vector<znodes::Id>& identities);
+  void LogIn(znodes::OpCode op, std::string_view body, std::vector<znodes::Id>& identities);
   // Returns false if the response has a zxid that it must not have.
   bool CheckZxid(const Pending& request, const Response& response);
   // Returns the watch events that the connection must receive for zxids in (zxid(), `last`], and advances zxid().

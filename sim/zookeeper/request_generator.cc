@@ -165,11 +165,11 @@ std::vector<znodes::Acl> RequestGenerator::DrawAcl() {
     const int32_t permissions =
         context_.OneIn(2) ? static_cast<int32_t>(choices_.Below(znodes::kPermitAll)) : znodes::kPermitAll;
     acl.push_back({permissions, context_.Pick<znodes::Id>({kAnyone,
-                                                           {"digest", kAlice.identity},
-                                                           {"digest", kBob.identity},
+                                                           {"digest", context_.DigestOf(kAlice.decoded)},
+                                                           {"digest", context_.DigestOf(kBob.decoded)},
                                                            {"auth", ""},
                                                            {"ip", "0.1.0.0/16"},
-                                                           {"sasl", kCarol.identity},
+                                                           {"sasl", kSaslUser},
                                                            {"x509", "CN=dave"}})});
   }
   return acl;

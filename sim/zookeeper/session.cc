@@ -113,7 +113,7 @@ void Session::HalfClose() {
 }
 
 void Session::LogIn(const Login& login) {
-  if (std::ranges::count(logins_, login.identity, &Login::identity) == 0) logins_.push_back(login);
+  if (std::ranges::count(logins_, login.credential, &Login::credential) == 0) logins_.push_back(login);
   connection_->LogIn(login);
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/jute.h"
+#include "sim/zookeeper/kerberos.h"
 #include "sim/zookeeper/request_generator.h"
 
 namespace lockstep::sim::zk {
@@ -60,7 +61,8 @@ void Visitors::VisitAsGuest() {
   const std::optional<Target> target = context_.pick_target(nullptr);
   if (!target.has_value()) return;
   const auto established = [this, &ledger = *target->ledger](Connection& connection) {
-    if (context_.OneIn(2)) return LogInWithSasl(connection, ledger);
+    if (context_.OneIn(3)) return LogInWithKerberos(connection, ledger);
+    if (context_.OneIn(2)) return LogInWithDigestMd5(connection, ledger);
     znodes::Request auth{{.op = OpCode::kAuth, .data = ""}};
     auth.scheme = context_.Pick({"ip", "ip", "ip", "ip", "ip", "x509", "sasl"});
     if (auth.scheme != "ip") return SendRefused(connection, auth);
@@ -71,21 +73,66 @@ void Visitors::VisitAsGuest() {
   Connect(*target, {.is_read_only = true}, established, nullptr);
 }
 
-void Visitors::LogInWithSasl(Connection& connection, const Ledger& ledger) {
-  const znodes::Request start{{.op = OpCode::kSasl, .data = ""}};
-  if (!context_.options.has_sasl()) return SendRefused(connection, start);
-  connection.Send(start, [this, &connection, &ledger](const Response& challenge) {
-    const std::string user(context_.OneIn(8) ? "nobody" : kCarol.identity);
-    const std::string password(context_.OneIn(4) ? "" : kCarol.credential);
+void Visitors::LogInWithDigestMd5(Connection& connection, const Ledger& ledger) {
+  if (context_.options.sasl_passwords.empty()) return FailLogin(connection, ledger, "");
+  connection.Send({{.op = OpCode::kSasl, .data = ""}}, [this, &connection, &ledger](const Response& challenge) {
+    const std::string user(context_.OneIn(8) ? "nobody" : kSaslUser);
+    const std::string password(context_.OneIn(4) ? "" : kSaslPassword);
     const DigestAnswer answer = AnswerChallenge(znodes::JuteReader(challenge.body).String(), user, password);
-    const znodes::Request request{{.op = OpCode::kSasl, .data = answer.token}};
-    if (user != kCarol.identity || password != kCarol.credential) return SendRefused(connection, request);
-    connection.Send(request, [this, answer](const Response& response) {
-      if (znodes::JuteReader(response.body).String() == answer.confirmation) return context_.Reach(Goal::kSaslLogin);
-      context_.world.Fail("WellFormedResponses", kNoNode, "the server does not prove that it knows the SASL password");
-    });
-    SendAndHalfClose(connection, ledger);
+    if (user != kSaslUser || password != kSaslPassword) return FailLogin(connection, ledger, answer.token);
+    context_.sasl_proofs[answer.token] = kSaslUser;
+    SendToken(connection, answer.token, answer.confirmation, [this] { context_.Reach(Goal::kSaslLogin); });
+    UseLogin(connection, ledger);
   });
+}
+
+void Visitors::LogInWithKerberos(Connection& connection, const Ledger& ledger) {
+  const KerberosUser user = kKerberosUsers[context_.world.choices.Below(std::size(kKerberosUsers))];
+  const char kind = context_.OneIn(4) ? context_.Pick({kAnonymousTicket, kExpiredTicket})
+                                      : context_.Pick({kPlainTicket, kMutualTicket});
+  const std::string ticket = kind + std::string(user.principal);
+  if (context_.options.start_kerberos == nullptr || kind == kExpiredTicket)
+    return FailLogin(connection, ledger, ticket);
+  if (kind == kMutualTicket) SendToken(connection, ticket, std::string(kServerProof), [] {});
+  // The server offers no security layer, and the client agrees with the same message.
+  const std::string offer = Signed(ticket, std::string{1, 0, 0, 0});
+  SendToken(connection, kind == kMutualTicket ? "" : ticket, offer, [=, this, &connection, &ledger] {
+    if (context_.OneIn(5)) {
+      return FailLogin(connection, ledger,
+                       context_.Pick({Signed(ticket, std::string{4, 0, 0, 0}), Signed(ticket, "\1"), "x" + offer}));
+    }
+    if (kind == kAnonymousTicket || user.identity.empty()) return FailLogin(connection, ledger, offer);
+    context_.sasl_proofs[offer] = user.identity;
+    SendToken(connection, offer, std::nullopt, [this] { context_.Reach(Goal::kKerberosLogin); });
+    UseLogin(connection, ledger);
+  });
+}
+
+void Visitors::SendToken(Connection& connection, std::string_view token, std::optional<std::string> expected,
+                         std::function<void()> done) {
+  auto check = [this, expected = std::move(expected), done = std::move(done)](const Response& response) {
+    if (znodes::JuteReader(response.body).Buffer() == expected) return done();
+    context_.world.Fail("WellFormedResponses", kNoNode,
+                        "the server sends a wrong SASL token of " + Describe(response.error, response.body));
+  };
+  connection.Send({{.op = OpCode::kSasl, .data = token}}, std::move(check));
+}
+
+void Visitors::UseLogin(Connection& connection, const Ledger& ledger) {
+  connection.Send({{.op = OpCode::kWhoAmI}}, nullptr);
+  if (context_.OneIn(6)) return FailLogin(connection, ledger, "");  // A second login must fail.
+  SendAndHalfClose(connection, ledger);
+}
+
+void Visitors::FailLogin(Connection& connection, const Ledger& ledger, std::string_view token) {
+  const zookeeper::Options& options = context_.options;
+  if (options.has_sasl() && (!options.allows_failed_sasl || !options.required_schemes.empty())) {
+    return SendRefused(connection, {{.op = OpCode::kSasl, .data = token}});
+  }
+  SendToken(connection, token, std::nullopt, [this] { context_.Reach(Goal::kFailedLoginTolerated); });
+  connection.LogInIfRequired();
+  connection.Send({{.op = OpCode::kWhoAmI}}, nullptr);
+  SendAndHalfClose(connection, ledger);
 }
 
 void Visitors::SendAndHalfClose(Connection& connection, const Ledger& ledger) {

@@ -6,6 +6,9 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "sim/zookeeper/connection.h"
@@ -36,7 +39,14 @@ class Visitors {
   Connection& Connect(const Target& target, const Handshake& request, std::function<void(Connection&)> established,
                       std::function<void()> closed);
   void SendBadFrame(Connection& connection);
-  void LogInWithSasl(Connection& connection, const Ledger& ledger);
+  void LogInWithDigestMd5(Connection& connection, const Ledger& ledger);
+  void LogInWithKerberos(Connection& connection, const Ledger& ledger);
+  // Sends a SASL token, checks that the server answers with `expected`, and then calls `done`.
+  void SendToken(Connection& connection, std::string_view token, std::optional<std::string> expected,
+                 std::function<void()> done);
+  // These two end a visit, after the last token of a correct login or with a token that must fail.
+  void UseLogin(Connection& connection, const Ledger& ledger);
+  void FailLogin(Connection& connection, const Ledger& ledger, std::string_view token);
   void SendAndHalfClose(Connection& connection, const Ledger& ledger);
   // Sends a request that the server must refuse, and then a read that it must not answer.
   static void SendRefused(Connection& connection, const znodes::Request& request);

@@ -40,6 +40,8 @@ public class Recovery {
     } catch (RuntimeException undefinedAcl) {
       acl.add("world:anyone:0");
     }
+    // The import makes an ephemeral node persistent if a gap in the log has given it children.
+    if (stat.getNumChildren() > 0) stat.setEphemeralOwner(0);
     out.println(String.join(" ", "node", path, data == null ? "null" : "x" + HexFormat.of().formatHex(data),
         acl.toString(), stat.toString().trim().replace(',', ' ')));
     for (String child : tree.getChildren(path, null, null)) print(tree, (path.equals("/") ? "" : path) + "/" + child, out);

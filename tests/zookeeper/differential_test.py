@@ -181,6 +181,43 @@ def test_four_letter_word(systems, word):
         assert ours == theirs
 
 
+def test_node_count(systems):
+    def observe(address):
+        with open_session(address) as connection:
+            # Sessions of earlier tests may expire between the two counts.
+            while True:
+                before = connection.call(Op.COUNT_CHILDREN, "/")
+                count = int(re.search(r"Node count: (\d+)", four_letter_word(address, "srvr"))[1])
+                if connection.call(Op.COUNT_CHILDREN, "/").zxid == before.zxid:
+                    return count - before.value
+
+    assert_same(systems, observe)
+
+
+def test_sasl_without_a_jaas_file(systems):
+    def observe(address):
+        with open_session(address) as connection:
+            reply = connection.call(Op.SASL)
+            return reply.error, reply.value, state(connection)
+
+    assert_same(systems, observe)
+
+
+def test_a_password_that_is_not_utf8_has_its_identity_of_zookeeper(systems):
+    def acl_of(address, login):
+        with open_session(address) as connection:
+            connection.call(Op.AUTH, data=login)
+            connection.call(Op.CREATE, "/own", acl=[(31, "auth", "")], mode=EPHEMERAL)
+            acl, _ = connection.call(Op.GET_ACL, "/own").value
+            connection.call(Op.CLOSE)
+            return acl
+
+    draw, alphabet = random.Random(1), bytes.fromhex("41 80 8f 90 9f a0 bf c1 c2 e0 e4 ed f0 f1 f4 f5")
+    for _ in range(200):
+        login = b"a:" + bytes(draw.choices(alphabet, k=100))
+        assert acl_of(systems[0], login)[0] in acl_of(systems[1].addresses[0], login), login
+
+
 def test_four_letter_word_from_netcat(systems):
     def observe(address):
         with socket.create_connection(address) as connection:

@@ -171,7 +171,7 @@ def process(command: Sequence[object], **options: Any) -> Iterator[subprocess.Po
 
 
 @contextlib.contextmanager
-def zookeeper() -> Iterator[Address]:
+def zookeeper(*properties: str) -> Iterator[Address]:
     """Runs a standalone server of Debian's ZooKeeper."""
     addresses = Addresses()
     address = addresses.host, addresses.next_port()
@@ -182,7 +182,8 @@ def zookeeper() -> Iterator[Address]:
                           "4lw.commands.whitelist=*\nextendedTypesEnabled=true\n"
                           "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider\n"
                           f"DigestAuthenticationProvider.superDigest={digest(SUPER_LOGIN)}\n")
-        command = ["java", *JVM_OPTIONS, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar",
+        command = ["java", *JVM_OPTIONS, "-Dfile.encoding=UTF-8", *(f"-D{each}" for each in properties),
+                   "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar",
                    "org.apache.zookeeper.server.ZooKeeperServerMain", config]
         with process(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as java:
             wait_until("ZooKeeper has started", lambda: java.poll() is not None or is_serving(address))

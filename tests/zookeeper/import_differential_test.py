@@ -21,7 +21,8 @@ from import_test import restore
 from wire import CONTAINER, EPHEMERAL, OPEN_ACL, SEQUENTIAL, WITH_TTL, Op, Request, four_letter_word
 
 HERE = Path(__file__).resolve().parent
-FINDINGS = ["but the log ends at", "The log lacks transaction", "snapshot is ignored", "record is incomplete"]
+FINDINGS = ["but the log ends at", "The log lacks transaction", "snapshot is ignored", "record is incomplete",
+            "are missing", "record is damaged", "out of order", "become persistent"]
 
 
 def draw_write(draw, is_step=False):
@@ -107,6 +108,25 @@ def collect_images(directory, draw, rounds):
     return images
 
 
+def with_loss(image, draw):
+    """Returns a copy that replays a long log, in which some records are missing, blank or out of order."""
+    copy = shutil.copytree(image, f"{image}-loss")
+    snapshots, logs = (sorted(Path(copy).glob(f"*/version-2/{kind}.*"), key=lambda path: int(path.suffixes[0][1:], 16))
+                       for kind in ("snapshot", "log"))
+    for snapshot in snapshots[1:]:
+        snapshot.unlink()
+    for log in draw.sample(logs[-3:], min(1, len(logs))):
+        content, ends = log.read_bytes(), [16]
+        while size := int.from_bytes(content[ends[-1] + 8:ends[-1] + 12], "big"):
+            ends.append(ends[-1] + 13 + size)
+        start, middle, end = sorted(draw.choices(ends, k=3))
+        replacement = draw.choice([b"", bytes(end - start), content[middle:end] + content[start:middle]])
+        log.write_bytes(content[:start] + replacement + content[end:])
+        if draw.randrange(4) == 0:
+            log.unlink()
+    return Path(copy)
+
+
 def serve_import(image):
     """Returns the import's output, and the nodes and sessions that it serves before anything has expired."""
     for _ in range(5):
@@ -124,7 +144,9 @@ def serve_import(image):
 
 
 def test_imports_equal_the_recovery_of_zookeeper(tmp_path):
-    images = collect_images(tmp_path, random.Random(int(os.environ.get("SEED", 1))), int(os.environ.get("ROUNDS", 8)))
+    draw = random.Random(int(os.environ.get("SEED", 1)))
+    images = collect_images(tmp_path, draw, int(os.environ.get("ROUNDS", 8)))
+    images += [with_loss(image, draw) for image in images]
     # ZooKeeper's recovery may remove an empty log file, so it gets copies.
     copies = [shutil.copytree(image, image.with_suffix(".copy")) for image in images]
     subprocess.run(["java", *JVM_OPTIONS, "-Dzookeeper.extendedTypesEnabled=true", "-cp",

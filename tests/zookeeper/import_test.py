@@ -32,7 +32,8 @@ class ImportTest(unittest.TestCase):
                                          f"--zookeeper-data-log-dir={DATA}/ensemble/log{suffix}")
                 self.assertEqual(status, 0, output)
                 self.assertIn("the scheme 'sasl'", output)
-                self.assertIn('"new-zxid":"0x300000000","nodes":"45","ephemerals":"2","sessions":"2"', output)
+                self.assertNotIn("--bump-revision", output)
+                self.assertIn('"new-zxid":"0x300000000","nodes":"46","ephemerals":"2","sessions":"2"', output)
             cluster.start_all()
             for _, session, password in (line.split() for line in served if line.startswith("session")):
                 resumed = self.enterContext(ensemble.open_session(
@@ -53,6 +54,7 @@ class ImportTest(unittest.TestCase):
                 status, output = restore(cluster.members[0], *arguments)
                 self.assertEqual(status, 0, output)
                 self.assertIn("the sessions cannot be resumed", output)
+                self.assertIn("--bump-revision", output)
                 cluster.start_all()
                 with ensemble.open_session(cluster.addresses[0], session=int(session),
                                            password=bytes.fromhex(password)) as resumed:

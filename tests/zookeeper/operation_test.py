@@ -7,6 +7,7 @@ import socket
 import unittest
 
 from kazoo.exceptions import NotReadOnlyCallError, SystemZookeeperError
+from kazoo.security import make_digest_acl
 
 import ensemble
 from ensemble import open_session, wait_until
@@ -46,6 +47,9 @@ class OperationTest(unittest.TestCase):
             transaction = client.transaction()
             transaction.create("/more")
             self.assertIsInstance(transaction.commit()[0], SystemZookeeperError)
+            acl = [make_digest_acl(f"user{number}", "secret", all=True) for number in range(5)]
+            self.assertRaises(SystemZookeeperError, client.set_acls, "/large", acl)
+            client.set_acls("/large", acl[:4])
             client.delete("/large")
 
     def test_followers_are_counted_and_the_last_member_is_read_only(self):

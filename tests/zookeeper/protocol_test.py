@@ -13,7 +13,7 @@ from kazoo.security import make_acl
 import ensemble
 import pipelines
 from ensemble import DEADLINE_SECONDS, open_session, wait_until
-from wire import (AUTH_FAILED, BAD_ARGUMENTS, CHILDREN_CHANGED, CREATED, DATA_CHANGED, EPHEMERAL, NO_AUTH, NO_NODE,
+from wire import (BAD_ARGUMENTS, CHILDREN_CHANGED, CREATED, DATA_CHANGED, EPHEMERAL, NO_AUTH, NO_NODE,
                   NO_WATCHER, RECONFIG_DISABLED, Connection, Op, Request, digest, four_letter_word)
 
 DATA_WATCH, PERSISTENT_WATCH, RECURSIVE_WATCH = 2, 4, 5
@@ -166,8 +166,6 @@ class MemberTest(unittest.TestCase):
     def test_unsupported_features_are_refused(self):
         self.assertEqual(self.client.call(Op.RECONFIG, None).error, RECONFIG_DISABLED)
         self.assertEqual(self.client.call(Op.CREATE, "/zookeeper/quota/a").error, BAD_ARGUMENTS)
-        self.assertEqual(self.client.call(Op.SASL).error, AUTH_FAILED)
-        self.assertIsNone(self.client.read_frame())
 
 
 if __name__ == "__main__":

@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 from kazoo.exceptions import NoAuthError
+from puresasl.client import SASLClient
 
 import ensemble
 from ensemble import DEADLINE_SECONDS, JARS, JVM_OPTIONS, wait_until
+from wire import Op, Request
 
 HERE = Path(__file__).resolve().parent
 # The packages krb5-kdc and krb5-admin-server are unpacked below this directory.
@@ -51,6 +53,33 @@ def test_digest_md5(tmp_path):
                     bob.retry(bob.get, "/own0000000000")
 
             cluster.run_through_leader_kills(read)
+
+
+@pytest.mark.parametrize("setting, flags", [
+    ("allowSaslFailedClients=false", {}),
+    ("allowSaslFailedClients=true", {"zookeeper-allow-failed-sasl": "true"}),
+    ("sessionRequireClientSASLAuth=true", {"zookeeper-enforce-auth-schemes": "sasl"})])
+def test_logins_end_as_in_zookeeper(tmp_path, setting, flags):
+    def observe(address, password, op):
+        with ensemble.open_session(address) as connection:
+            requests = [Request(op), Request(Op.WHO_AM_I)]
+            if password:
+                client = SASLClient("zk-sasl-md5", "zookeeper", "DIGEST-MD5", username="ann", password=password)
+                requests.insert(0, Request(Op.SASL, data=client.process(connection.call(Op.SASL).value)))
+            replies = [connection.exchange(request)[-1] for request in requests]
+            return [reply and reply.error for reply in replies], replies[-1] and replies[-1].value
+
+    jaas, properties = tmp_path / "server.conf", tmp_path / "properties"
+    jaas.write_text("Zk { " + DIGEST + r' user_ann="\101\t${pw}${/}"; };')
+    properties.write_text("pw=b")
+    flags = {"zookeeper-jaas-file": str(jaas), "zookeeper-jaas-properties-file": str(properties),
+             "zookeeper-jaas-section": "Zk", **flags}
+    with ensemble.lockstep(["memory"], flags) as cluster, ensemble.zookeeper(
+            f"java.security.auth.login.config={jaas}", "pw=b", "zookeeper.sasl.serverconfig=Zk", f"zookeeper.{setting}",
+            "zookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider") as reference:
+        assert ("sasl", "ann") in observe(reference, "A\tb/", Op.PING)[1]
+        for case in ("A\tb/", Op.PING), ("A\tb/", Op.SASL), ("wrong", Op.PING), (None, Op.CLOSE):
+            assert observe(cluster.addresses[0], *case) == observe(reference, *case), case
 
 
 @pytest.fixture
@@ -95,12 +124,16 @@ default = FILE:{tmp_path}/kdc.log
         yield tmp_path
 
 
-@pytest.mark.parametrize("removed, identity", [([], "kafka/localhost@LOCKSTEP.TEST"), (["host", "realm"], "kafka")])
-def test_kerberos(realm, removed, identity):
+@pytest.mark.parametrize("removed, rules, identity", [
+    ([], "DEFAULT", "kafka/localhost@LOCKSTEP.TEST"),
+    (["host", "realm"], "DEFAULT", "kafka"),
+    (["realm"], r"RULE:[2:$1@$0](.*@\QLOCKSTEP.TEST\E)s/@.*/-broker/", "kafka-broker/localhost")])
+def test_kerberos(realm, removed, rules, identity):
     def module(name):
-        return f'{KERBEROS} keyTab="{realm}/{name}.keytab" principal="{name}/localhost@LOCKSTEP.TEST"'
+        return f'{KERBEROS} keyTab="file:{realm}/{name}.keytab" principal="{name}/localhost@LOCKSTEP.TEST"'
 
     flags = {f"zookeeper-kerberos-remove-{part}": "true" for part in removed}
+    flags["zookeeper-kerberos-auth-to-local"] = rules
     with serve(realm, module("zookeeper"), **flags) as cluster:
         for service, expected in ("zookeeper", ["SaslAuthenticated", f"sasl:{identity}"]), ("other", REFUSED):
             assert log_in(cluster, module("kafka"), f"-Djava.security.krb5.conf={realm}/krb5.conf",

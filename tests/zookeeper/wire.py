@@ -261,7 +261,7 @@ class Connection:
             index = [pending for pending, _ in self._pending].index(xid)
             assert xid < 0 or all(pending < 0 for pending, _ in self._pending[:index]), f"xid {xid} is out of order"
             request = self._pending.pop(index)[1]
-            has_body = not error or (request.op, error) == (Op.SASL, AUTH_FAILED)
+            has_body = not error or (request.op == Op.SASL and error in (AUTH_FAILED, AUTH_REQUIRED))
             reply = Reply(request, zxid, error, reader.result(request.op) if has_body else None)
             if error and request.op in (Op.MULTI, Op.MULTI_READ):
                 return reply  # ZooKeeper may append a partial result, which clients ignore.

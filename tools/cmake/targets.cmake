@@ -614,12 +614,12 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
     kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
     kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
-    kvsm/znodes/protocol.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc kvsm/znodes/request.h
-    kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h
-    kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h
-    kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h
-    kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h
-    kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
+    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc
+    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
+    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
+    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
+    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
+    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
     kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
     kvsm/znodes/model/rules.h runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h
     runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc
@@ -798,24 +798,26 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/refusals.h server/member/restore.cc server/member/restore.h server/member/restore_finish.cc
     server/member/restore_finish.h server/member/restore_options.h server/member/restore_progress.h
     server/member/service_monitor.cc server/member/service_monitor.h server/member/service_options.cc
-    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
-    server/member/space_guard.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
-    server/member/ties.h server/member/zookeeper_import.cc server/member/zookeeper_import.h
+    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/shell_word.h
+    server/member/space_guard.cc server/member/space_guard.h server/member/survivor.cc server/member/survivor.h
+    server/member/ties.cc server/member/ties.h server/member/zookeeper_import.cc server/member/zookeeper_import.h
     server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/health.cc server/rpc/health.h
     server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
     server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
     server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
     server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
     server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
-    server/telemetry/process_metrics.cc server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc
-    server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h server/telemetry/write_times.h
-    server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
-    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
-    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
-    server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
-    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
-    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
-    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/replica.h
+    server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/round_trips.h
+    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h
+    server/telemetry/write_times.h server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc
+    server/zookeeper/channel.h server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
+    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
+    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc
+    server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
+    server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h server/zookeeper/kerberos.cc
+    server/zookeeper/kerberos.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
+    server/zookeeper/options.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
+    server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
     server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
     server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
     server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
@@ -905,13 +907,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/service/request_generator.cc sim/service/request_generator.h sim/service/service_application.cc
     sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
     sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
-    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
-    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
-    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
-    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
-    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
-    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
-    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
+    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc
+    sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc
+    sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc sim/zookeeper/random_client.h
+    sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h sim/zookeeper/session.cc
+    sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h
+    sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc
+    sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h sim/zookeeper/wire.cc
+    sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
     spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
     spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
     spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
@@ -1195,14 +1198,19 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
     lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
     lockstep.spec.refinement.refinement)
+lockstep_library(lockstep.server.zookeeper.kerberos
+  DIRECTORY server/zookeeper
+  SOURCES kerberos.cc principal_rules.cc
+  LINKS absl::statusor absl::strings lockstep.server.zookeeper.server)
 lockstep_library(lockstep.sim.zookeeper.zookeeper
   DIRECTORY sim/zookeeper
-  SOURCES connection.cc context.cc judge.cc ledger.cc lock_client.cc random_client.cc request_generator.cc session.cc
-    stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
+  SOURCES connection.cc context.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc request_generator.cc
+    session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
   PARTS 2
   LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
     lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes lockstep.sim.sim)
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes
+    lockstep.server.zookeeper.kerberos lockstep.sim.sim)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc command_line.cc context.cc
@@ -1234,13 +1242,14 @@ lockstep_program(lockstep-fuzz
   LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.sim.member.member)
 lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi.cc jaas_file.cc kerberos.cc log_file.cc
-    plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
+  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc jaas_file.cc java_properties.cc
+    log_file.cc plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
   PARTS 2
   LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member
     lockstep.server.member.posix.posix lockstep.server.member.settings lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server pkg:nlohmann_json pkg:yaml-cpp)
+    lockstep.server.zookeeper.hashes lockstep.server.zookeeper.kerberos lockstep.server.zookeeper.server
+    pkg:nlohmann_json pkg:yaml-cpp)
 lockstep_library(lockstep.server.lockstepd.main
   DIRECTORY server/lockstepd
   SOURCES main.cc

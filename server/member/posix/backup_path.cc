@@ -163,10 +163,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& pa
 
 absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptions& options, const Settings& settings,
                                      const LogLines& log) {
-  auto recovered = RecoverLive(path, options);
-  // A running ZooKeeper may purge, truncate or add a file while the directory is being read.
-  for (int retries = 2; retries > 0 && !recovered.ok(); --retries) recovered = RecoverLive(path, options);
-  return recovered.ok() ? ReportZooKeeperImport(*std::move(recovered), settings, log) : recovered.status();
+  return ReportZooKeeperImport([&] { return RecoverLive(path, options); }, settings, log);
 }
 
 }  // namespace lockstep::runtime

@@ -27,6 +27,7 @@ class PosixEnvironment final : public MemberEnvironment {
   Entropy& entropy() override { return entropy_; }
   std::unique_ptr<Executor> MakeExecutor() override;
   void AddProcessMetrics(MetricsText& metrics) const override;
+  FileUsage file_usage() const override { return ReadFileUsage(); }
   [[noreturn]] void Exit() override;
 
   absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) override;

@@ -5,15 +5,13 @@
 
 #include "absl/strings/escaping.h"
 #include "kvsm/znodes/acl.h"
+#include "kvsm/znodes/quota.h"
 
 namespace lockstep::zookeeper::files {
 namespace {
 
 // A setData request has a header, two lengths and a version besides its path and data.
 constexpr size_t kSetDataOverheadBytes = 20;
-// The quota charges these sizes for each node and session (znodes::Statistics::bytes).
-constexpr size_t kChargedNodeBytes = 96;
-constexpr int64_t kChargedSessionBytes = 64;
 
 }  // namespace
 
@@ -52,13 +50,13 @@ void CompatibilityCheck::AddNode(const znodes::NodeRow& node, size_t acl_bytes) 
   const size_t bytes = node.path.size() + node.data.value_or("").size();
   if (bytes + kSetDataOverheadBytes > limits_.request_bytes_max) large_nodes_.Add(node.path);
   largest_request_bytes_ = std::max(largest_request_bytes_, bytes + kSetDataOverheadBytes + acl_bytes);
-  store_bytes_ += static_cast<int64_t>(kChargedNodeBytes + bytes + acl_bytes);
+  store_bytes_ += static_cast<int64_t>(znodes::kNodeOverheadBytes + bytes + acl_bytes);
 }
 
 void CompatibilityCheck::AddSession(int32_t timeout_millis) {
   shortest_timeout_millis_ = std::min(shortest_timeout_millis_, timeout_millis);
   longest_timeout_millis_ = std::max(longest_timeout_millis_, timeout_millis);
-  store_bytes_ += kChargedSessionBytes;
+  store_bytes_ += znodes::kSessionQuotaBytes;
 }
 
 void CompatibilityCheck::Report(std::vector<std::string>& warnings) const {

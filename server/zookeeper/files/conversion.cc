@@ -68,6 +68,11 @@ void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
   }
 }
 
+bool HasChild(const DataTree::Nodes& nodes, const std::string& path) {
+  const auto next = nodes.lower_bound(path + "/");
+  return next != nodes.end() && next->first.starts_with(path + "/");
+}
+
 absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
   // This function normally returns the first zxid of epoch E + 1, where E is the epoch of `last_zxid`. But
   // `last_zxid` can have a counter of 0, because ZooKeeper may name a snapshot after the zxid that starts an
@@ -115,18 +120,14 @@ absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limi
   CompatibilityCheck compatibility(limits);
   Affected closed;
   Affected orphans;
+  Affected parents;
   DataTree::Sessions unknown_sessions;
   // Each node is freed as soon as it has been encoded.
   for (auto next = nodes.begin(); next != nodes.end(); next = nodes.erase(next)) {
     auto& [path, node] = *next;
-    if (node.acl == nullptr && recovered.lacks_writes) {
+    if (node.acl == nullptr) {
       node.acl = closed_acl;
       closed.Add(path);
-    }
-    if (node.acl == nullptr) {
-      return absl::DataLossError(absl::StrCat(recovered.snapshot_path, ": the ACL of ", path,
-                                              " is neither in this snapshot nor in the log that follows it. Import "
-                                              "the whole data directory, or that of another ZooKeeper server"));
     }
     znodes::NodeRow row{.path = path,
                         .data = node.data,
@@ -134,6 +135,12 @@ absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limi
                         .stat = node.stat,
                         .children_created = node.stat.cversion};
     DecodeOwner(sessions, row);
+    // An ephemeral node has children only if the log lacks its deletion and the creation of its successor.
+    if (row.kind == NodeKind::kEphemeral && HasChild(nodes, path)) {
+      row.kind = NodeKind::kPersistent;
+      row.stat.ephemeral_owner = 0;
+      parents.Add(path);
+    }
     if (row.kind == NodeKind::kEphemeral) {
       ++result.ephemerals;
       if (!sessions.contains(row.stat.ephemeral_owner)) {
@@ -149,6 +156,7 @@ absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limi
   compatibility.Report(result.warnings);
   closed.Report("some ACLs are missing from the files, so only a super user can use their nodes or set new ones",
                 result.warnings);
+  parents.Report("ephemeral nodes that have children become persistent", result.warnings);
   orphans.Report("ephemeral nodes of unknown sessions will be deleted unless their clients reconnect", result.warnings);
 
   sessions.merge(unknown_sessions);

@@ -33,7 +33,7 @@ struct Converted {
 znodes::Password PasswordOf(znodes::SessionId session);
 
 // Converts a recovered ZooKeeper state to key-value rows. `limits` affect only the warnings.
-// Errors: DataLoss if the ACL of a node is unknown, or if the epoch number of the zxids would overflow.
+// Errors: DataLoss if the epoch number of the zxids would overflow.
 absl::StatusOr<Converted> Convert(Recovered recovered, const ServingLimits& limits = {});
 
 }  // namespace lockstep::zookeeper::files

@@ -104,8 +104,10 @@ void DataTree::Create(const Change& change, const Transaction& transaction) {
                           .pzxid = zxid};
   const SharedAcl acl = Share(change.acl);
   if (!AddNode(change.path, {std::optional<std::string>(change.data), acl, stat})) {
-    // The fuzzy snapshot already contains the node. Only its ACL is set here, because the snapshot may lack it.
-    Modify(change.path, [&acl](Node& node) { node.acl = acl; });
+    // The node is in the fuzzy snapshot, or the log lacks its deletion. It changes only if the snapshot lacks its ACL.
+    Modify(change.path, [&acl](Node& node) {
+      if (node.acl == nullptr) node.acl = acl;
+    });
     if (!change.recounts_parent) return;
   }
   Modify(ParentOf(change.path), [&](Node& parent) {

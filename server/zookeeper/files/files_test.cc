@@ -193,7 +193,7 @@ TEST(RealFiles, TheOperatorsMistakesAreRefused) {
   EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("log.300000001.gz: this is not the name of"));
 }
 
-TEST(RealFiles, AMissingLogIsRefused) {
+TEST(RealFiles, AMissingLogIsReported) {
   FileContents files = TestData("standalone");
   for (const auto& [zxid, path] : Numbered(files, "snapshot.")) files.erase(path);
   auto logs = Numbered(files, "log.");
@@ -201,7 +201,9 @@ TEST(RealFiles, AMissingLogIsRefused) {
   for (const auto& [zxid, path] : logs) {
     FileContents fewer = files;
     fewer.erase(path);
-    EXPECT_THAT(ErrorOf(fewer), HasSubstr(zxid == 1 ? "no valid snapshot of the earlier" : "are missing")) << path;
+    EXPECT_THAT(zxid == 1 ? ErrorOf(fewer) : LossOf(fewer),
+                HasSubstr(zxid == 1 ? "no valid snapshot of the earlier" : "are missing"))
+        << path;
   }
 }
 
@@ -218,11 +220,11 @@ TEST(RealFiles, TheDigestRevealsThatTheEndOfAnEpochIsMissing) {
     if (zxid > 2 * kEpoch || shorter.size() < 1000) shorter += LogRecord(bytes);
   }
   files[path] = shorter;
-  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("transactions before zxid 0x200000001 are missing"));
+  EXPECT_THAT(LossOf(files, kTwoDirectories), HasSubstr("transactions before zxid 0x200000001 are missing"));
   EXPECT_THAT(Import(files, {"data", "log", true})->warnings, Contains(HasSubstr("do not match the digests")));
 }
 
-TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
+TEST(RealFiles, AGapWithinALogIsALossUnlessALaterDigestMatches) {
   const FileContents files = TestData("ensemble");
   const std::string path = "log/version-2/log.100000001";
   const auto without = [&](Zxid zxid) {
@@ -239,7 +241,7 @@ TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
   const auto converted = Import(without(failed), kTwoDirectories);
   EXPECT_EQ(Served(converted), Served(Import(without(0), kTwoDirectories)));
   EXPECT_THAT(converted->warnings, Contains(HasSubstr("skips zxids in 1 places")));
-  EXPECT_THAT(ErrorOf(without(effective), kTwoDirectories), HasSubstr("0x100000019 and 0x10000001b are missing"));
+  EXPECT_THAT(LossOf(without(effective), kTwoDirectories), HasSubstr("0x100000019 and 0x10000001b are missing"));
   EXPECT_THAT(Import(without(effective), {"data", "log", true})->warnings, Contains(HasSubstr("are missing")));
 }
 
@@ -305,6 +307,8 @@ TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
 }
 
 struct LogResult {
+  absl::Status damage() const { return end.ok() ? end->damage : end.status(); }
+
   absl::StatusOr<LogEnd> end;
   size_t transactions = 0;
 };
@@ -335,7 +339,7 @@ TEST(RealFiles, ALogThatIsTornAtAnyOffsetYieldsItsCompleteRecords) {
         std::count_if(ends.begin() + 1, ends.end(), [offset](size_t end) { return end <= offset; }));
     for (const size_t padding : {0, 7, 2000}) {
       const LogResult result = ReadAll(log.substr(0, offset) + std::string(padding, '\0'));
-      ASSERT_TRUE(result.end.ok()) << offset << result.end.status();
+      ASSERT_EQ(result.damage(), absl::OkStatus()) << offset;
       ASSERT_EQ(result.transactions, complete) << offset;
       if (offset == ends[complete]) {
         ASSERT_EQ(result.end->torn_record_offset, std::nullopt) << offset;
@@ -354,8 +358,7 @@ TEST(RealFiles, EveryFlippedBitOfALogIsReportedWithItsRecord) {
     const size_t record = offset < 16 ? 0 : *std::prev(std::ranges::upper_bound(ends, offset));
     for (int bit = 0; bit < 8; ++bit) {
       log[offset] ^= static_cast<char>(1 << bit);
-      ASSERT_THAT(ReadAll(log).end.status().ToString(),
-                  HasSubstr(absl::StrCat("DATA_LOSS: file, offset ", record, ":")))
+      ASSERT_THAT(ReadAll(log).damage().ToString(), HasSubstr(absl::StrCat("DATA_LOSS: file, offset ", record, ":")))
           << offset << " " << bit;
       log[offset] ^= static_cast<char>(1 << bit);
     }
@@ -366,10 +369,10 @@ TEST(RealFiles, OverwrittenBytesInALogAreNotMistakenForItsEnd) {
   std::vector<size_t> ends;
   const std::string log = ShortLog(ends) + std::string(300, '\0');
   for (size_t offset = 16; offset + 200 < ends[ends.size() - 3]; ++offset) {
-    ASSERT_FALSE(ReadAll(std::string(log).replace(offset, 200, 200, '\0')).end.ok()) << offset;
+    ASSERT_FALSE(ReadAll(std::string(log).replace(offset, 200, 200, '\0')).damage().ok()) << offset;
   }
   // The checksum and the length are both wrong, and the record seems to reach beyond the end of the file.
-  EXPECT_FALSE(ReadAll(std::string(log).replace(ends[3] + 4, 8, "junk\x01xyz")).end.ok());
+  EXPECT_FALSE(ReadAll(std::string(log).replace(ends[3] + 4, 8, "junk\x01xyz")).damage().ok());
 }
 
 TEST(RealFiles, AFailedReadIsNeitherDamageNorTheEndOfAFile) {
@@ -394,15 +397,19 @@ TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
   for (uint64_t seed = 800; seed < 1100; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937_64 random(seed);
-    const Ensemble ensemble = DrawEnsemble(3, [&random](uint64_t bound) { return random() % bound; });
+    const DrawBelow below = [&random](uint64_t bound) { return random() % bound; };
+    Ensemble ensemble = DrawEnsemble(3, below);
+    if (seed % 4 == 0) AppendIncompleteLog(ensemble, below);
     const auto first = Import(ensemble.servers[0].contents, ensemble.servers[0].options);
     for (const ServerFiles& server : ensemble.servers) {
       const auto converted = Import(server.contents, server.options);
       ASSERT_EQ(Served(converted), Served(ensemble));
       ASSERT_TRUE(converted->rows == first->rows);
+      ASSERT_EQ(LossOf(server.contents, server.options).empty(), !server.lacks_writes);
       ASSERT_GE(converted->zxid, ensemble.zxid);
       for (const std::string& warning : converted->warnings) {
-        for (const char* kind : {"record is incomplete", "snapshot is ignored", "no valid snapshot", "digests"}) {
+        for (const char* kind :
+             {"record is incomplete", "snapshot is ignored", "no valid snapshot", "skips zxids", "match the digests"}) {
           warnings[kind] += warning.find(kind) != std::string::npos;
         }
       }
@@ -420,7 +427,8 @@ TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
   EXPECT_GT(warnings["record is incomplete"], 0);
   EXPECT_GT(warnings["snapshot is ignored"], 0);
   EXPECT_GT(warnings["no valid snapshot"], 0);
-  EXPECT_EQ(warnings["digests"], 0);
+  EXPECT_GT(warnings["skips zxids"], 0);
+  EXPECT_EQ(warnings["match the digests"], 0);
 }
 
 // Returns a transaction log file with one failed request for each of `zxids`.
@@ -430,12 +438,12 @@ std::string LogOf(const std::vector<Zxid>& zxids) {
   return log;
 }
 
-TEST(WrittenFiles, ZxidsMustBeConsecutiveWithinAnEpoch) {
+TEST(WrittenFiles, ZxidsThatAreNotConsecutiveWithinAnEpochAreReported) {
   EXPECT_EQ(ErrorOf({{"data/log.1", LogOf({1, 2, 3 * kEpoch + 1, 3 * kEpoch + 2})}}), "OK");
-  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, 3})}}), HasSubstr("log.1: the transactions between zxids 0x1 and"));
-  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 2})}}), HasSubstr("are missing"));
-  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 1, 2})}}), HasSubstr("0x2 is out of order"));
-  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1})}, {"data/log.3", ""}}), HasSubstr("log.3: the transactions between"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1, 3})}}), HasSubstr("log.1: the transactions between zxids 0x1 and"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1, kEpoch + 2})}}), HasSubstr("are missing"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1, kEpoch + 1, 2})}}), HasSubstr("0x2 is out of order"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/log.3", ""}}), HasSubstr("log.3: the transactions between"));
   EXPECT_THAT(ErrorOf({{"data/log.500000001", LogOf({5 * kEpoch + 1})}}), HasSubstr("no valid snapshot"));
   EXPECT_THAT(Import({{"data/log.1", LogOf({1, 2})}, {"data/log.2", LogOf({2, 3})}})->warnings,
               Contains(HasSubstr("in the log twice")));
@@ -498,8 +506,17 @@ TEST(WrittenFiles, AnOwnerIsASessionAContainerOrATtl) {
   EXPECT_THAT(orphan->warnings, ElementsAre(HasSubstr("unknown sessions")));
 }
 
-TEST(WrittenFiles, ANodeWhoseAclIsUnknownIsRefused) {
-  EXPECT_THAT(ImportAlone(SnapshotWith(7, 0, 5)).status().ToString(), HasSubstr("backup: the ACL of /a is neither"));
+TEST(WrittenFiles, ANodeWhoseAclIsUnknownIsClosedToEveryone) {
+  EXPECT_THAT(Served(ImportAlone(SnapshotWith(7, 0, 5))), HasSubstr("node /a x world:anyone:0 "));
+}
+
+TEST(WrittenFiles, AnEphemeralNodeThatGetsAChildAfterAGapBecomesPersistent) {
+  std::string create = TransactionHeader(1, 3, 1);
+  JuteWriter(create).String("/a/b").String("").Acls({}).Bool(false).Int(1);
+  const FileContents files = {{"data/snapshot.0", SnapshotWith(7, 7)},
+                              {"data/log.3", FileHeader("ZKLG") + LogRecord(create)}};
+  EXPECT_THAT(Served(Import(files)), HasSubstr("node /a/b "));
+  EXPECT_THAT(LossOf(files), HasSubstr("become persistent"));
 }
 
 TEST(WrittenFiles, AFailedMultiHasNoEffectWhicheverStepsWereRelabelled) {
@@ -523,11 +540,17 @@ TEST(WrittenFiles, ARepeatedCreateRecountsItsParentAsInZooKeeper) {
   }
 }
 
-TEST(WrittenFiles, TheOperatorCanAcceptTheLossesThatZooKeeperOverlooks) {
-  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/log.3", LogOf({3})}}, {"data", "", true}),
-              HasSubstr("are missing"));
-  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1}) + std::string(50, '\0') + "x"}}, {"data", "", true}),
-              HasSubstr("is damaged"));
+TEST(WrittenFiles, OnlyTheOperatorCanAcceptWhatZooKeeperRefuses) {
+  for (const FileContents& files :
+       {FileContents{{"data/log.3", LogOf({3})}}, FileContents{{"data/log.1", LogOf({1, 2}).replace(40, 1, "x")}}}) {
+    EXPECT_THAT(ErrorOf(files), HasSubstr("--skip-hash-check accepts this"));
+    EXPECT_NE(LossOf(files, {"data", "", true}), "");
+  }
+}
+
+TEST(WrittenFiles, TheLossesThatZooKeeperOverlooksAreReported) {
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/log.3", LogOf({3})}}), HasSubstr("are missing"));
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1}) + std::string(50, '\0') + "x"}}), HasSubstr("is damaged"));
   EXPECT_THAT(LossOf({{"data/snapshot.5", SnapshotWith(7, 0, 5)}}, {"data", "data"}),
               AllOf(HasSubstr("no transaction log"), HasSubstr("ACLs are missing")));
 }
@@ -541,7 +564,7 @@ TEST(WrittenFiles, ALiveLogEndsAtARecordThatLooksDamagedOnlyOnce) {
     file_system.open = [&](const std::string& path) {
       return FileInput::Of(++reads <= bad_reads ? racing : files.at(path));
     };
-    EXPECT_EQ(RecoverDirectory(file_system, {.data_dir = "data", .is_live = true}).ok(), bad_reads == 1);
+    EXPECT_EQ(RecoverDirectory(file_system, {.data_dir = "data", .is_live = true})->lacks_writes, bad_reads == 2);
   }
 }
 

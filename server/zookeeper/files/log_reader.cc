@@ -73,18 +73,19 @@ absl::StatusOr<LogEnd> ReadRecords(Stream& stream, uint64_t& offset,
     const std::string_view frame_bytes = stream.Take(kFrameBytes);
     const bool is_blank = IsZero(frame_bytes);
     const Frame frame = ParseFrame(frame_bytes);
-    if (!frame.is_plausible()) return absl::DataLossError("the header of a record is damaged");
+    if (frame.length > kRecordBytesMax) return absl::DataLossError("the header of a record is damaged");
 
     const std::string_view body = stream.Take(frame.length + 1);
-    const bool has_last_byte = body.size() > frame.length && body.back() != '\0';
-    if (!has_last_byte) {
-      if (ContainsRecord(body, frame.checksum) || !EndsWithZeros(stream)) {
-        return absl::DataLossError("a record is damaged, and it is not the incomplete end of the file");
+    const char last_byte = body.size() > frame.length ? body.back() : '\0';
+    if (frame.length == 0 || last_byte != kEndOfRecord) {
+      if (last_byte != '\0' || !frame.is_plausible() || ContainsRecord(body, frame.checksum) ||
+          !EndsWithZeros(stream)) {
+        return LogEnd{.damage = absl::DataLossError("a record is damaged, so the rest of this file cannot be read")};
       }
       return is_blank ? LogEnd{} : LogEnd{offset};
     }
     const std::string_view bytes = body.substr(0, frame.length);
-    if (body.back() != kEndOfRecord || ExtendAdler32(1, bytes) != frame.checksum) {
+    if (ExtendAdler32(1, bytes) != frame.checksum) {
       return absl::DataLossError("a record does not match its checksum");
     }
     const auto transaction = DecodeTransaction(bytes);
@@ -102,8 +103,12 @@ absl::StatusOr<LogEnd> ReadLog(const std::string& path, FileInput input,
   auto end = ReadRecords(stream, offset, visit);
   // Check for a read error first, because ReadRecords cannot distinguish one from the end of the file.
   if (!stream.status().ok()) return stream.status();
-  if (end.ok()) return end;
-  return absl::Status(end.status().code(), absl::StrCat(path, ", offset ", offset, ": ", end.status().message()));
+  const auto locate = [&](const absl::Status& status) {
+    return absl::Status(status.code(), absl::StrCat(path, ", offset ", offset, ": ", status.message()));
+  };
+  if (!end.ok()) return locate(end.status());
+  if (!end->damage.ok()) end->damage = locate(end->damage);
+  return end;
 }
 
 }  // namespace lockstep::zookeeper::files

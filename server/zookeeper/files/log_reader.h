@@ -3,8 +3,8 @@
 //     "ZKLG" version dbid | (Adler-32 as a long, length, transaction, 'B') ... | preallocated zeros
 //
 // A server that is killed may leave its last record incomplete. Such a torn record was never acknowledged.
-// ZooKeeper treats any record with invalid framing as the end of the log. This reader does so only if no data
-// follows the record, and otherwise reports damage.
+// ZooKeeper treats any record with invalid framing as the end of its file. So does this reader, but it reports damage
+// if data follows the record.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_LOG_READER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_LOG_READER_H_
 
@@ -22,6 +22,7 @@ namespace lockstep::zookeeper::files {
 
 struct LogEnd {
   std::optional<uint64_t> torn_record_offset;
+  absl::Status damage;  // This is DataLoss, with the offset, if the framing of a complete record is damaged.
 };
 
 // Passes each transaction to `visit`, and stops at its first error. `path` is used in error messages.

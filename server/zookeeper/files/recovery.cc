@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -109,7 +111,9 @@ absl::StatusOr<int64_t> ReadCurrentEpoch(const FileSystem& file_system, const Li
   return absl::DataLossError(absl::StrCat(path, ": this file does not hold an epoch", kUseAnotherServer));
 }
 
-// Recovery reads the snapshot and replays the log, and checks that no transaction is missing.
+absl::Status DamageOf(const absl::StatusOr<LogEnd>& end) { return end.ok() ? end->damage : end.status(); }
+
+// Recovery reads the snapshot and replays the log as ZooKeeper does, and reports the transactions that are missing.
 class Recovery {
  public:
   Recovery(const FileSystem& file_system, const RecoveryOptions& options)
@@ -143,29 +147,27 @@ class Recovery {
   absl::Status ReplayLogs(const Listing& log) {
     if (log.logs.empty()) {
       if (result_.snapshot_path.empty()) return Explain("there is neither a valid snapshot nor a transaction log");
-      WarnOfLostWrites(absl::StrCat(log.directory, " has no transaction log"));
+      WarnOfShortLog(absl::StrCat(log.directory, " has no transaction log"));
     }
     size_t first = 0;
     while (first + 1 < log.logs.size() && log.logs[first + 1].zxid - 1 <= snapshot_zxid_) ++first;
     for (const NumberedFile& file : std::span(log.logs).subspan(first)) {
       const std::string path = log.PathOf(file.name);
       // Even an empty log file proves that all transactions before the zxid in its name existed.
-      if (absl::Status status = CheckNoGapBefore(file.zxid); !status.ok()) {
-        if (status = RefuseOrWarn(absl::StrCat(path, ": ", status.message())); !status.ok()) return status;
-      }
+      NoteGapBefore(file.zxid, path);
       auto input = file_system_.open(path);
       if (!input.ok()) return input.status();
-      bool is_first = true;
-      absl::Status replayed;
       const auto end = ReadLog(path, *std::move(input), [&](const Transaction& transaction) {
-        return replayed = Replay(transaction, path, std::exchange(is_first, false));
+        Replay(transaction, path);
+        return absl::OkStatus();
       });
+      if (options_.is_live && absl::IsDataLoss(DamageOf(end)) && !FailsAgain(path, DamageOf(end))) break;
       if (absl::IsDataLoss(end.status())) {
-        if (options_.is_live && replayed.ok() && !FailsAgain(path, end.status())) break;
         if (absl::Status status = RefuseOrWarn(std::string(end.status().message())); !status.ok()) return status;
         continue;
       }
       if (!end.ok()) return end.status();
+      if (!end->damage.ok()) WarnOfLostWrites(std::string(end->damage.message()));
       if (end->torn_record_offset.has_value()) {
         Warn(absl::StrCat(path, ", offset ", *end->torn_record_offset,
                           ": the last record is incomplete, and is ignored. This is normal if ZooKeeper ",
@@ -176,6 +178,9 @@ class Recovery {
   }
 
   absl::StatusOr<Recovered> Finish() && {
+    if (missing_start_.has_value()) {
+      if (absl::Status status = RefuseOrWarn(*missing_start_); !status.ok()) return status;
+    }
     const Zxid last = result_.last_zxid;
     for (const DamagedSnapshot& snapshot : damaged_) {
       // A damaged snapshot can be ignored if the replayed log includes its zxid. A zxid with a counter of 0 marks the
@@ -183,21 +188,21 @@ class Recovery {
       const bool is_covered = snapshot.zxid == snapshot_zxid_ ||
                               (CounterOf(snapshot.zxid) == 0 ? last > snapshot.zxid : WasReplayed(snapshot.zxid));
       if (!is_covered) {
-        WarnOfLostWrites(absl::StrCat(snapshot.error, ". The log lacks transaction ", Hex(snapshot.zxid)));
+        WarnOfShortLog(absl::StrCat(snapshot.error, ". The log lacks transaction ", Hex(snapshot.zxid)));
         continue;
       }
       Warn(absl::StrCat(snapshot.error, ". This snapshot is ignored, because the log has its transactions"));
     }
     if (unexplained_gap_.has_value()) {
-      if (absl::Status status = RefuseOrWarn(*unexplained_gap_); !status.ok()) return status;
-    } else if (gaps_in_files_ > 0) {
-      Warn(absl::StrCat("the log skips zxids in ", gaps_in_files_,
+      WarnOfLostWrites(*unexplained_gap_);
+    } else if (!gap_starts_.empty()) {
+      Warn(absl::StrCat("the log skips zxids in ", gap_starts_.size(),
                         " places. ZooKeeper's digests show that no node is affected"));
     }
     if (newest_snapshot_zxid_ > last) {
       result_.current_epoch = EpochOf(newest_snapshot_zxid_) + 1;
-      WarnOfLostWrites(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
-                                    ", but the log ends at ", Hex(last)));
+      WarnOfShortLog(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
+                                  ", but the log ends at ", Hex(last)));
     }
     if (result_.snapshot_path.empty()) {
       Warn("there is no valid snapshot, so the whole log was replayed");
@@ -223,12 +228,17 @@ class Recovery {
 
   // A server applies a transaction once a majority has logged it, so its snapshots can be ahead of its own log.
   // ZooKeeper starts from such files, and gets the rest from its leader.
+  void WarnOfShortLog(const std::string& finding) {
+    if (!options_.is_live) return WarnOfLostWrites(finding);
+    result_.lacks_writes = true;
+    Warn(finding + ". This is normal while ZooKeeper is writing");
+  }
+
   void WarnOfLostWrites(const std::string& finding) {
     result_.lacks_writes = true;
-    if (options_.is_live) return Warn(finding + ". This is normal while ZooKeeper is writing");
     Warn(absl::StrCat(finding,
                       ". The import has what ZooKeeper would recover, which may lack committed writes or parts of them",
-                      kUseAnotherServer, " if one has a higher last-zxid"));
+                      kUseAnotherServer, " if one gives no such warning"));
   }
 
   absl::Status RefuseOrWarn(const std::string& finding) {
@@ -242,7 +252,7 @@ class Recovery {
   bool FailsAgain(const std::string& path, const absl::Status& error) const {
     auto input = file_system_.open(path);
     return !input.ok() ||
-           ReadLog(path, *std::move(input), [](const Transaction&) { return absl::OkStatus(); }).status() == error;
+           DamageOf(ReadLog(path, *std::move(input), [](const Transaction&) { return absl::OkStatus(); })) == error;
   }
 
   absl::Status Explain(const std::string& error) const {
@@ -252,51 +262,49 @@ class Recovery {
   }
 
   bool WasReplayed(Zxid zxid) const {
-    const auto last = last_of_epoch_.find(EpochOf(zxid));
-    return zxid > snapshot_zxid_ && last != last_of_epoch_.end() && zxid <= last->second;
+    const auto next = replayed_.upper_bound(zxid);
+    return next != replayed_.begin() && zxid <= std::prev(next)->second;
   }
 
-  absl::Status CheckNoGapBefore(Zxid zxid) const {
+  // A gap may be harmless, because ZooKeeper skips a zxid if a multi has a null path. It counts as a loss unless a
+  // later digest matches.
+  void NoteGapBefore(Zxid zxid, const std::string& path) {
     const Zxid last = result_.last_zxid;
-    if (zxid - 1 <= last) return absl::OkStatus();
+    if (zxid - 1 <= last) return;
     if (last == 0 && result_.snapshot_path.empty()) {
-      if (CounterOf(zxid) == 1 && EpochOf(zxid) == 1) return absl::OkStatus();
-      return absl::DataLossError(absl::StrCat("the log starts at zxid ", Hex(zxid),
-                                              ", and ZooKeeper's dataDir has no valid snapshot of the earlier state"));
+      if (CounterOf(zxid) == 1 && EpochOf(zxid) == 1) return;
+      missing_start_ = absl::StrCat(path, ": the log starts at zxid ", Hex(zxid),
+                                    ", and ZooKeeper's dataDir has no valid snapshot of the earlier state");
+      return;
     }
-    if (CounterOf(zxid) == 1 && EpochOf(zxid) > EpochOf(last)) return absl::OkStatus();
-    return absl::DataLossError(
-        absl::StrCat("the transactions between zxids ", Hex(last), " and ", Hex(zxid), " are missing"));
+    if (CounterOf(zxid) == 1 && EpochOf(zxid) > EpochOf(last)) return;
+    gap_starts_.insert(last);
+    if (unexplained_gap_.has_value()) return;
+    unexplained_gap_ =
+        absl::StrCat(path, ": the transactions between zxids ", Hex(last), " and ", Hex(zxid), " are missing");
   }
 
-  absl::Status Replay(const Transaction& transaction, const std::string& path, bool is_first_in_file) {
+  void Replay(const Transaction& transaction, const std::string& path) {
     const Zxid zxid = transaction.zxid;
     const Zxid previous = result_.last_zxid;
     last_logged_zxid_ = std::max(last_logged_zxid_, zxid);
-    if (zxid <= snapshot_zxid_) return absl::OkStatus();
-    if (zxid <= previous) {
-      // Some versions of ZooKeeper log the same transactions twice when a follower synchronizes with a new leader.
+    if (zxid <= snapshot_zxid_) return;
+    // Some versions of ZooKeeper log the same transactions twice when a follower synchronizes with a new leader.
+    if (WasReplayed(zxid) && !is_out_of_order_) {
       ++repeated_;
-      if (WasReplayed(zxid)) return absl::OkStatus();
-      if (options_.skip_digest_check) {
-        result_.tree.Apply(transaction);
-        return absl::OkStatus();
-      }
-      return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
-    }
-    if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) {
-      // A gap within a log file may be harmless, because ZooKeeper skips a zxid if a multi has a null path. Such a gap
-      // is recorded here, and accepted if a later digest matches.
-      if (is_first_in_file && !options_.skip_digest_check) return status;
-      ++gaps_in_files_;
-      if (!unexplained_gap_.has_value()) unexplained_gap_ = absl::StrCat(path, ": ", status.message());
+      return;
     }
     result_.tree.Apply(transaction);
-    result_.last_zxid = last_of_epoch_[EpochOf(zxid)] = zxid;
     ++result_.replayed_transactions;
+    if (zxid <= previous) {
+      if (std::exchange(is_out_of_order_, true)) return;
+      return WarnOfLostWrites(
+          absl::StrCat(path, ": transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
+    }
+    NoteGapBefore(zxid, path);
+    result_.last_zxid = replayed_[WasReplayed(zxid - 1) ? replayed_.rbegin()->first : zxid] = zxid;
     if (zxid - 1 != previous && EpochOf(zxid) != EpochOf(previous)) epoch_start_ = zxid;
     CheckDigest(transaction, path);
-    return absl::OkStatus();
   }
 
   // Compares the transaction's digest with the tree's. A digest that stops matching at the start of an epoch suggests a
@@ -328,9 +336,11 @@ class Recovery {
   Zxid snapshot_zxid_ = 0;
   Zxid newest_snapshot_zxid_ = 0;
   Zxid last_logged_zxid_ = 0;
-  std::map<int64_t, Zxid> last_of_epoch_;
+  std::map<Zxid, Zxid> replayed_;  // Maps the first zxid of each consecutive run to its last.
   uint64_t repeated_ = 0;
-  uint64_t gaps_in_files_ = 0;
+  bool is_out_of_order_ = false;
+  std::optional<std::string> missing_start_;
+  std::set<Zxid> gap_starts_;
   std::optional<std::string> unexplained_gap_;  // Describes the first gap in the zxids after the last matching digest.
   bool matches_digest_ = false;
   // Holds a new epoch's first zxid until the next digest is checked. The zxids cannot reveal that the end of the

@@ -25,8 +25,8 @@ struct RecoveryOptions {
   // The two paths are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
-  // If true, a gap in the log is a warning instead of an error, whether the zxids or the logged digests reveal it. So
-  // is a damaged record, at which its file then ends.
+  // If true, the recovery also accepts what ZooKeeper refuses: a record that fails its checksum or cannot be decoded,
+  // at which its file then ends, and a log that lacks its beginning and has no snapshot.
   bool skip_digest_check = false;
   // If true, ZooKeeper may be appending to the log. The recovery then ends at the record that is being written.
   bool is_live = false;
@@ -41,7 +41,7 @@ struct Recovered {
   std::string snapshot_path;  // The path is empty if no snapshot was used.
   uint64_t replayed_transactions = 0;
   std::vector<std::string> warnings;
-  // If true, the server had applied transactions that its log lacks.
+  // If true, the server may have applied transactions that its log lacks.
   bool lacks_writes = false;
 };
 
@@ -49,8 +49,8 @@ struct Recovered {
 bool IsDataDirectory(const FileSystem& file_system, const std::string& directory);
 
 // Recovers a server's state from its newest valid snapshot and its transaction log.
-// Errors: DataLoss if a file is damaged or transactions are missing; FailedPrecondition if the two directories do not
-// belong to the same server; those of `file_system`.
+// Errors: DataLoss for damage from which ZooKeeper does not start either; FailedPrecondition if the two directories do
+// not belong to the same server; those of `file_system`.
 absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const RecoveryOptions& options);
 
 // Reads a snapshot without the log. The file may have any name. Errors: those of ReadSnapshot.

@@ -215,6 +215,8 @@ class Leader {
   struct Step {
     int32_t type = kError;
     std::string body = std::string(4, '\xff');
+    // A server that logs a failed multi after applying it writes this body, in which all steps are labelled as errors.
+    std::string late_body;
   };
 
   ServedNode Serve(const std::string& path, const LiveNode& node) const {
@@ -244,14 +246,21 @@ class Leader {
   void Commit() {
     ++zxid_;
     time_ += 1 + static_cast<int64_t>(below_(1000));
+    // ZooKeeper skips a zxid for a multi with a null path. Only a digest can show that such a gap is harmless.
+    if (state_.has_digests && state_.zxid != 0 && time_ % 16 == 0) ++zxid_;
     const uint64_t kind = state_.sessions.empty() ? 0 : below_(14);
     // A server with an id above 127 issues negative session ids.
     session_ = kind == 0 ? (below_(2) == 0 ? 1 : -100) * (int64_t{1} << 56) + zxid_
                          : std::next(state_.sessions.begin(), static_cast<int>(below_(state_.sessions.size())))->first;
     const Step step = kind == 0 ? CreateSession() : kind == 1 ? CloseSession() : kind <= 3 ? Multi() : Write(false);
-    std::string transaction = TransactionHeader(session_, zxid_, step.type, time_) + step.body;
-    if (state_.has_digests) JuteWriter(transaction).Int(2).Long(state_.Digest());
-    for (Disk& disk : disks_) disk.Log(zxid_, LogRecord(transaction));
+    bool is_late = time_ % 2 == 0;
+    for (Disk& disk : disks_) {
+      is_late = !is_late;
+      std::string transaction = TransactionHeader(session_, zxid_, step.type, time_);
+      transaction += is_late && !step.late_body.empty() ? step.late_body : step.body;
+      if (state_.has_digests) JuteWriter(transaction).Int(2).Long(state_.Digest());
+      disk.Log(zxid_, LogRecord(transaction));
+    }
     state_.zxid = zxid_;
     ContinueSnapshots();
   }
@@ -292,11 +301,14 @@ class Leader {
       state_.nodes = before;
       steps.emplace_back();
     }
-    Step multi{kMulti, ""};
-    JuteWriter out(multi.body);
-    out.Int(static_cast<int32_t>(steps.size()));
-    for (const Step& step : steps) out.Int(step.type).String(step.body);
-    return multi;
+    const auto encode = [&steps](bool relabels) {
+      std::string body;
+      JuteWriter out(body);
+      out.Int(static_cast<int32_t>(steps.size()));
+      for (const Step& step : steps) out.Int(relabels ? kError : step.type).String(step.body);
+      return body;
+    };
+    return {kMulti, encode(false), encode(fails)};
   }
 
   // Generates a random write. It uses few znode names, so that znodes are often deleted and re-created during a
@@ -374,5 +386,28 @@ class Leader {
 }  // namespace
 
 Ensemble DrawEnsemble(size_t servers, const DrawBelow& below) { return Leader(servers, below).Run(); }
+
+void AppendIncompleteLog(Ensemble& ensemble, const DrawBelow& below) {
+  constexpr SessionId kSession = 7;
+  const Zxid first = ensemble.zxid + 1;
+  ensemble.zxid += 2;
+  const auto failure = [](Zxid zxid) { return LogRecord(TransactionHeader(kSession, zxid, kError) + "code"); };
+  const auto opening = [&ensemble](Zxid zxid) {
+    std::string transaction = TransactionHeader(kSession, zxid, kCreateSession);
+    JuteWriter(transaction).Int(ensemble.session_timeouts[SessionId{kSession}] = 2000);
+    return LogRecord(transaction);
+  };
+  // The loss is a gap before the file, a gap within it, a transaction out of order, or a record that has become zeros.
+  const std::pair<Zxid, std::string> logs[] = {{first + 1, opening(first + 1)},
+                                               {first, failure(first) + opening(first + 2)},
+                                               {first + 1, failure(first + 1) + opening(first)},
+                                               {first, opening(first) + std::string(49, '\0') + failure(first + 2)}};
+  for (ServerFiles& server : ensemble.servers) {
+    const auto& [zxid, records] = logs[below(std::size(logs))];
+    server.last_log = absl::StrCat(server.last_log.substr(0, server.last_log.rfind('.') + 1), absl::Hex(zxid));
+    server.contents[server.last_log] = FileHeader("ZKLG") + records;
+    server.lacks_writes = true;
+  }
+}
 
 }  // namespace lockstep::zookeeper::files

@@ -2,7 +2,8 @@
 // killed.
 //
 // All servers have logged the same transactions. They differ in when they took snapshots, in how many changes
-// happened during each snapshot, in compression, in what they purged, and in what they were writing when killed.
+// happened during each snapshot, in the form of failed multis, in compression, in what they purged, and in what they
+// were writing when killed.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
 
@@ -34,7 +35,8 @@ struct ServedNode {
 struct ServerFiles {
   FileContents contents;
   RecoveryOptions options;
-  std::string last_log;  // Names the newest log file that has at least one complete record.
+  std::string last_log;       // Names the newest log file that has at least one complete record.
+  bool lacks_writes = false;  // If true, an import must report that it is incomplete.
 };
 
 struct Ensemble {
@@ -46,6 +48,9 @@ struct Ensemble {
 };
 
 Ensemble DrawEnsemble(size_t servers, const DrawBelow& below);
+
+// Adds a log file to every server, which opens one more session and lacks other transactions. ZooKeeper starts from it.
+void AppendIncompleteLog(Ensemble& ensemble, const DrawBelow& below);
 
 }  // namespace lockstep::zookeeper::files
 

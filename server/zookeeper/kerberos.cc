@@ -1,15 +1,11 @@
-#include "server/lockstepd/kerberos.h"
+#include "server/zookeeper/kerberos.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/lockstepd/gssapi.h"
 
-namespace lockstep::runtime {
+namespace lockstep::zookeeper {
 namespace {
-
-using zookeeper::SaslStep;
 
 // Acceptor holds the server's credentials, which all exchanges share.
 struct Acceptor {
@@ -54,7 +50,7 @@ struct Acceptor {
   Gssapi::Handle credentials = nullptr;
 };
 
-class KerberosExchange final : public zookeeper::SaslExchange {
+class KerberosExchange final : public SaslExchange {
  public:
   explicit KerberosExchange(std::shared_ptr<const Acceptor> acceptor)
       : acceptor_(std::move(acceptor)), gss_(acceptor_->gss) {}
@@ -107,19 +103,12 @@ class KerberosExchange final : public zookeeper::SaslExchange {
     uint32_t flags = 0;
     major = gss_.inquire_context(&minor_, context_, &client, &service, nullptr, nullptr, &flags, nullptr, nullptr);
     if (major != Gssapi::kComplete) return acceptor_->ErrorOf("name the client", major, minor_);
-    std::string user = Shorten(acceptor_->TakeName(client), acceptor_->TakeName(service));
-    if (user.empty() || (flags & Gssapi::kAnonymousFlag) != 0)
+    const std::string own = acceptor_->TakeName(service);
+    auto user = acceptor_->options.identity_of(acceptor_->TakeName(client), own.substr(own.rfind('@') + 1));
+    if ((flags & Gssapi::kAnonymousFlag) != 0)
       return absl::UnauthenticatedError("the client's Kerberos ticket is anonymous");
-    return SaslStep{.user = std::move(user)};
-  }
-
-  // A principal of another realm keeps its whole name, so that it cannot pass for a local one.
-  std::string Shorten(const std::string& client, const std::string& service) const {
-    const size_t at = client.find('@');
-    if (at == std::string::npos || !service.ends_with(client.substr(at))) return client;
-    const KerberosOptions& options = acceptor_->options;
-    return client.substr(0, options.removes_host ? std::min(at, client.find('/')) : at) +
-           (options.removes_realm ? "" : client.substr(at));
+    if (!user.ok()) return user.status();
+    return SaslStep{.user = *std::move(user)};
   }
 
   const std::shared_ptr<const Acceptor> acceptor_;
@@ -132,28 +121,27 @@ class KerberosExchange final : public zookeeper::SaslExchange {
 
 }  // namespace
 
-absl::StatusOr<std::function<std::shared_ptr<zookeeper::SaslExchange>()>> OpenKerberos(const KerberosOptions& options) {
-  const absl::StatusOr<Gssapi> gss = LoadGssapi();
-  if (!gss.ok()) return gss.status();
-  const auto acceptor = std::make_shared<Acceptor>(*gss, options);
+absl::StatusOr<std::function<std::shared_ptr<SaslExchange>()>> OpenKerberos(const Gssapi& gss,
+                                                                            const KerberosOptions& options) {
+  const auto acceptor = std::make_shared<Acceptor>(gss, options);
   Gssapi::Code minor = 0;
   Gssapi::Handle name = nullptr;
   if (!options.principal.empty() && options.principal != "*") {
     const Gssapi::Buffer text{options.principal.size(), options.principal.data()};
-    const Gssapi::Code major = gss->import_name(&minor, &text, nullptr, &name);
+    const Gssapi::Code major = gss.import_name(&minor, &text, nullptr, &name);
     if (major != Gssapi::kComplete) return acceptor->ErrorOf("parse the principal", major, minor);
   }
   const Gssapi::StoreEntry keytab{"keytab", options.keytab.c_str()};
   const Gssapi::Store store{1, &keytab};
   const Gssapi::Code major =
-      gss->acquire_cred_from(&minor, name, 0, nullptr, Gssapi::kAcceptOnly, options.keytab.empty() ? nullptr : &store,
-                             &acceptor->credentials, nullptr, nullptr);
+      gss.acquire_cred_from(&minor, name, 0, nullptr, Gssapi::kAcceptOnly, options.keytab.empty() ? nullptr : &store,
+                            &acceptor->credentials, nullptr, nullptr);
   const absl::Status status = major == Gssapi::kComplete
                                   ? absl::OkStatus()
                                   : acceptor->ErrorOf("use the options keyTab and principal", major, minor);
-  gss->release_name(&minor, &name);
+  gss.release_name(&minor, &name);
   if (!status.ok()) return status;
   return [acceptor] { return std::make_shared<KerberosExchange>(acceptor); };
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep::zookeeper

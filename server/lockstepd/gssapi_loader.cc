@@ -1,4 +1,4 @@
-#include "server/lockstepd/gssapi.h"
+#include "server/lockstepd/gssapi_loader.h"
 
 #include <dlfcn.h>
 #include <sys/auxv.h>
@@ -7,7 +7,7 @@
 
 namespace lockstep::runtime {
 
-absl::StatusOr<Gssapi> LoadGssapi() {
+absl::StatusOr<zookeeper::Gssapi> LoadGssapi() {
   // AT_BASE is the address of the dynamic loader.
   if (getauxval(AT_BASE) == 0) {
     return absl::FailedPreconditionError("the static lockstepd has no Kerberos; use a dynamically linked one");
@@ -17,7 +17,7 @@ absl::StatusOr<Gssapi> LoadGssapi() {
     function = reinterpret_cast<Function*>(dlsym(library, name));
     return function != nullptr;
   };
-  Gssapi gss{};
+  zookeeper::Gssapi gss{};
   if (library != nullptr && load(gss.import_name, "gss_import_name") && load(gss.display_name, "gss_display_name") &&
       load(gss.acquire_cred_from, "gss_acquire_cred_from") && load(gss.accept_sec_context, "gss_accept_sec_context") &&
       load(gss.inquire_context, "gss_inquire_context") && load(gss.wrap, "gss_wrap") &&

@@ -1,14 +1,12 @@
-// Loads MIT Kerberos's GSSAPI library on first use, so that only a member that accepts Kerberos logins needs it. The
-// declarations follow the C bindings of RFC 2744.
-#ifndef LOCKSTEP_SERVER_LOCKSTEPD_GSSAPI_H_
-#define LOCKSTEP_SERVER_LOCKSTEPD_GSSAPI_H_
+// Gssapi is the seam to a GSSAPI library, which is MIT's or the simulator's. The declarations follow the C bindings of
+// RFC 2744.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_GSSAPI_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_GSSAPI_H_
 
 #include <cstddef>
 #include <cstdint>
 
-#include "absl/status/statusor.h"
-
-namespace lockstep::runtime {
+namespace lockstep::zookeeper {
 
 struct Gssapi {
   using Code = uint32_t;
@@ -53,9 +51,6 @@ struct Gssapi {
   Code (*delete_sec_context)(Code*, Handle* context, Buffer* output);
 };
 
-// The library stays loaded. Errors: FailedPrecondition if it is missing, or if this program is linked statically.
-absl::StatusOr<Gssapi> LoadGssapi();
+}  // namespace lockstep::zookeeper
 
-}  // namespace lockstep::runtime
-
-#endif  // LOCKSTEP_SERVER_LOCKSTEPD_GSSAPI_H_
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_GSSAPI_H_

@@ -1,0 +1,19 @@
+// This file reads how many file descriptors this process uses.
+#ifndef LOCKSTEP_SERVER_TELEMETRY_PROCESS_METRICS_H_
+#define LOCKSTEP_SERVER_TELEMETRY_PROCESS_METRICS_H_
+
+#include <cstdint>
+#include <optional>
+
+namespace lockstep::runtime {
+
+struct FileUsage {
+  std::optional<int64_t> open;
+  std::optional<int64_t> limit;
+};
+
+FileUsage ReadFileUsage();
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_TELEMETRY_PROCESS_METRICS_H_
