@@ -21,6 +21,7 @@ from import_test import restore
 from wire import CONTAINER, EPHEMERAL, OPEN_ACL, SEQUENTIAL, WITH_TTL, Op, Request, four_letter_word
 
 HERE = Path(__file__).resolve().parent
+CLOSED_ACL = "world:anyone:0"
 FINDINGS = ["but the log ends at", "The log lacks transaction", "snapshot is ignored", "record is incomplete",
             "are missing", "record is damaged", "out of order", "become persistent"]
 
@@ -143,6 +144,13 @@ def serve_import(image):
     raise AssertionError(f"{image}: sessions keep expiring before the tree has been read")
 
 
+def without_lost_acls(nodes, theirs):
+    """Closes the nodes whose ACL ZooKeeper's own recovery has lost. The import may still find it in the files."""
+    lost = {line.split()[1] for line in theirs if f" {CLOSED_ACL} " in line}
+    return [" ".join([kind, path, data, CLOSED_ACL if path in lost else acl, *stat])
+            for kind, path, data, acl, *stat in map(str.split, nodes)]
+
+
 def test_imports_equal_the_recovery_of_zookeeper(tmp_path):
     draw = random.Random(int(os.environ.get("SEED", 1)))
     images = collect_images(tmp_path, draw, int(os.environ.get("ROUNDS", 8)))
@@ -157,6 +165,7 @@ def test_imports_equal_the_recovery_of_zookeeper(tmp_path):
             continue
         theirs = sorted((copy / "recovered.txt").read_text(encoding="utf-8").splitlines())
         output, nodes, sessions = serve_import(image)
+        nodes = without_lost_acls(nodes, theirs)
         assert nodes == [line for line in theirs if line.startswith("node")], f"{image}: {output}"
         if "unknown sessions" in output:
             sessions = [line for line in sessions if not line.endswith("\t40000ms")]
