@@ -167,6 +167,7 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.keeps_on_disk = options.storage_engine == StorageEngine::kDisk;
   settings.cache_bytes = options.cache_bytes;
   settings.quota_bytes = options.quota_bytes;
+  settings.manages_quota = true;
   settings.compaction_revisions = options.history_revisions;
   settings.compaction_check_micros = kCompactionCheckMicros;
   settings.compaction_revisions_near_quota = kRevisionsNearQuota;

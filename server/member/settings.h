@@ -124,10 +124,11 @@ struct Settings {
 
   ZooKeeperSettings zookeeper;
 
-  // No flag sets these three, which serve members that are embedded in a program.
+  // No flag sets these four, which serve members that are embedded in a program.
   bool has_peer_port = true;                            // If false, the member must be the only one of its cluster.
   int64_t compaction_check_micros = 300'000'000;        // How often `compaction_revisions` is enforced.
   int64_t compaction_revisions_near_quota = INT64_MAX;  // It lowers that limit while half of the quota is in use.
+  bool manages_quota = false;                           // See server/etcd/service/quota_keeper.h.
 
   // No flag sets these three. The simulator uses them to stand in for an older release, and to make small data take the
   // code paths for large data (ServiceOptions::threshold_divisor).

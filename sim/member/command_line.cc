@@ -58,6 +58,7 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.state_check_interval_micros = 1'500'000;
   settings.compaction_micros = context.tuning.compacts_by_time ? 1'000'000 : 0;
   settings.compaction_revisions = context.tuning.compacts_by_time ? 0 : 20;
+  settings.manages_quota = context.tuning.has_typed_clients;
   settings.keepalive_interval_micros = 1'000'000;
   settings.keepalive_timeout_micros = 2'000'000;
   if (context.tuning.jwt_method != nullptr) {

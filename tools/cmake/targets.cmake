@@ -343,7 +343,8 @@ lockstep_library(lockstep.server.etcd.service.service
   SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc corruption_check.cc errors.cc
     garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc
     long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc range_stream.cc request_checks.cc
-    response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc znode_quota.cc
+    response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc quota_keeper.cc
+    znode_quota.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
@@ -758,9 +759,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/overload_guard.h server/etcd/service/passwords.cc server/etcd/service/passwords.h
-    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/range_index.h
-    server/etcd/service/range_stream.cc server/etcd/service/range_stream.h server/etcd/service/request_checks.cc
-    server/etcd/service/request_checks.h server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
+    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/quota_keeper.cc
+    server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
+    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
+    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
     server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
     server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h server/etcd/service/submitter.cc
     server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h

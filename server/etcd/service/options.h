@@ -37,6 +37,8 @@ struct ServiceOptions {
   uint64_t request_bytes_max = 3 << 19;       // 1.5 MiB, as etcd.
   uint64_t watch_overhead_bytes = 512 << 10;  // By so much more a fragment of a watch's response may have.
   int64_t quota_bytes = int64_t{2} << 30;     // Of keys and values; 0 and below: none.
+  bool disarms_quota_alarm = false;           // If true, the QuotaKeeper runs (quota_keeper.h).
+  bool compacts_for_quota = false;            // If true, the QuotaKeeper may also compact.
   // The largest response to a KV request, and the unit of the budget for all of them (response_budget.h).
   uint64_t response_bytes_max = 1 << 30;
 

@@ -16,6 +16,7 @@
 #include "server/etcd/service/lease_service.h"
 #include "server/etcd/service/lock_service.h"
 #include "server/etcd/service/maintenance_service.h"
+#include "server/etcd/service/quota_keeper.h"
 #include "server/etcd/service/watch_hub.h"
 #include "server/etcd/service/watch_service.h"
 #include "server/etcd/service/znode_quota.h"
@@ -37,6 +38,7 @@ struct Services::Parts {
         corruption(context),
         auth(context, versions),
         znode_quota(context),
+        quota_keeper(context),
         tell_members(context.scheduler),
         tell_leader(context.scheduler) {}
 
@@ -57,6 +59,7 @@ struct Services::Parts {
   CorruptionCheck corruption;
   AuthService auth;
   ZnodeQuota znode_quota;
+  QuotaKeeper quota_keeper;
   bool has_reported_users = false;
   bool has_reported_znodes = false;
   kvsm::Machine::Alarms reported_alarms;
@@ -96,6 +99,7 @@ void Services::Parts::OnApplied() {
   if (context.keys().auth().was_used() && !std::exchange(has_reported_users, true)) context.observer.OnHasUsers();
   if (context.keys().znodes() != nullptr && !std::exchange(has_reported_znodes, true)) context.observer.OnHasZnodes();
   znode_quota.OnApplied();
+  quota_keeper.OnApplied();
   ReportAlarms();
   versions.Update();
   hub.OnApplied();
