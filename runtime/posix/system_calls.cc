@@ -11,12 +11,13 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/posix/forks.h"
 
 namespace lockstep::runtime {
 
 SystemCalls& SystemCalls::Kernel() {
-  static SystemCalls kernel;
-  return kernel;
+  static auto* const kernel = new SystemCalls;  // The destructors of global variables may still use it.
+  return *kernel;
 }
 
 int SystemCalls::Open(const char* path, int flags, mode_t mode) { return open(path, flags, mode); }
@@ -30,10 +31,13 @@ DIR* SystemCalls::OpenDir(const char* path) { return opendir(path); }
 dirent* SystemCalls::ReadDir(DIR* folder) { return readdir(folder); }
 int SystemCalls::CloseDir(DIR* folder) { return closedir(folder); }
 
-int SystemCalls::Close(int fd) { return close(fd); }
+int SystemCalls::Close(int fd) {
+  ReleaseHidden(fd);
+  return close(fd);
+}
 int SystemCalls::FStat(int fd, struct stat* info) { return fstat(fd, info); }
 int SystemCalls::FChMod(int fd, mode_t mode) { return fchmod(fd, mode); }
-int SystemCalls::FLock(int fd, int operation) { return flock(fd, operation); }
+int SystemCalls::FLock(int fd, int operation) { return flock(HideFromChildren(fd), operation); }
 ssize_t SystemCalls::Read(int fd, void* out, size_t bytes) { return read(fd, out, bytes); }
 ssize_t SystemCalls::Write(int fd, const void* data, size_t bytes) { return write(fd, data, bytes); }
 ssize_t SystemCalls::PRead(int fd, void* out, size_t bytes, off_t offset) { return pread(fd, out, bytes, offset); }
@@ -77,11 +81,11 @@ int SystemCalls::EventFd(unsigned count, int flags) { return eventfd(count, flag
 int SystemCalls::ClockGetTime(clockid_t clock, timespec* time) { return clock_gettime(clock, time); }
 ssize_t SystemCalls::GetRandom(void* out, size_t bytes, unsigned flags) { return getrandom(out, bytes, flags); }
 
-int SystemCalls::Socket(int family, int type, int protocol) { return socket(family, type, protocol); }
+int SystemCalls::Socket(int family, int type, int protocol) { return HideFromChildren(socket(family, type, protocol)); }
 int SystemCalls::Bind(int fd, const sockaddr* address, socklen_t size) { return bind(fd, address, size); }
 int SystemCalls::Listen(int fd, int backlog) { return listen(fd, backlog); }
 int SystemCalls::Accept4(int fd, sockaddr* address, socklen_t* size, int flags) {
-  return accept4(fd, address, size, flags);
+  return HideFromChildren(accept4(fd, address, size, flags));
 }
 int SystemCalls::Connect(int fd, const sockaddr* address, socklen_t size) { return connect(fd, address, size); }
 ssize_t SystemCalls::Recv(int fd, void* out, size_t bytes, int flags) { return recv(fd, out, bytes, flags); }

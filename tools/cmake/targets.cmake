@@ -147,10 +147,10 @@ lockstep_library(lockstep.runtime.posix.threads
   LINKS -pthread absl::statusor absl::strings)
 lockstep_library(lockstep.runtime.posix.posix
   DIRECTORY runtime/posix
-  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc loop_thread.cc
-    name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc
-    system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc
-    worker.cc
+  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc forks.cc io_uring_queue.cc
+    loop_thread.cc name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc
+    sync_queue.cc system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc
+    unix_socket.cc worker.cc
   PARTS 3
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
     lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
