@@ -49,6 +49,8 @@ std::vector<ListedMember> Founders(const Settings& settings, const MemberRecord&
                        .name = id == record.self ? settings.name : "",
                        .peer_urls = {PeerUrl(settings, address)}});
   }
+  // A sole founder may have moved since a first start that failed, and no other member relies on the recorded address.
+  if (members.size() == 1 && settings.names_peer_urls) members.front().peer_urls = settings.peer_urls;
   return members;
 }
 
@@ -133,8 +135,9 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
 absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings) {
   auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok() || !record->has_value() || !(*record)->is_founder) return record;
-  if (!settings.joins && (*record)->cluster_id == FoundedClusterId(settings)) return record;
-  if (!settings.names_cluster || !CheckInitialCluster(settings).ok()) return record;
+  const absl::Status flags = CheckInitialCluster(settings);
+  if (flags.ok() && !settings.joins && (*record)->cluster_id == FoundedClusterId(settings)) return record;
+  if (!settings.names_cluster || (!flags.ok() && !settings.names_peer_urls)) return record;
   const std::string folder = settings.data_dir + "/member";
   const auto has_files = env.Exists(folder);
   if (!has_files.ok()) return has_files.status();
@@ -145,6 +148,7 @@ absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& en
     // What is wrong with the files, the node says when it opens them.
     if (!founding.ok() || founding->formed || !founding->disks.empty()) return record;
   }
+  if (!flags.ok()) return flags;
   // The member file stays until a new one replaces it, since `member/` may only be missing for the moment.
   if (*has_files) {
     if (absl::Status status = env.RemoveTree(folder); !status.ok()) return status;

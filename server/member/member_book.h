@@ -41,6 +41,8 @@ class MemberBook {
   // Records durably that `member/` holds the files of a Raft node that has begun to take part in the Raft
   // protocol. Fails on a disk error.
   absl::Status KeepHasLog();
+  // Records durably that this member has been removed, so that it does not start again. Fails on a disk error.
+  absl::Status KeepRemoval() { return RecordRemoval(env_, settings_.data_dir, record_); }
 
   // Returns the replicated table of the cluster's members, keyed by member id.
   const std::map<uint64_t, etcdserverpb::Member>& table() const { return machine_.state()->members().all(); }

@@ -11,6 +11,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr const char* kName = "member.json";
+constexpr const char* kRemovalName = "removed";
 // These are the empty files that RecordFlags falls back on, with the flags that they stand for.
 constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{"has-users", &MemberRecord::has_users},
                                                                      {"has-log", &MemberRecord::has_log}};
@@ -24,6 +25,10 @@ std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/",
 Json ToJson(NodeId id) { return Json::array({id.number, id.incarnation}); }
 
 NodeId NodeIdOf(const Json& json) { return {json.at(0).get<uint32_t>(), json.at(1).get<uint32_t>()}; }
+
+std::string RemovalText(const MemberRecord& record) {
+  return Json{{kClusterKey, record.cluster_id}, {"member", ToJson(record.self)}}.dump() + "\n";
+}
 
 }  // namespace
 
@@ -82,6 +87,19 @@ absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, cons
     if (record.*flag) status.Update(env.WriteFile(folder, name, ""));
   }
   return status;
+}
+
+absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
+  return env.WriteFile(folder, kRemovalName, RemovalText(record));
+}
+
+absl::Status CheckNotRemoved(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
+  const auto text = env.ReadFile(absl::StrCat(folder, "/", kRemovalName));
+  if (!text.ok()) return absl::IsNotFound(text.status()) ? absl::OkStatus() : text.status();
+  if (*text != RemovalText(record)) return absl::OkStatus();
+  return absl::CancelledError(absl::StrCat(
+      folder,
+      ": this member has been removed from the cluster. Add it again, and let it join with an empty directory"));
 }
 
 }  // namespace lockstep::runtime

@@ -41,6 +41,11 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
 // reads those too. Errors: those of the disk, if both ways fail.
 absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 
+// Creates the file `removed`, which says that the member of `record` has been removed. Errors: those of the disk.
+absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
+// Errors: Cancelled if RecordRemoval was called for this member of this cluster; those of the disk.
+absl::Status CheckNotRemoved(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_FILE_H_

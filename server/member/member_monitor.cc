@@ -110,8 +110,10 @@ void MemberMonitor::LeaveWhenRemoved() {
   if (!is_committed || state.role == Role::kLeader) {
     return leave_timer_.Set(kLeavePollMicros, [this] { LeaveWhenRemoved(); });
   }
-  leave_timer_.Set(kLeavePollMicros,
-                   [this] { removed_(absl::CancelledError("this member has been removed from the cluster")); });
+  leave_timer_.Set(kLeavePollMicros, [this] {
+    book_.KeepRemoval().IgnoreError();  // Without the record, the next start learns of the removal from the others.
+    removed_(absl::CancelledError("this member has been removed from the cluster"));
+  });
 }
 
 // A removed member gets no notification, because the other members just stop contacting it. So a member that
@@ -142,7 +144,7 @@ void MemberMonitor::AskWhetherMember() {
 void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
   AddNewMemberAddresses(*page);
-  if (!was_listed_ || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
+  if (!ShowsRemoval(*page, MemberOf(book_.record().self))) return;
   is_removal_confirmed_ = true;
   LeaveWhenRemoved();
 }

@@ -49,7 +49,10 @@ absl::Status MemberServer::OpenData() {
   auto data = MemberData::Open(env_, settings_, log_);
   if (!data.ok()) return data.status();
   resources.data = *std::move(data);
-  if (resources.data->has_identity()) return StartDaemon();
+  if (resources.data->has_identity()) {
+    const absl::Status status = CheckNotRemoved(env_, settings_.data_dir, resources.data->record());
+    return status.ok() ? StartDaemon() : status;
+  }
 
   auto introduction = Introduction::Start(
       env_, *resources.peers.network, settings_, [this](const absl::StatusOr<MemberRecord>& record) {
