@@ -4,6 +4,7 @@
 #include "server/embed/dispatcher.h"
 #include "server/embed/handle_states.h"
 #include "server/embed/remote_loop.h"
+#include "server/kv/administration.h"
 #include "server/kv/operations.h"
 
 namespace lockstep::kv {
@@ -121,7 +122,8 @@ Future<Watcher> Client::WatchAsync(KeyRange keys, WatchOptions options, Timeout 
 // ---- Leases.
 
 Future<LeaseInfo> Client::GrantLeaseAsync(std::chrono::seconds ttl, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("GrantLease", ttl.count())}, internal::GrantLease, ttl.count());
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("GrantLease", ttl.count())}, internal::GrantLease,
+                             ttl.count());
 }
 
 Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
@@ -153,25 +155,26 @@ Future<Empty> Client::RevokeLeaseAsync(LeaseId lease, Timeout timeout) {
 // ---- Locks and elections.
 
 Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, LockOptions options, Timeout timeout) {
-  const CallTraits traits{name.size() + value.size(), value.empty() ? Label("Lock", name) : Label("Campaign", name, value)};
+  const CallTraits traits{name.size() + value.size(),
+                          value.empty() ? Label("Lock", name) : Label("Campaign", name, value)};
   const auto state = std::make_shared<internal::LockState>(dispatcher_);
-  internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait};
+  internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait, options.lease};
   // A call that waits for the lock has no timeout by default. Other calls keep the client's default timeout.
   if (options.wait && !timeout.has_value()) timeout = kNoTimeout;
   return dispatcher_->Call<LockHandle>(
       timeout, traits,
       [state, request = std::move(request)](ClientCore& core, int64_t deadline, Done<LockHandle> done) {
-        return core.caller.Spawn<internal::Contender>(request, state->Events(), deadline,
-                                                      [state, done](const Result<internal::Ownership>& ownership) {
-                                                        if (!ownership.ok()) return done(ownership.failure());
-                                                        state->ownership = *ownership;
-                                                        state->activity = ownership->contender;
-                                                        if (auto* const simulator = internal::Simulator::Current()) {
- const std::string& key = ownership->key;
- state->lock_span = simulator->BeginLock(key.substr(0, key.rfind('/')), ownership->token);
- }
- done(LockHandle(state));
-                                                      });
+        return core.caller.Spawn<internal::Contender>(
+            request, state->Events(), deadline, [state, done](const Result<internal::Ownership>& ownership) {
+              if (!ownership.ok()) return done(ownership.failure());
+              state->ownership = *ownership;
+              state->activity = ownership->contender;
+              if (auto* const simulator = internal::Simulator::Current()) {
+                const std::string& key = ownership->key;
+                state->lock_span = simulator->BeginLock(key.substr(0, key.rfind('/')), ownership->token);
+              }
+              done(LockHandle(state));
+            });
       });
 }
 
@@ -204,7 +207,8 @@ Future<Empty> Client::PromoteMemberAsync(uint64_t id, Timeout timeout) {
 }
 
 Future<Empty> Client::UpdateMemberAsync(uint64_t id, std::string peer_url, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("UpdateMember")}, internal::UpdateMember, id, std::move(peer_url));
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("UpdateMember")}, internal::UpdateMember, id,
+                         std::move(peer_url));
 }
 
 Future<Empty> Client::RemoveMemberAsync(uint64_t id, Timeout timeout) {
@@ -213,6 +217,96 @@ Future<Empty> Client::RemoveMemberAsync(uint64_t id, Timeout timeout) {
 
 Future<BackupInfo> Client::BackupAsync(std::string path, Timeout timeout) {
   return internal::StartBackup(dispatcher_, std::move(path), timeout.value_or(kNoTimeout));
+}
+
+Future<MemberStatus> Client::StatusAsync(Timeout timeout) {
+  return Dispatch<MemberStatus>(*dispatcher_, timeout, {0, Label("Status")}, internal::ReadStatus);
+}
+
+Future<Empty> Client::TransferLeadershipAsync(uint64_t id, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("TransferLeadership")}, internal::TransferLeadership, id);
+}
+
+Future<std::vector<Alarm>> Client::AlarmsAsync(Timeout timeout) {
+  return Dispatch<std::vector<Alarm>>(*dispatcher_, timeout, {0, Label("Alarms")}, internal::ListAlarms);
+}
+
+Future<Empty> Client::DisarmAlarmAsync(Alarm alarm, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("DisarmAlarm")}, internal::DisarmAlarm, alarm);
+}
+
+Future<Empty> Client::DefragmentAsync(Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("Defragment")}, internal::Defragment);
+}
+
+// ---- Users and roles.
+
+Future<Empty> Client::SetAuthEnabledAsync(bool enabled, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("SetAuthEnabled")}, internal::SetAuthEnabled, enabled);
+}
+
+Future<std::vector<std::string>> Client::UsersAsync(Timeout timeout) {
+  return Dispatch<std::vector<std::string>>(*dispatcher_, timeout, {0, Label("Users")}, internal::ListUsers);
+}
+
+Future<Empty> Client::AddUserAsync(std::string user, std::string password, Timeout timeout) {
+  const CallTraits traits{user.size() + password.size(), Label("AddUser", user)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::AddUser, std::move(user), std::move(password));
+}
+
+Future<Empty> Client::ChangePasswordAsync(std::string user, std::string password, Timeout timeout) {
+  const CallTraits traits{user.size() + password.size(), Label("ChangePassword", user)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::ChangePassword, std::move(user), std::move(password));
+}
+
+Future<Empty> Client::DeleteUserAsync(std::string user, Timeout timeout) {
+  const CallTraits traits{user.size(), Label("DeleteUser", user)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::DeleteUser, std::move(user));
+}
+
+Future<std::vector<std::string>> Client::RolesOfAsync(std::string user, Timeout timeout) {
+  const CallTraits traits{user.size(), Label("RolesOf", user)};
+  return Dispatch<std::vector<std::string>>(*dispatcher_, timeout, traits, internal::RolesOf, std::move(user));
+}
+
+Future<Empty> Client::GrantRoleAsync(std::string user, std::string role, Timeout timeout) {
+  const CallTraits traits{user.size() + role.size(), Label("GrantRole", user, role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::GrantRole, std::move(user), std::move(role));
+}
+
+Future<Empty> Client::RevokeRoleAsync(std::string user, std::string role, Timeout timeout) {
+  const CallTraits traits{user.size() + role.size(), Label("RevokeRole", user, role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::RevokeRole, std::move(user), std::move(role));
+}
+
+Future<std::vector<std::string>> Client::RolesAsync(Timeout timeout) {
+  return Dispatch<std::vector<std::string>>(*dispatcher_, timeout, {0, Label("Roles")}, internal::ListRoles);
+}
+
+Future<Empty> Client::AddRoleAsync(std::string role, Timeout timeout) {
+  const CallTraits traits{role.size(), Label("AddRole", role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::AddRole, std::move(role));
+}
+
+Future<Empty> Client::DeleteRoleAsync(std::string role, Timeout timeout) {
+  const CallTraits traits{role.size(), Label("DeleteRole", role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::DeleteRole, std::move(role));
+}
+
+Future<std::vector<Permission>> Client::PermissionsOfAsync(std::string role, Timeout timeout) {
+  const CallTraits traits{role.size(), Label("PermissionsOf", role)};
+  return Dispatch<std::vector<Permission>>(*dispatcher_, timeout, traits, internal::PermissionsOf, std::move(role));
+}
+
+Future<Empty> Client::GrantPermissionAsync(std::string role, KeyRange keys, Access access, Timeout timeout) {
+  const CallTraits traits{role.size() + BytesOf(keys), Label("GrantPermission", role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::GrantPermission, std::move(role), std::move(keys),
+                         access);
+}
+
+Future<Empty> Client::RevokePermissionAsync(std::string role, KeyRange keys, Timeout timeout) {
+  const CallTraits traits{role.size() + BytesOf(keys), Label("RevokePermission", role)};
+  return Dispatch<Empty>(*dispatcher_, timeout, traits, internal::RevokePermission, std::move(role), std::move(keys));
 }
 
 }  // namespace lockstep::kv

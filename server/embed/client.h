@@ -58,6 +58,9 @@ struct LockOptions {
   std::chrono::seconds ttl = std::chrono::seconds(10);
   // If false, the call fails with FailedPrecondition instead of waiting for another holder.
   bool wait = true;
+  // If this is set, the lock uses this lease instead of one of its own, and is lost with it. The same client must be
+  // keeping the lease alive, for a LeaseHandle or for another lock; otherwise the call fails with FailedPrecondition.
+  LeaseId lease = 0;
 };
 
 class Client {
@@ -196,6 +199,97 @@ class Client {
     return BackupAsync(std::move(path), timeout).Get();
   }
   Future<BackupInfo> BackupAsync(std::string path, Timeout timeout = {});
+
+  // Returns the view of the member that this client currently uses. It needs no leader.
+  Result<MemberStatus> Status(Timeout timeout = {}) { return StatusAsync(timeout).Get(); }
+  Future<MemberStatus> StatusAsync(Timeout timeout = {});
+
+  // Makes the voter `id` the cluster's leader. Errors: FailedPrecondition if it is no voter, or if the current leader
+  // is neither this client's own member nor one of its endpoints.
+  Result<Empty> TransferLeadership(uint64_t id, Timeout timeout = {}) {
+    return TransferLeadershipAsync(id, timeout).Get();
+  }
+  Future<Empty> TransferLeadershipAsync(uint64_t id, Timeout timeout = {});
+
+  Result<std::vector<Alarm>> Alarms(Timeout timeout = {}) { return AlarmsAsync(timeout).Get(); }
+  Future<std::vector<Alarm>> AlarmsAsync(Timeout timeout = {});
+
+  Result<Empty> DisarmAlarm(Alarm alarm, Timeout timeout = {}) { return DisarmAlarmAsync(alarm, timeout).Get(); }
+  Future<Empty> DisarmAlarmAsync(Alarm alarm, Timeout timeout = {});
+
+  // Makes the member that this client currently uses give unused space back to the file system.
+  Result<Empty> Defragment(Timeout timeout = {}) { return DefragmentAsync(timeout).Get(); }
+  Future<Empty> DefragmentAsync(Timeout timeout = {});
+
+  // ---- Users and roles. While authentication is enabled, changes need the role root. A name that is missing, or
+  // exists already, fails with FailedPrecondition.
+
+  // Turns authentication on or off. To turn it on, the user root must exist and have the role root.
+  Result<Empty> SetAuthEnabled(bool enabled, Timeout timeout = {}) {
+    return SetAuthEnabledAsync(enabled, timeout).Get();
+  }
+  Future<Empty> SetAuthEnabledAsync(bool enabled, Timeout timeout = {});
+
+  Result<std::vector<std::string>> Users(Timeout timeout = {}) { return UsersAsync(timeout).Get(); }
+  Future<std::vector<std::string>> UsersAsync(Timeout timeout = {});
+
+  // With an empty password, the user can log in only with a TLS certificate.
+  Result<Empty> AddUser(std::string user, std::string password, Timeout timeout = {}) {
+    return AddUserAsync(std::move(user), std::move(password), timeout).Get();
+  }
+  Future<Empty> AddUserAsync(std::string user, std::string password, Timeout timeout = {});
+
+  Result<Empty> ChangePassword(std::string user, std::string password, Timeout timeout = {}) {
+    return ChangePasswordAsync(std::move(user), std::move(password), timeout).Get();
+  }
+  Future<Empty> ChangePasswordAsync(std::string user, std::string password, Timeout timeout = {});
+
+  Result<Empty> DeleteUser(std::string user, Timeout timeout = {}) {
+    return DeleteUserAsync(std::move(user), timeout).Get();
+  }
+  Future<Empty> DeleteUserAsync(std::string user, Timeout timeout = {});
+
+  Result<std::vector<std::string>> RolesOf(std::string user, Timeout timeout = {}) {
+    return RolesOfAsync(std::move(user), timeout).Get();
+  }
+  Future<std::vector<std::string>> RolesOfAsync(std::string user, Timeout timeout = {});
+
+  Result<Empty> GrantRole(std::string user, std::string role, Timeout timeout = {}) {
+    return GrantRoleAsync(std::move(user), std::move(role), timeout).Get();
+  }
+  Future<Empty> GrantRoleAsync(std::string user, std::string role, Timeout timeout = {});
+
+  Result<Empty> RevokeRole(std::string user, std::string role, Timeout timeout = {}) {
+    return RevokeRoleAsync(std::move(user), std::move(role), timeout).Get();
+  }
+  Future<Empty> RevokeRoleAsync(std::string user, std::string role, Timeout timeout = {});
+
+  Result<std::vector<std::string>> Roles(Timeout timeout = {}) { return RolesAsync(timeout).Get(); }
+  Future<std::vector<std::string>> RolesAsync(Timeout timeout = {});
+
+  Result<Empty> AddRole(std::string role, Timeout timeout = {}) { return AddRoleAsync(std::move(role), timeout).Get(); }
+  Future<Empty> AddRoleAsync(std::string role, Timeout timeout = {});
+
+  Result<Empty> DeleteRole(std::string role, Timeout timeout = {}) {
+    return DeleteRoleAsync(std::move(role), timeout).Get();
+  }
+  Future<Empty> DeleteRoleAsync(std::string role, Timeout timeout = {});
+
+  Result<std::vector<Permission>> PermissionsOf(std::string role, Timeout timeout = {}) {
+    return PermissionsOfAsync(std::move(role), timeout).Get();
+  }
+  Future<std::vector<Permission>> PermissionsOfAsync(std::string role, Timeout timeout = {});
+
+  Result<Empty> GrantPermission(std::string role, KeyRange keys, Access access, Timeout timeout = {}) {
+    return GrantPermissionAsync(std::move(role), std::move(keys), access, timeout).Get();
+  }
+  Future<Empty> GrantPermissionAsync(std::string role, KeyRange keys, Access access, Timeout timeout = {});
+
+  // `keys` must be exactly the range that was granted.
+  Result<Empty> RevokePermission(std::string role, KeyRange keys, Timeout timeout = {}) {
+    return RevokePermissionAsync(std::move(role), std::move(keys), timeout).Get();
+  }
+  Future<Empty> RevokePermissionAsync(std::string role, KeyRange keys, Timeout timeout = {});
 
  private:
   friend class Server;

@@ -11,8 +11,6 @@
 namespace lockstep::kv::internal {
 namespace {
 
-using runtime::Settings;
-
 // A member without a peer port uses lockstepd's default peer URL, so that an embedded server and lockstepd can open
 // each other's data directories.
 constexpr const char* kUnusedPeerUrl = "http://localhost:2380";
@@ -160,6 +158,7 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   SetAddresses(options, settings);
   settings.token = options.cluster_token;
   settings.joins = options.join_existing;
+  settings.forces_new_cluster = options.force_new_cluster;
   settings.peer_tls = TlsSettingsOf(options.peer_tls);
   settings.client_tls = TlsSettingsOf(options.client_tls);
   settings.election_timeout_micros = options.election_timeout.count() * 1000;

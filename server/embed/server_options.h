@@ -16,6 +16,8 @@
 
 namespace lockstep::kv {
 
+using runtime::Settings;
+
 enum class StorageEngine : uint8_t {
   kMemory,  // The keys are in memory, and the log and the snapshots make them durable.
   kDisk,    // The keys are in RocksDB, so the data may be larger than memory.
@@ -96,9 +98,16 @@ struct ServerOptions {
   std::function<void(const absl::Status&)> on_stopped = {};
 
   // This optional callback gives access to all of lockstepd's settings. It is called with the settings that result from
-  // the options above, and may modify them. Its changes are not validated, and runtime::Settings may change between
+  // the options above, and may modify them. Its changes are not validated, and Settings may change between
   // releases.
-  std::function<void(runtime::Settings&)> configure = {};
+  std::function<void(Settings&)> configure = {};
+
+  // ---- Recovery.
+
+  // If true, this member continues alone with its data, as a new cluster. Use it only after a majority has been lost
+  // for good: writes that this member had not received are lost. It takes effect once, and then again only after a
+  // start without it.
+  bool force_new_cluster = false;
 };
 
 namespace internal {

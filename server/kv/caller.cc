@@ -50,11 +50,14 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
     const int64_t now = caller_.now();
     if (now >= deadline_) return Expire();
     response_.reset();
+    // An in-process server may halt within Open, which then throws. The outcome is unknown in that case.
+    const bool may_have_run_before = std::exchange(may_have_run_, true);
     rpc_ = caller_.Open({.method = method_.name,
                          .message = request_,
                          .has_leader = method_.needs_leader,
                          .timeout_micros = deadline_ - now},
                         attempts_, *this);
+    may_have_run_ = may_have_run_before;
     WakeAt(caller_.endpoints_->can_fail_over() ? std::min(deadline_, now + attempt_micros_) : deadline_);
   }
 
@@ -71,6 +74,12 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
     if (rpc_ != nullptr) AbandonAttempt();
     const bool is_unknown = may_have_run_ && method_.effect != Method::Effect::kRead;
     End({std::move(status), is_unknown ? Outcome::kUnknown : Outcome::kRefused});
+  }
+
+  // Fails the call without blaming the endpoint.
+  void Cancel(const absl::Status& why) {
+    if (rpc_ != nullptr && std::exchange(rpc_, nullptr)->may_have_run()) may_have_run_ = true;
+    Fail(why);
   }
 
  private:
@@ -90,6 +99,11 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
       const auto at = caller.calls_.find(number);
       if (at != caller.calls_.end()) login.ok() ? at->second->Try() : at->second->Fail(login);
     };
+    // Only the leader serves this call, so each endpoint is asked in turn.
+    if (IsError(status.text, kvsm::Error::kNotLeader) && ++followers_asked_ < caller_.endpoints_->size()) {
+      caller_.endpoints_->ReportFailure(attempts_.endpoint);
+      return caller_.RetryLater(0, retry);
+    }
     const bool is_failed_login = method_.name == kAuthenticate.name && !IsTransient(status);
     if (is_failed_login || !caller_.Recover(attempts_, status, retry)) Fail(ToStatus(status));
   }
@@ -125,6 +139,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   const int64_t deadline_;
   const CallDone done_;
   Attempts attempts_;
+  size_t followers_asked_ = 0;
   int64_t attempt_micros_ = kFirstAttemptMicros;
   std::optional<decltype(Caller::alarms_)::iterator> alarm_;
   std::unique_ptr<runtime::OpenRpc> rpc_;  // The pointer is null between attempts.
@@ -192,7 +207,7 @@ bool Caller::Recover(Attempts& attempts, const RpcStatus& status, Retry retry) {
 
 void Caller::RetryLater(int failures, Retry retry) {
   const int64_t backoff = failures == 0 ? 0 : kFirstBackoffMicros << std::min(failures - 1, kBackoffDoublingsMax);
-  scheduler_.RunAfter(backoff, lifetime_.Guard([retry = std::move(retry)] { retry(absl::OkStatus()); }));
+  RunLater(backoff, [retry = std::move(retry)] { retry(absl::OkStatus()); });
 }
 
 void Caller::LogIn() {
@@ -223,6 +238,13 @@ void Caller::Adopt(const std::shared_ptr<Activity>& activity) {
   activity->number_ = ++last_number_;
   activities_.emplace(activity->number_, activity);
   shutdown_.ok() ? activity->Start() : activity->Abort(shutdown_);
+}
+
+void Caller::Cancel(Span span, const absl::Status& why) {
+  for (uint64_t number = span.after + 1; number <= span.last; ++number) {
+    if (const auto activity = activities_.find(number); activity != activities_.end()) activity->second->Abort(why);
+    if (const auto call = calls_.find(number); call != calls_.end()) call->second->Cancel(why);
+  }
 }
 
 void Caller::AbortActivities(const absl::Status& why) {

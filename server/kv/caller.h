@@ -54,6 +54,7 @@ struct Attempts {
 };
 
 class Caller;
+class LeaseKeeper;
 
 // An Activity is work that spans several calls, such as a watch. Caller::Spawn creates it.
 class Activity {
@@ -113,6 +114,24 @@ class Caller {
     return activity;
   }
 
+  // ---- Cancellation.
+
+  // Calls and activities are numbered in the order in which they start. A Span holds the numbers after `after`, up to
+  // and including `last`.
+  struct Span {
+    uint64_t after = 0;
+    uint64_t last = 0;
+  };
+  // Runs `start`, and returns the calls and activities that it has started.
+  template <typename Start>
+  Span Collect(const Start& start) {
+    const uint64_t after = last_number_;
+    start();
+    return {after, last_number_};
+  }
+  // Fails those calls and activities of `span` that have not ended. A write that has been sent gets kUnknown.
+  void Cancel(Span span, const absl::Status& why);
+
   // ---- Shutdown.
 
   // Aborts every Activity (an operation that spans several calls, such as a watch), waits up to a second for open
@@ -121,9 +140,15 @@ class Caller {
   // Fails all open calls, all later calls and every Activity (a multi-call operation such as a watch) with `why`.
   void Close(const absl::Status& why);
 
+  // Runs `task` after `micros`, unless this object has been destroyed by then.
+  void RunLater(int64_t micros, std::function<void()> task) {
+    scheduler_.RunAfter(micros, lifetime_.Guard(std::move(task)));
+  }
   int64_t now() const { return clock_.ReadMonotonic().micros; }
   runtime::Scheduler& scheduler() const { return scheduler_; }
   const Endpoints& endpoints() const { return *endpoints_; }
+  // Returns the running keepers by their leases. Each keeper adds and removes itself.
+  std::multimap<LeaseId, LeaseKeeper*>& keepers() { return keepers_; }
   bool has_credentials() const { return !credentials_.user.empty(); }
 
  private:
@@ -154,6 +179,7 @@ class Caller {
   runtime::Timer alarm_timer_;
   std::map<uint64_t, std::unique_ptr<UnaryCall>> calls_;
   std::map<uint64_t, std::shared_ptr<Activity>> activities_;
+  std::multimap<LeaseId, LeaseKeeper*> keepers_;
   runtime::Lifetime lifetime_;
 };
 

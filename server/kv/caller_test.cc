@@ -104,6 +104,20 @@ class CallerTest : public testing::Test {
   std::optional<Caller> caller_;
 };
 
+TEST_F(CallerTest, ACancelledWriteIsUnknownOnceItHasBeenSent) {
+  std::vector<Outcome> outcomes;
+  const auto put = [&] {
+    Put(*caller_, {"key", "value"}, Deadline(), [&](const auto& result) { outcomes.push_back(result.outcome()); });
+  };
+  caller_->Cancel(caller_->Collect(put), absl::CancelledError(""));
+  const Caller::Span sent = caller_->Collect(put);
+  put();
+  Settle();
+  caller_->Cancel(sent, absl::CancelledError(""));
+  EXPECT_EQ(outcomes, (std::vector{Outcome::kRefused, Outcome::kUnknown}));
+  EXPECT_EQ(requests_.size(), 2u);
+}
+
 TEST_F(CallerTest, AWriteIsSentAgainOnlyAfterARefusal) {
   using kvsm::Error;
   struct Case {

@@ -8,11 +8,27 @@
 namespace lockstep::kv::internal {
 namespace {
 
+constexpr int64_t kDeleteRetryMicros = 250'000;
+
 KeyRange KeysOfLock(const std::string& name) { return KeyRange::Prefix(name + "/"); }
 
 // Returns true if the lock's keys must be read again after a watch has ended with status `watched`. That is so if the
 // watch saw an event, or missed events because they were compacted.
 bool MayHaveChanged(const absl::Status& watched) { return watched.ok() || absl::IsOutOfRange(watched); }
+
+// Deletes a contender's key, which is never created again. After a failure, it goes on in the background for as long as
+// the cluster does not answer or the client keeps the key's lease alive.
+void DeleteKey(Caller& caller, const Ownership& owned, int64_t deadline, Done<Empty> done) {
+  const auto again = [&caller, owned] { DeleteKey(caller, owned, caller.now() + kStepMicros, [](const auto&) {}); };
+  RepeatableTxn(caller, {.then = {DeleteOp{owned.key}}}, deadline,
+                [&caller, again, lease = owned.lease, done = std::move(done)](const Result<TxnResponse>& deleted) {
+                  if (deleted.ok()) return done(Empty());
+                  if (absl::IsDeadlineExceeded(deleted.status()) || caller.keepers().contains(lease)) {
+                    caller.RunLater(kDeleteRetryMicros, again);
+                  }
+                  done(Failure{deleted.status(), Outcome::kUnknown});
+                });
+}
 
 }  // namespace
 
@@ -31,6 +47,17 @@ void Contender::Start() {
   deadline_timer_.Set(deadline_ - caller_.now(), [this] {
     Abort(absl::DeadlineExceededError(absl::StrCat("'", request_.name, "' could not be acquired in time")));
   });
+  if (request_.shared_lease != 0) {
+    const auto [keeper, end] = caller_.keepers().equal_range(request_.shared_lease);
+    if (keeper == end) {
+      return Abort(absl::FailedPreconditionError(
+          "LockOptions::lease: this client does not keep that lease alive; call KeepAlive first"));
+    }
+    shared_keeper_ = keeper->second->shared_from_this();
+    subscription_ =
+        shared_keeper_->Subscribe({.renewed = [this](int64_t expiry) { events_.renewed(expiry_micros_ = expiry); },
+                                   .lost = [this](const absl::Status& why) { Abort(why); }});
+  }
   Grant();
 }
 
@@ -39,8 +66,9 @@ void Contender::Grant() {
   GrantLease(caller_, request_.ttl_seconds, now + kStepMicros,
              lifetime_.Guard([this, now](const Result<LeaseInfo>& lease) {
                if (!lease.ok()) return OnStepFailed(lease.status(), &Contender::Grant);
-               ownership_.lease = lease->id;
+               ownership_.lease = own_lease_ = lease->id;
                ownership_.key = absl::StrCat(request_.name, "/", absl::Hex(lease->id));
+               if (shared_keeper_ != nullptr) return Enter();
                const auto renewed = [this](int64_t expiry) { events_.renewed(expiry_micros_ = expiry); };
                const auto lost = lease_lifetime_.Guard([this](const absl::Status& why) { OnKeyLost(why); });
                keeper_ = caller_.Spawn<LeaseKeeper>(*lease, now, LeaseEvents{renewed, lost});
@@ -64,6 +92,20 @@ void Contender::Enter() {
                     if (range != nullptr && !range->records.empty())
                       ownership_.token = range->records[0].create_revision;
                   }
+                  shared_keeper_ != nullptr ? MoveToSharedLease() : Check();
+                }));
+}
+
+void Contender::MoveToSharedLease() {
+  ownership_.lease = request_.shared_lease;
+  must_delete_key_ = true;
+  Transaction txn{.when = {ownership_.Guard(), Compare::Lease(ownership_.key, Relation::kEqual, own_lease_)},
+                  .then = {PutOp{ownership_.key, request_.value, {.lease = ownership_.lease}}}};
+  RepeatableTxn(caller_, std::move(txn), caller_.now() + kStepMicros,
+                lease_lifetime_.Guard([this](const Result<TxnResponse>& response) {
+                  if (!response.ok()) return OnStepFailed(response.status(), &Contender::MoveToSharedLease);
+                  // If a condition was false, an earlier attempt has moved the key, or Check finds that it is gone.
+                  RevokeOwnLease();
                   Check();
                 }));
 }
@@ -120,12 +162,19 @@ void Contender::DropLease() {
   StopWatching();
   lease_lifetime_.Renew();
   if (keeper_ != nullptr) std::exchange(keeper_, nullptr)->Abort(absl::CancelledError("the lease is not needed"));
-  if (ownership_.lease == 0) return;
-  RevokeLease(caller_, std::exchange(ownership_.lease, 0), caller_.now() + kStepMicros, [](const Result<Empty>&) {});
+  RevokeOwnLease();
+  if (!std::exchange(must_delete_key_, false)) return;
+  DeleteKey(caller_, ownership_, caller_.now() + kStepMicros, [](const Result<Empty>&) {});
+}
+
+void Contender::RevokeOwnLease() {
+  if (own_lease_ == 0) return;
+  RevokeLease(caller_, std::exchange(own_lease_, 0), caller_.now() + kStepMicros, [](const Result<Empty>&) {});
 }
 
 void Contender::OnAborted(const absl::Status& why) {
   deadline_timer_.Stop();
+  if (shared_keeper_ != nullptr) shared_keeper_->Unsubscribe(subscription_);
   // Notify the user before revoking the lease, so that the user learns of the loss before anyone else can get the lock.
   acquired_ != nullptr ? std::exchange(acquired_, nullptr)(Failure{why}) : events_.lost(why);
   DropLease();
@@ -133,8 +182,10 @@ void Contender::OnAborted(const absl::Status& why) {
 
 void Contender::Release(int64_t deadline, Done<Empty> done) {
   if (has_ended()) return done(Failure{absl::FailedPreconditionError("the lock has already been lost or released")});
-  const LeaseId lease = std::exchange(ownership_.lease, 0);
+  const LeaseId lease = std::exchange(own_lease_, 0);
+  const bool deletes_key = std::exchange(must_delete_key_, false);
   Abort(absl::CancelledError("the lock has been released"));
+  if (deletes_key) return DeleteKey(caller_, ownership_, deadline, std::move(done));
   RevokeLease(caller_, lease, deadline, std::move(done));
 }
 

@@ -5,6 +5,10 @@
 //
 // Every contender has a lease of its own, and releases the lock by revoking it. So a delayed request cannot create the
 // key again after the release, and a release that fails takes effect when the lease expires.
+//
+// A contender that shares a lease also creates its key under a lease of its own, which makes the key unique and stops
+// delayed requests in the same way. It then moves the key to the shared lease and revokes its own. It releases the lock
+// by deleting the key, and keeps trying, because the shared lease does not expire.
 #ifndef LOCKSTEP_SERVER_KV_CONTENDER_H_
 #define LOCKSTEP_SERVER_KV_CONTENDER_H_
 
@@ -26,6 +30,7 @@ struct LockRequest {
   std::string value;
   int64_t ttl_seconds = 0;
   bool waits = true;
+  LeaseId shared_lease = 0;
 };
 
 struct Ownership {
@@ -52,6 +57,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
 
   void Grant();
   void Enter();
+  void MoveToSharedLease();
   void Check();
   void OnChecked(const TxnResponse& response);
   // Runs `step` again if `why` is a timeout. After any other error, it aborts this Contender.
@@ -60,7 +66,9 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   // it held the lock, it reports the loss.
   void OnKeyLost(const absl::Status& why);
   void StopWatching();
+  // Gives up the key and the contender's own lease, in the background.
   void DropLease();
+  void RevokeOwnLease();
 
   const LockRequest request_;
   const LeaseEvents events_;
@@ -68,6 +76,10 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   Done<Ownership> acquired_;  // Reports the result of acquiring the lock, and is null afterwards.
   Ownership ownership_;
   int64_t expiry_micros_ = 0;
+  LeaseId own_lease_ = 0;
+  bool must_delete_key_ = false;  // The flag is set while the key may be attached to the shared lease.
+  std::shared_ptr<LeaseKeeper> shared_keeper_;
+  uint64_t subscription_ = 0;
   std::shared_ptr<LeaseKeeper> keeper_;
   std::shared_ptr<WatchStream> watch_;
   runtime::Lifetime lease_lifetime_;  // Disables the current lease's callbacks when that lease is given up.

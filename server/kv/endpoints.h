@@ -36,6 +36,7 @@ class Endpoints {
   // Switches to the next endpoint, unless an earlier failure has already switched away from `endpoint`.
   void ReportFailure(size_t endpoint);
 
+  size_t size() const { return local_ != nullptr ? 1 : remotes_.size(); }
   bool can_fail_over() const { return remotes_.size() > 1; }
   // Returns true if a watch on this endpoint should request progress reports, to resume from them after a disconnect.
   bool reports_progress(size_t endpoint) const;

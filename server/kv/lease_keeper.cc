@@ -1,5 +1,6 @@
 #include "server/kv/lease_keeper.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/kv/operations.h"
@@ -22,6 +23,17 @@ LeaseKeeper::LeaseKeeper(Caller& caller, const LeaseInfo& lease, int64_t request
       renewal_timer_(caller.scheduler()),
       expiry_timer_(caller.scheduler()) {}
 
+void LeaseKeeper::Start() {
+  caller_.keepers().emplace(id_, this);
+  Extend(requested_micros_);
+}
+
+uint64_t LeaseKeeper::Subscribe(LeaseEvents events) {
+  events.renewed(expiry_micros_);
+  subscribers_.emplace(++last_subscriber_, std::move(events));
+  return last_subscriber_;
+}
+
 void LeaseKeeper::Extend(int64_t requested_micros) {
   const int64_t now = caller_.now();
   expiry_micros_ = requested_micros + ttl_micros_ / 100 * kReliedPercent;
@@ -29,6 +41,7 @@ void LeaseKeeper::Extend(int64_t requested_micros) {
                     [this] { Abort(absl::DeadlineExceededError("the lease could not be renewed in time")); });
   renewal_timer_.Set(requested_micros + ttl_micros_ / 3 - now, [this] { Renew(); });
   events_.renewed(expiry_micros_);
+  for (const auto& [number, subscriber] : subscribers_) subscriber.renewed(expiry_micros_);
 }
 
 void LeaseKeeper::Renew() {
@@ -43,6 +56,11 @@ void LeaseKeeper::Renew() {
 void LeaseKeeper::OnAborted(const absl::Status& why) {
   renewal_timer_.Stop();
   expiry_timer_.Stop();
+  const auto [first, end] = caller_.keepers().equal_range(id_);
+  const auto self = std::find_if(first, end, [this](const auto& keeper) { return keeper.second == this; });
+  if (self != end) caller_.keepers().erase(self);
+  // The subscribers come first, because the owner may revoke the lease.
+  for (const auto& [number, subscriber] : std::exchange(subscribers_, {})) subscriber.lost(why);
   events_.lost(why);
 }
 

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 
 #include "server/kv/caller.h"
 #include "server/kv/types.h"
@@ -20,13 +22,18 @@ struct LeaseEvents {
   std::function<void(const absl::Status&)> lost;
 };
 
-class LeaseKeeper final : public Activity {
+class LeaseKeeper final : public Activity, public std::enable_shared_from_this<LeaseKeeper> {
  public:
   // `lease` is the response to a grant or a renewal that was started at `requested_micros`.
   LeaseKeeper(Caller& caller, const LeaseInfo& lease, int64_t requested_micros, LeaseEvents events);
 
+  // Reports the current expiry to `events`, and then everything that the keeper's owner learns. Returns the number to
+  // pass to Unsubscribe. Requires: the keeper has not ended.
+  uint64_t Subscribe(LeaseEvents events);
+  void Unsubscribe(uint64_t number) { subscribers_.erase(number); }
+
  private:
-  void Start() override { Extend(requested_micros_); }
+  void Start() override;
   void OnAborted(const absl::Status& why) override;
 
   void Extend(int64_t requested_micros);
@@ -36,6 +43,8 @@ class LeaseKeeper final : public Activity {
   const int64_t ttl_micros_;
   const int64_t requested_micros_;
   const LeaseEvents events_;
+  std::map<uint64_t, LeaseEvents> subscribers_;
+  uint64_t last_subscriber_ = 0;
   int64_t expiry_micros_ = 0;
   runtime::Timer renewal_timer_;
   runtime::Timer expiry_timer_;

@@ -1,9 +1,49 @@
 #include "server/kv/local_client.h"
 
+#include <utility>
+
 #include "server/member/daemon.h"
 #include "server/rpc/local_channel.h"
 
 namespace lockstep::kv::internal {
+namespace {
+
+class MajorityWaiter final : public Activity {
+ public:
+  MajorityWaiter(Caller& caller, const runtime::MemberServer& server, int64_t deadline, Done<Empty> done)
+      : Activity(caller), server_(server), deadline_(deadline), done_(std::move(done)), timer_(caller.scheduler()) {}
+
+ private:
+  static constexpr int64_t kRetryMicros = 20'000;
+
+  void Start() override {
+    timer_.Set(deadline_ - caller_.now(), [this] {
+      Abort(absl::DeadlineExceededError("the member reaches no leader; is a majority of its cluster running?"));
+    });
+    Ask();
+  }
+  void OnAborted(const absl::Status& why) override { done_(Failure{why}); }
+
+  void Ask() {
+    const auto answered = lifetime_.Guard([this](bool has_leader) {
+      if (!has_leader) return caller_.RunLater(kRetryMicros, lifetime_.Guard([this] { Ask(); }));
+      Retire();
+      done_(Empty());
+    });
+    server_.daemon() == nullptr ? answered(false) : server_.daemon()->ConfirmLeader(answered);
+  }
+
+  const runtime::MemberServer& server_;
+  const int64_t deadline_;
+  const Done<Empty> done_;
+  runtime::Timer timer_;
+};
+
+}  // namespace
+
+void AwaitMajority(Caller& caller, const runtime::MemberServer& server, int64_t deadline, Done<Empty> done) {
+  caller.Spawn<MajorityWaiter>(server, deadline, std::move(done));
+}
 
 std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, const runtime::MemberServer& server,
                                             const Credentials& credentials) {

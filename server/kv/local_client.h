@@ -14,6 +14,9 @@ namespace lockstep::kv::internal {
 std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, const runtime::MemberServer& server,
                                             const Credentials& credentials);
 
+// Waits until `server` has caught up with a leader that a majority follows now. `caller` is that of its local client.
+void AwaitMajority(Caller& caller, const runtime::MemberServer& server, int64_t deadline, Done<Empty> done);
+
 }  // namespace lockstep::kv::internal
 
 #endif  // LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_

@@ -5,8 +5,8 @@
 
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/api/lease.pb.h"
-#include "runtime/protos/descriptors.h"
 #include "server/kv/errors.h"
+#include "server/kv/invoke.h"
 #include "server/kv/messages.h"
 
 namespace lockstep::kv::internal {
@@ -17,30 +17,6 @@ using enum Method::Effect;
 
 constexpr std::string_view kTxnMethod = "/etcdserverpb.KV/Txn";
 constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
-
-// Calls the RPC `method`, converts its response with `decode`, and passes the result to `done`.
-template <typename Response, typename T, typename Decoder>
-void Invoke(Caller& caller, const Method& method, const google::protobuf::MessageLite& request, int64_t deadline,
-            Done<T> done, Decoder decode) {
-  caller.Call(
-      method, request.SerializeAsString(), deadline,
-      [done = std::move(done), decode, reads = method.effect == kRead](const Failure& failure, std::string_view bytes) {
-        if (!failure.status.ok()) return done(failure);
-        Response response;
-        if (response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return done(decode(response));
-        done(Failure{
-            absl::InternalError("the server's response is not a valid " + runtime::WireName(response.GetTypeName())),
-            reads ? Outcome::kRefused : Outcome::kUnknown});
-      });
-}
-
-void InvokeForEffect(Caller& caller, const Method& method, const google::protobuf::MessageLite& request,
-                     int64_t deadline, Done<Empty> done) {
-  caller.Call(method, request.SerializeAsString(), deadline,
-              [done = std::move(done)](const Failure& failure, std::string_view) {
-                failure.status.ok() ? done(Empty()) : done(failure);
-              });
-}
 
 constexpr auto kDecode = [](auto& response) { return Decode(response); };
 

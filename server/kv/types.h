@@ -46,6 +46,10 @@ class KeyRange {
   // The next two methods return the fields `key` and `range_end` of etcd's protocol.
   const std::string& key() const { return begin_; }
   const std::string& range_end() const { return end_; }
+  // Returns the range that has these two fields.
+  static KeyRange OfFields(std::string key, std::string range_end) { return {std::move(key), std::move(range_end)}; }
+
+  friend bool operator==(const KeyRange&, const KeyRange&) = default;
 
  private:
   KeyRange(std::string begin, std::string end) : begin_(std::move(begin)), end_(std::move(end)) {}
@@ -188,6 +192,9 @@ struct WatchOptions {
   bool return_previous = false;
   bool skip_puts = false;
   bool skip_deletes = false;
+  // If true, the watch fails with Unavailable once it has been cut off from a leader for a few seconds. Otherwise it
+  // waits for as long as that lasts, and the consumer cannot tell this from a time without changes.
+  bool require_leader = false;
 };
 
 struct Event {
@@ -219,9 +226,44 @@ struct Member {
   bool is_learner = false;
 };
 
+// MemberStatus is one member's own view, which may be out of date.
+struct MemberStatus {
+  uint64_t member_id = 0;
+  uint64_t cluster_id = 0;
+  uint64_t leader_id = 0;  // The id is zero if the member knows no leader.
+  uint64_t term = 0;
+  uint64_t commit_index = 0;
+  uint64_t applied_index = 0;
+  int64_t revision = 0;
+  int64_t stored_bytes = 0;
+  int64_t used_bytes = 0;  // In Lockstep, this size counts against the quota.
+  bool is_learner = false;
+  std::string version;
+};
+
+struct Alarm {
+  enum class Type : uint8_t { kNoSpace = 1, kCorrupt = 2 };
+
+  uint64_t member_id = 0;
+  Type type = Type::kNoSpace;
+
+  friend bool operator==(const Alarm&, const Alarm&) = default;
+};
+
 struct BackupInfo {
   uint64_t bytes = 0;
   int64_t revision = 0;  // The revision is zero if the server does not report it, as with etcd before 3.6.
+};
+
+// ---- Users and roles.
+
+enum class Access : uint8_t { kRead, kWrite, kReadWrite };
+
+struct Permission {
+  KeyRange keys;
+  Access access = Access::kRead;
+
+  friend bool operator==(const Permission&, const Permission&) = default;
 };
 
 // Credentials identify a user of a cluster that has authentication enabled.

@@ -13,6 +13,8 @@ namespace {
 // The stream is paused while this many bytes of events are queued for the consumer.
 constexpr size_t kQueuedBytesMax = 1 << 20;
 constexpr int64_t kProgressMicros = 1'000'000;
+// A watch that requires a leader has this long to resume, which lets it outlast an ordinary election.
+constexpr int64_t kResumeMicros = 3'000'000;
 
 }  // namespace
 
@@ -24,7 +26,8 @@ WatchStream::WatchStream(Caller& caller, KeyRange keys, const WatchOptions& opti
       deadline_(deadline),
       created_(std::move(created)),
       deadline_timer_(caller.scheduler()),
-      progress_timer_(caller.scheduler()) {}
+      progress_timer_(caller.scheduler()),
+      leader_timer_(caller.scheduler()) {}
 
 void WatchStream::Start() {
   if (keys_.key().empty()) return Abort(absl::InvalidArgumentError("a watch needs a key"));
@@ -35,12 +38,13 @@ void WatchStream::Start() {
 }
 
 void WatchStream::Connect() {
+  if (!error_.ok()) return;
   etcdserverpb::WatchRequest request;
   Encode(keys_, options_, *request.mutable_create_request());
   const std::string bytes = request.SerializeAsString();
   // With `needs_leader`, a member that has lost its leader ends the stream, so that the watch moves to a member that
   // receives updates.
-  const bool needs_leader = caller_.endpoints().can_fail_over();
+  const bool needs_leader = options_.require_leader || caller_.endpoints().can_fail_over();
   rpc_ = caller_.Open(
       {.method = "/etcdserverpb.Watch/Watch", .message = bytes, .is_last = false, .has_leader = needs_leader},
       attempts_, *this);
@@ -92,6 +96,7 @@ void WatchStream::OnCreated(uint64_t cluster_id, int64_t revision) {
   }
   cluster_id_ = cluster_id;
   attempts_.failures = 0;
+  leader_timer_.Stop();
   has_renewed_token_ = false;
   if (options_.start_revision == 0) options_.start_revision = revision + 1;
   if (created_ == nullptr) return;
@@ -112,6 +117,12 @@ void WatchStream::OnCancelled(std::string_view reason) {
 void WatchStream::OnEnded(const runtime::RpcStatus& status) {
   rpc_.reset();
   progress_timer_.Stop();
+  if (options_.require_leader && created_ == nullptr && !leader_timer_.is_set()) {
+    leader_timer_.Set(kResumeMicros, [this] {
+      Fail(
+          absl::UnavailableError("the watch reaches no member that has a leader; watch again when a majority is back"));
+    });
+  }
   const auto retry = lifetime_.Guard([this](const absl::Status& login) { login.ok() ? Connect() : Fail(login); });
   const runtime::RpcStatus closed{runtime::RpcCode::kUnavailable, "the server has closed the watch"};
   if (!caller_.Recover(attempts_, status.ok() ? closed : status, retry)) Fail(ToStatus(status));
@@ -120,6 +131,7 @@ void WatchStream::OnEnded(const runtime::RpcStatus& status) {
 void WatchStream::Fail(const absl::Status& why) {
   rpc_.reset();
   progress_timer_.Stop();
+  leader_timer_.Stop();
   if (error_.ok()) error_ = why;
   if (created_ == nullptr) return Deliver();
   deadline_timer_.Stop();
@@ -131,10 +143,15 @@ void WatchStream::Next(int64_t deadline, Done<WatchResponse> done) {
   if (consumer_ != nullptr)
     return done(Failure{absl::FailedPreconditionError("another call is already waiting on this watch")});
   consumer_ = std::move(done);
-  deadline_timer_.Set(deadline - caller_.now(), [this] {
-    std::exchange(consumer_, nullptr)(Failure{absl::DeadlineExceededError("no event has arrived in time")});
-  });
+  deadline_timer_.Set(deadline - caller_.now(),
+                      [this] { StopWaiting(absl::DeadlineExceededError("no event has arrived in time")); });
   Deliver();
+}
+
+void WatchStream::StopWaiting(const absl::Status& why) {
+  if (consumer_ == nullptr) return;
+  deadline_timer_.Stop();
+  std::exchange(consumer_, nullptr)(Failure{why});
 }
 
 void WatchStream::Deliver() {

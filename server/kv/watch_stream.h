@@ -27,6 +27,8 @@ class WatchStream final : public Activity,
   // Passes all queued events to `done`, or waits for one if there is none. A timeout does not end the watch. If the
   // watch has failed, its error is reported after the last event has been delivered.
   void Next(int64_t deadline, Done<WatchResponse> done);
+  // Fails a waiting Next with `why`. The watch continues.
+  void StopWaiting(const absl::Status& why);
 
  private:
   void Start() override;
@@ -56,6 +58,7 @@ class WatchStream final : public Activity,
   absl::Status error_;
   runtime::Timer deadline_timer_;
   runtime::Timer progress_timer_;
+  runtime::Timer leader_timer_;  // This timer runs while a watch that requires a leader tries to resume.
 };
 
 // Calls `done` at the first event, or with the error that ends the watch. In both cases, the caller must then call

@@ -261,6 +261,11 @@ absl::Status Daemon::OpenZooKeeperPort() {
 
 std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }
 
+void Daemon::ConfirmLeader(const std::function<void(bool)>& done) const {
+  const auto answered = [done](const Answer& answer) { done(answer.status.ok()); };
+  if (!services_.figures().has_leader || !node_->Read("", ReadLevel::kLinearizable, answered).ok()) done(false);
+}
+
 void Daemon::RememberLog() {
   const absl::Status status = book_.KeepHasLog();
   if (status.ok()) return;

@@ -21,9 +21,9 @@
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_server.h"
+#include "server/member/bootstrap_monitor.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
-#include "server/member/bootstrap_monitor.h"
 #include "server/member/member_book.h"
 #include "server/member/member_data.h"
 #include "server/member/node_monitor.h"
@@ -67,6 +67,9 @@ class Daemon final : private SideChannel {
   // Returns null if the member has no ZooKeeper address.
   const ZooKeeperPort* zookeeper() const { return zookeeper_.get(); }
   const Settings& settings() const { return settings_; }
+  // Tells `done` whether this member has caught up with a leader that a majority follows now. Unlike a client's read,
+  // this works on a learner and without a login.
+  void ConfirmLeader(const std::function<void(bool)>& done) const;
   // Returns the content of /metrics.
   std::string WriteMetrics() const;
 

@@ -43,6 +43,14 @@ struct TypedContext {
     caller().scheduler().RunAfter(micros, lifetime.Guard(std::move(task)));
   }
 
+  // Runs `start`, and sometimes cancels what it has started a little later.
+  void MaybeCancel(const std::function<void()>& start) const {
+    const kv::internal::Caller::Span span = caller().Collect(start);
+    if (choices().Below(8) != 7) return;
+    RunAfter(choices().Between(0, 4) * context.world.NetworkDelay(),
+             [this, span] { caller().Cancel(span, absl::CancelledError("the call was cancelled")); });
+  }
+
   // Wraps the callback of a call, and checks that it runs once, by the deadline, and without an internal error.
   template <typename T>
   kv::internal::Done<T> Track(const char* what, int64_t deadline, kv::internal::Done<T> done = nullptr) const {

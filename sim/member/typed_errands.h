@@ -1,4 +1,4 @@
-// This file exercises the typed API's ranges, deletions, compaction, membership calls and backups.
+// This file exercises the typed API's ranges, deletions, compaction, backups, and the calls that administer a cluster.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_ERRANDS_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_ERRANDS_H_
 

@@ -74,10 +74,11 @@ void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::
 
 }  // namespace
 
-void UseLock(const TypedContext& client) {
+void UseLock(const TypedContext& client, kv::LeaseId shared_lease) {
   const auto expiry = std::make_shared<int64_t>(0);
   const int64_t deadline = client.DrawDeadline();
-  const kv::internal::LockRequest request{client.Key("lock"), "waiting", kTtlSeconds, client.choices().Below(4) != 3};
+  const kv::internal::LockRequest request{client.Key("lock"), "waiting", kTtlSeconds, client.choices().Below(4) != 3,
+                                          shared_lease};
   client.caller().Spawn<kv::internal::Contender>(
       request, TrackExpiry(client, expiry), deadline,
       client.Track<Ownership>("a lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
@@ -103,6 +104,9 @@ void UseLease(const TypedContext& client) {
     const auto expiry = std::make_shared<int64_t>(0);
     const auto kept = [&client, id = lease->id, expiry](const Result<std::weak_ptr<kv::internal::Activity>>& keeper) {
       if (!keeper.ok()) return;
+      if (client.choices().Below(2) == 1) {
+        for (int i = 0; i < 2; ++i) client.MaybeCancel([&] { UseLock(client, id); });
+      }
       client.RunAfter(client.choices().Between(0, 3'000'000),
                       [&client, id, expiry, weak = *keeper] { InspectAndRevoke(client, id, expiry, weak); });
     };

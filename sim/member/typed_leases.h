@@ -8,12 +8,13 @@ namespace lockstep::sim::member {
 
 // Acquires the cluster's lock, holds it for a while, and releases it. No two clients may believe that they hold it at
 // once, fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
-void UseLock(const TypedContext& client);
+void UseLock(const TypedContext& client, kv::LeaseId shared_lease = 0);
 
 // Waits until some client holds the distributed lock that UseLock acquires, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 
 // Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while the client considers it valid.
+// Sometimes two contenders for the lock share the lease.
 void UseLease(const TypedContext& client);
 
 }  // namespace lockstep::sim::member

@@ -26,7 +26,7 @@ TypedRegisters::~TypedRegisters() {
 void TypedRegisters::Act() {
   if (!is_watching_) StartWatch();
   for (int64_t count = client_.choices().Between(1, 3); count > 0 && open_.size() < kOpenOperationsMax; --count)
-    Invoke();
+    client_.MaybeCancel([this] { Invoke(); });
 }
 
 void TypedRegisters::Invoke() {
@@ -93,7 +93,9 @@ void TypedRegisters::StartWatch() {
     if (watch.ok()) TakeEvents(*watch);
   };
   client_.caller().Spawn<WatchStream>(kv::KeyRange::Prefix(PrefixOf(client_.cluster)),
-                                      kv::WatchOptions{.start_revision = first_revision_, .return_previous = true},
+                                      kv::WatchOptions{.start_revision = first_revision_,
+                                                       .return_previous = true,
+                                                       .require_leader = client_.choices().Below(4) == 3},
                                       deadline,
                                       client_.Track<std::weak_ptr<WatchStream>>("a watch", deadline, created));
 }

@@ -269,8 +269,8 @@ lockstep_library(lockstep.server.http.http
     pkg:libcrypto pkg:libnghttp2)
 lockstep_library(lockstep.server.kv.kv
   DIRECTORY server/kv
-  SOURCES backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc local_reads.cc messages.cc
-    operations.cc types.cc watch_stream.cc
+  SOURCES administration.cc backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc
+    local_reads.cc messages.cc operations.cc types.cc watch_stream.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
     lockstep.runtime.driver.driver lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http
@@ -774,23 +774,23 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/http/http_access.h server/http/http_connection.cc server/http/http_connection.h server/http/http_get.cc
     server/http/http_get.h server/http/http_options.h server/http/http_pages.h server/http/http_server.cc
     server/http/http_server.h server/http/send_queue.cc server/http/send_queue.h server/http/shared_port.cc
-    server/http/shared_port.h server/http/websocket.cc server/http/websocket.h server/kv/backup_stream.cc
-    server/kv/backup_stream.h server/kv/caller.cc server/kv/caller.h server/kv/client_core.h server/kv/contender.cc
-    server/kv/contender.h server/kv/endpoints.cc server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h
-    server/kv/lease_keeper.cc server/kv/lease_keeper.h server/kv/local_client.cc server/kv/local_client.h
-    server/kv/local_reads.cc server/kv/local_reads.h server/kv/messages.cc server/kv/messages.h
-    server/kv/operations.cc server/kv/operations.h server/kv/result.h server/kv/types.cc server/kv/types.h
-    server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc server/member/auth_token.h
-    server/member/auto_compaction.cc server/member/auto_compaction.h server/member/backup_file.cc
-    server/member/backup_file.h server/member/bootstrap_monitor.cc server/member/bootstrap_monitor.h
-    server/member/certificate_monitor.cc server/member/certificate_monitor.h server/member/client_servers.cc
-    server/member/client_servers.h server/member/corrupt_leader.cc server/member/corrupt_leader.h
-    server/member/daemon.cc server/member/daemon.h server/member/environment.h server/member/etcd_advice.cc
-    server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
-    server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
-    server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
-    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
-    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/http/shared_port.h server/http/websocket.cc server/http/websocket.h server/kv/administration.cc
+    server/kv/administration.h server/kv/backup_stream.cc server/kv/backup_stream.h server/kv/caller.cc
+    server/kv/caller.h server/kv/client_core.h server/kv/contender.cc server/kv/contender.h server/kv/endpoints.cc
+    server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h server/kv/invoke.h server/kv/lease_keeper.cc
+    server/kv/lease_keeper.h server/kv/local_client.cc server/kv/local_client.h server/kv/local_reads.cc
+    server/kv/local_reads.h server/kv/messages.cc server/kv/messages.h server/kv/operations.cc server/kv/operations.h
+    server/kv/result.h server/kv/types.cc server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h
+    server/member/auth_token.cc server/member/auth_token.h server/member/auto_compaction.cc
+    server/member/auto_compaction.h server/member/backup_file.cc server/member/backup_file.h
+    server/member/bootstrap_monitor.cc server/member/bootstrap_monitor.h server/member/certificate_monitor.cc
+    server/member/certificate_monitor.h server/member/client_servers.cc server/member/client_servers.h
+    server/member/corrupt_leader.cc server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h
+    server/member/environment.h server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc
+    server/member/etcd_replay.h server/member/former_sessions.cc server/member/former_sessions.h
+    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/health_pages.cc
+    server/member/health_pages.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
+    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
     server/member/member_server.cc server/member/member_server.h server/member/members_page.cc
