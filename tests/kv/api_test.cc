@@ -109,6 +109,9 @@ TEST_P(ApiTest, WatchesKeys) {
   const int64_t first = Must(store().Put("w/a", "1")).revision;
   Watcher live = Must(store().Watch(KeyRange::Prefix("w/")));
   EXPECT_TRUE(absl::IsDeadlineExceeded(live.Next(milliseconds(10)).status()));
+  Future<WatchResponse> withdrawn = live.NextAsync();
+  withdrawn.Cancel();
+  EXPECT_TRUE(absl::IsCancelled(withdrawn.Get().status()));
   Must(store().Put("other", "x"));
   Must(store().Put("w/b", "2"));
   const int64_t last = Must(store().Delete("w/a")).revision;
@@ -183,6 +186,61 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   EXPECT_EQ(ValueOf(store(), "kept"), "(none)");
   EXPECT_TRUE(absl::IsNotFound(store().RenewLease(kept).status()));
   EXPECT_TRUE(absl::IsNotFound(store().InspectLease(kept).status()));
+}
+
+TEST_P(ApiTest, HoldsSeveralLocksOnOneLease) {
+  const LeaseId id = Must(store().GrantLease(seconds(600))).id;
+  EXPECT_TRUE(absl::IsFailedPrecondition(store().Lock("a", {.lease = id}).status()));
+  std::optional<LeaseHandle> keeper = Must(store().KeepAlive(id));
+  LockHandle a = Must(store().Lock("a", {.lease = id}));
+  LockHandle b = Must(store().Lock("b", {.lease = id}));
+  EXPECT_THAT(Must(store().InspectLease(id)).keys, testing::UnorderedElementsAre(a.key(), b.key()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(store().Lock("a", {.wait = false, .lease = id}).status()));
+  Future<LockHandle> waiting = store().LockAsync("a", {.lease = id}, kTimeout);
+  EXPECT_FALSE(a.Unlock(milliseconds(0)).ok()) << "the release continues in the background";
+  LockHandle next = Must(waiting.Get());
+  EXPECT_GT(next.fencing_token(), a.fencing_token());
+  Must(next.Unlock());
+  Must(b.Proclaim("value"));
+  EXPECT_TRUE(b.is_held());
+  keeper.reset();
+  Must(store().Lock("b", {}, kTimeout));
+  EXPECT_FALSE(b.is_held());
+}
+
+TEST_P(ApiTest, AdministersTheCluster) {
+  const MemberStatus status = Must(store().Status());
+  EXPECT_EQ(status.member_id, Must(store().Members()).at(0).id);
+  EXPECT_EQ(status.leader_id, status.member_id);
+  Must(store().TransferLeadership(status.member_id));
+  EXPECT_EQ(store().TransferLeadership(12345).outcome(), Outcome::kRefused);
+  EXPECT_TRUE(Must(store().Alarms()).empty());
+  Must(store().Defragment());
+
+  Must(store().AddUser("app", "old"));
+  EXPECT_EQ(store().AddUser("app", "").outcome(), Outcome::kRefused);
+  Must(store().ChangePassword("app", "new"));
+  Must(store().AddRole("reader"));
+  Must(store().GrantRole("app", "reader"));
+  const Permission permission{KeyRange::Prefix("app/"), Access::kReadWrite};
+  Must(store().GrantPermission("reader", permission.keys, permission.access));
+  EXPECT_THAT(Must(store().RolesOf("app")), ElementsAre("reader"));
+  EXPECT_THAT(Must(store().PermissionsOf("reader")), ElementsAre(permission));
+  Must(store().RevokePermission("reader", permission.keys));
+  Must(store().RevokeRole("app", "reader"));
+  EXPECT_TRUE(Must(store().PermissionsOf("reader")).empty());
+  EXPECT_TRUE(Must(store().RolesOf("app")).empty());
+  Must(store().DeleteUser("app"));
+  Must(store().DeleteRole("reader"));
+
+  Must(store().AddUser("root", ""));
+  Must(store().AddRole("root"));
+  Must(store().GrantRole("root", "root"));
+  EXPECT_THAT(Must(store().Users()), ElementsAre("root"));
+  EXPECT_THAT(Must(store().Roles()), ElementsAre("root"));
+  Must(store().SetAuthEnabled(false));
+  Must(store().SetAuthEnabled(true));
+  EXPECT_FALSE(store().Put("key", "value").ok());
 }
 
 INSTANTIATE_TEST_SUITE_P(Backends, ApiTest, testing::Values("memory", "disk", "lockstepd", "etcd"),

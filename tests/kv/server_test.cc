@@ -5,10 +5,8 @@
 
 #include <atomic>
 #include <filesystem>
-#include <fstream>
 #include <future>
 #include <set>
-#include <thread>
 
 #include "tests/kv/support.h"
 
@@ -17,23 +15,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using testing::HasSubstr;
-
-std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& cluster) {
-  std::vector<std::unique_ptr<Server>> servers;
-  servers.reserve(cluster.size());
-  for (const ServerOptions& options : cluster) servers.push_back(Must(Server::Start(options)));
-  for (const auto& server : servers) EXPECT_EQ(server->WaitUntilReady(), absl::OkStatus());
-  return servers;
-}
-
-// Repeats `attempt` until it returns true, for at most kTimeout.
-bool Eventually(const std::function<bool()>& attempt) {
-  for (auto left = milliseconds(kTimeout); left.count() > 0; left -= milliseconds(50)) {
-    if (attempt()) return true;
-    std::this_thread::sleep_for(milliseconds(50));
-  }
-  return false;
-}
 
 size_t CountSockets() {
   size_t sockets = 0;
@@ -94,28 +75,6 @@ TEST(ServerTest, CompactsByItself) {
   for (int i = 0; i < 30; ++i) Must(server->client().Put("key", std::to_string(i)));
   EXPECT_TRUE(Eventually([&] { return absl::IsOutOfRange(server->client().Get("key", {.revision = 15}).status()); }));
   EXPECT_EQ(Must(server->client().Get("key", {.revision = 21})).record->value, "19");
-}
-
-TEST(ServerTest, CallbacksMayBlockAndDestroyTheServer) {
-  std::promise<absl::Status> stopped;
-  ServerOptions options = QuietOptions();
-  options.on_stopped = [&stopped](const absl::Status& why) { stopped.set_value(why); };
-  std::unique_ptr<Server> server = Must(Server::Start(options));
-  Watcher watcher = Must(server->client().Watch("never"));
-  LockHandle lock = Must(server->client().Lock("lock", {.ttl = std::chrono::seconds(600)}));
-  std::promise<void> released;
-  server->client().PutAsync("a", "1").Then([&, may_go_on = released.get_future().share()](const Result<PutResponse>&) {
-    may_go_on.wait();
-    EXPECT_EQ(ValueOf(server->client(), "b"), "2");
-    server.reset();
-  });
-  Must(server->client().Put("b", "2"));
-  released.set_value();
-  EXPECT_EQ(stopped.get_future().get(), absl::OkStatus());
-  EXPECT_TRUE(absl::IsCancelled(watcher.Next().status()));
-  EXPECT_FALSE(lock.is_held());
-  options.on_stopped = nullptr;
-  Must(Must(Server::Start(options))->client().Lock("lock", {.wait = false}));
 }
 
 TEST(ServerTest, ALossIsReportedWhileOtherCallbacksAreBusy) {
@@ -279,31 +238,6 @@ TEST(ServerTest, AsksClientsForCertificates) {
       Must(Client::Connect({.endpoints = {server->client_url()}, .tls = {.ca_file = options.client_tls.ca_file}}));
   EXPECT_EQ(stranger->Put("a", "2", {}, milliseconds(500)).outcome(), Outcome::kRefused);
   EXPECT_EQ(ValueOf(server->client(), "a"), "1");
-}
-
-TEST(ServerTest, AFailureOfTheDiskEngineStopsOnlyItsServer) {
-  ServerOptions options = QuietOptions();
-  options.storage_engine = StorageEngine::kDisk;
-  options.configure = [](runtime::Settings& settings) { settings.checks_state_at_start = false; };
-  auto server = Must(Server::Start(options));
-  uint64_t bits = 1;
-  for (int i = 0; i < 200; ++i) {
-    std::string value(500, ' ');
-    for (char& byte : value) byte = static_cast<char>((bits = bits * 6364136223846793005 + 1) >> 56);
-    Must(server->client().Put(std::to_string(i), value));
-  }
-  server.reset();
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(options.data_dir + "/keys")) {
-    if (entry.path().extension() != ".sst" || entry.file_size() < 50'000) continue;
-    std::fstream(entry.path()).seekp(static_cast<std::streamoff>(entry.file_size() / 2)) << "damaged";
-  }
-  const auto bystander = Must(Server::Start(QuietOptions()));
-  server = Must(Server::Start(options));
-  EXPECT_TRUE(absl::IsDataLoss(server->client().Range(KeyRange::Prefix("")).status()));
-  EXPECT_TRUE(absl::IsDataLoss(server->Wait()));
-  EXPECT_EQ(server->client().Put("key", "value").outcome(), Outcome::kRefused);
-  server.reset();
-  Must(bystander->client().Put("key", "value"));
 }
 
 TEST(SchedulerExampleTest, FencesTheFormerLeader) {

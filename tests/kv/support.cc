@@ -1,5 +1,7 @@
 #include "tests/kv/support.h"
 
+#include <thread>
+
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::kv {
@@ -43,6 +45,24 @@ std::vector<ServerOptions> ClusterOptions(size_t members) {
     options.election_timeout = std::chrono::milliseconds(1000);
   }
   return cluster;
+}
+
+std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& cluster) {
+  std::vector<std::unique_ptr<Server>> servers;
+  servers.reserve(cluster.size());
+  for (const ServerOptions& options : cluster) servers.push_back(Must(Server::Start(options)));
+  for (const auto& server : servers) {
+    if (const absl::Status ready = server->WaitUntilReady(); !ready.ok()) throw std::runtime_error(ready.ToString());
+  }
+  return servers;
+}
+
+bool Eventually(const std::function<bool()>& attempt) {
+  for (auto left = std::chrono::milliseconds(kTimeout); left.count() > 0; left -= std::chrono::milliseconds(50)) {
+    if (attempt()) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  return false;
 }
 
 std::string Shell(const std::string& command) {

@@ -3,6 +3,7 @@
 #define LOCKSTEP_TESTS_KV_SUPPORT_H_
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -39,6 +40,11 @@ std::vector<std::string> FreeUrls(size_t count);
 ServerOptions QuietOptions();
 // Returns options like those of QuietOptions for each member of a new cluster.
 std::vector<ServerOptions> ClusterOptions(size_t members);
+// Starts the members, and waits until they are ready.
+std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& cluster);
+
+// Repeats `attempt` until it returns true, for at most kTimeout.
+bool Eventually(const std::function<bool()>& attempt);
 
 // Runs a shell command, and returns what it prints to standard output and standard error.
 std::string Shell(const std::string& command);
