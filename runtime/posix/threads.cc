@@ -4,6 +4,7 @@
 #include <deque>
 #include <iterator>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 namespace lockstep::runtime::threading {
@@ -18,33 +19,48 @@ class FunctionTask final : public Task {
   const std::function<void()> function_;
 };
 
+template <typename Work>
+void WithSignalMask(const std::optional<sigset_t>& mask, const Work& work) {
+  if (!mask.has_value() || ThreadSimulator::Current() != nullptr) return work();
+  sigset_t previous;
+  pthread_sigmask(SIG_SETMASK, &*mask, &previous);
+  work();
+  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
+}
+
 }  // namespace
 
 struct TaskThread::Queue {
+  // A task may enter this method again, through Drain.
   void Work() {
-    std::vector<std::shared_ptr<Task>> batch;
+    id = CurrentThreadId();
     while (true) {
-      {
-        std::unique_lock lock(mutex);
-        changed.Wait(lock, [this] { return is_finishing || !tasks.empty(); });
-        is_running = !tasks.empty();
-        if (!is_running) return;
-        batch.swap(tasks);
-      }
-      for (std::shared_ptr<Task>& task : batch) std::exchange(task, nullptr)->Run();
-      backlog -= batch.size();
+      WithSignalMask(mask, [this] {
+        while (next < batch.size()) std::exchange(batch[next++], nullptr)->Run();
+      });
+      backlog -= std::exchange(next, 0);
       batch.clear();
+      std::unique_lock lock(mutex);
+      changed.Wait(lock, [this] { return is_finishing || !tasks.empty(); });
+      is_running = !tasks.empty();
+      if (!is_running) return;
+      batch.swap(tasks);
     }
   }
 
-  std::mutex mutex;
+  std::optional<sigset_t> mask;
+  std::atomic<ThreadId> id = 0;
+  std::atomic<size_t> backlog = 0;
+  std::vector<std::shared_ptr<Task>> batch;  // Only the background thread uses this field and the next.
+  size_t next = 0;
+
+  std::mutex mutex;  // The mutex guards the remaining fields.
   Condition changed;
   std::vector<std::shared_ptr<Task>> tasks;
   bool is_running = false;
   bool is_finishing = false;
   Starter start;
   Thread thread;
-  std::atomic<size_t> backlog = 0;  // This is the only field that the mutex does not guard.
 };
 
 TaskThread::TaskThread(Starter start) : queue_(std::make_shared<Queue>()) { queue_->start = std::move(start); }
@@ -91,6 +107,15 @@ void TaskThread::Finish() {
   thread.Join();
 }
 
+void TaskThread::Drain() {
+  Finish();
+  if (is_current()) queue_->Work();
+}
+
+void TaskThread::SetSignalMask(const sigset_t& mask) { queue_->mask = mask; }
+
+bool TaskThread::is_current() const { return queue_->id == CurrentThreadId(); }
+
 struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
   // Makes sure that a thread comes for the next task. The caller holds the mutex.
   void CallThread() {
@@ -112,13 +137,14 @@ struct TaskPool::Queue : std::enable_shared_from_this<Queue> {
       tasks.pop_front();
       CallThread();
       lock.unlock();
-      std::exchange(task, nullptr)();
+      WithSignalMask(mask, std::exchange(task, nullptr));
       lock.lock();
       ++idle_threads;
     }
   }
 
-  std::mutex mutex;  // The mutex guards all other fields.
+  std::optional<sigset_t> mask;
+  std::mutex mutex;  // The mutex guards the remaining fields.
   Condition changed;
   std::deque<std::function<void()>> tasks;
   std::vector<Thread> threads;
@@ -140,6 +166,8 @@ void TaskPool::Post(std::function<void()> task) {
   lock.unlock();
   task();
 }
+
+void TaskPool::SetSignalMask(const sigset_t& mask) { queue_->mask = mask; }
 
 void TaskPool::Finish() {
   std::unique_lock lock(queue_->mutex);

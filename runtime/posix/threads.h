@@ -2,6 +2,8 @@
 #ifndef LOCKSTEP_RUNTIME_POSIX_THREADS_H_
 #define LOCKSTEP_RUNTIME_POSIX_THREADS_H_
 
+#include <signal.h>
+
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -38,6 +40,12 @@ class TaskThread {
   size_t backlog() const;
   // Waits for all tasks and ends the thread. If it is called from within a task, it returns without waiting.
   void Finish();
+  // Works like Finish, but if it is called from within a task, it runs the remaining tasks before it returns.
+  void Drain();
+  // Makes the thread use `mask` while it runs tasks. Call it before the first Post.
+  void SetSignalMask(const sigset_t& mask);
+  // Returns true if the calling thread is the background thread.
+  bool is_current() const;
 
  private:
   struct Queue;
@@ -57,6 +65,8 @@ class TaskPool {
   void Post(std::function<void()> task);
   // Waits for all tasks, except the one that calls it, and ends the threads.
   void Finish();
+  // Makes the threads use `mask` while they run tasks. Call it before the first Post.
+  void SetSignalMask(const sigset_t& mask);
 
  private:
   struct Queue;

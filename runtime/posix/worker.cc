@@ -11,7 +11,11 @@ Worker::~Worker() {
 
 void Worker::Add(std::function<void()> job) {
   thread_.Post([this, job = std::move(job)] {
-    if (!is_ending_) job();
+    try {
+      if (!is_ending_) job();
+    } catch (const Halt&) {
+      is_ending_ = true;
+    }
   });
 }
 

@@ -11,6 +11,9 @@ namespace lockstep::runtime {
 
 class Worker {
  public:
+  // A job throws this when its owner cannot go on. The later jobs are dropped, because they may rely on that job.
+  struct Halt {};
+
   Worker() = default;
   // Waits for the job under way; those behind it are dropped.
   ~Worker();

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <condition_variable>
 #include <deque>
+#include <exception>
 #include <mutex>
 #include <system_error>
 #include <utility>
@@ -29,9 +30,13 @@ class ReaderPool final {
   }
 
   void Run(size_t helpers, absl::FunctionRef<void()> work) {
-    Call call{*this, work};
-    Submit(call, std::min(helpers, kThreadsMax));
-    work();
+    std::exception_ptr thrown;  // A storage engine's `failed` callback may throw on any of the threads.
+    {
+      Call call{*this, work, thrown};
+      Submit(call, std::min(helpers, kThreadsMax));
+      work();
+    }
+    if (thrown != nullptr) std::rethrow_exception(thrown);
   }
 
  private:
@@ -47,6 +52,7 @@ class ReaderPool final {
 
     ReaderPool& pool;
     absl::FunctionRef<void()> work;
+    std::exception_ptr& thrown;
     size_t running = 0;
   };
 
@@ -71,13 +77,18 @@ class ReaderPool final {
       requests_.pop_front();
       ++call.running;
       lock.unlock();
-      call.work();
-      lock.lock();
+      try {
+        call.work();
+        lock.lock();
+      } catch (...) {
+        lock.lock();
+        call.thrown = std::current_exception();
+      }
       if (--call.running == 0) has_finished_.notify_all();
     }
   }
 
-  std::mutex mutex_;  // Guards the members below and Call::running.
+  std::mutex mutex_;  // Guards the members below, Call::thrown and Call::running.
   std::condition_variable has_request_;
   std::condition_variable has_finished_;
   std::deque<Call*> requests_;

@@ -68,8 +68,9 @@ Future<BackupInfo> StartBackup(const std::shared_ptr<Dispatcher>& dispatcher, st
     });
   };
   return dispatcher->Call<BackupInfo>(
-      timeout, {.label = Label("Backup", path), .must_deliver = true}, [=](ClientCore& core, int64_t deadline, const Done<BackupInfo>& done) {
-        return core.caller.Spawn<BackupStream>(writer, deadline, [=](const Result<BackupInfo>& received) {
+      timeout, {.label = Label("Backup", path), .must_deliver = true},
+      [=](ClientCore& core, int64_t deadline, const Done<BackupInfo>& done) {
+        core.caller.Spawn<BackupStream>(writer, deadline, [=](const Result<BackupInfo>& received) {
           dispatcher->file_thread().Post([=] {
             const absl::Status status = received.ok() ? file->Commit() : received.status();
             file->RemoveTemporary();

@@ -164,7 +164,7 @@ Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, Lo
   return dispatcher_->Call<LockHandle>(
       timeout, traits,
       [state, request = std::move(request)](ClientCore& core, int64_t deadline, Done<LockHandle> done) {
-        return core.caller.Spawn<internal::Contender>(
+        core.caller.Spawn<internal::Contender>(
             request, state->Events(), deadline, [state, done](const Result<internal::Ownership>& ownership) {
               if (!ownership.ok()) return done(ownership.failure());
               state->ownership = *ownership;
@@ -188,7 +188,7 @@ Future<Record> Client::WaitForLeaderAsync(std::string name, int64_t known_revisi
   return dispatcher_->Call<Record>(
       timeout.value_or(kNoTimeout), traits,
       [name = std::move(name), known_revision](ClientCore& core, int64_t deadline, Done<Record> done) {
-        return core.caller.Spawn<internal::LeaderWaiter>(name, known_revision, deadline, std::move(done));
+        core.caller.Spawn<internal::LeaderWaiter>(name, known_revision, deadline, std::move(done));
       });
 }
 

@@ -70,7 +70,7 @@ class Client {
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
 
   // Releases the client's locks, ends its watches, waits up to a second for unfinished calls, and then waits for the
-  // user's callbacks to return.
+  // user's callbacks to return. A callback may destroy the client; the other callbacks then run before that returns.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;

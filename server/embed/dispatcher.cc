@@ -1,5 +1,7 @@
 #include "server/embed/dispatcher.h"
 
+#include <signal.h>
+
 #include <algorithm>
 
 namespace lockstep::kv::internal {
@@ -13,6 +15,14 @@ class Dispatcher::PostedJob final : public Job {
  private:
   const std::function<void(ClientCore&)> work_;
 };
+
+Dispatcher::Dispatcher(std::chrono::milliseconds default_timeout) : default_timeout_(default_timeout) {
+  sigset_t mask;
+  sigemptyset(&mask);
+  pthread_sigmask(SIG_BLOCK, nullptr, &mask);
+  callback_thread_.SetSignalMask(mask);
+  loss_threads_.SetSignalMask(mask);
+}
 
 void Dispatcher::Attach(Loop& loop, ClientCore& core) {
   core_ = &core;
@@ -33,7 +43,7 @@ void Dispatcher::Detach(const absl::Status& why) {
   if (!finished_.empty()) core_->caller.scheduler().Cancel(batch_task_);
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
-  // Fail the running jobs as well as the queued ones: after a disk failure, the server calls Detach from within a job.
+  // Fail the running jobs as well as the queued ones: a disk failure may have interrupted RunJobs.
   refused.insert(refused.end(), running_.begin(), running_.end());
   running_.clear();
   for (const std::shared_ptr<Job>& job : refused) {
@@ -95,8 +105,11 @@ void Dispatcher::ScheduleCallback(std::shared_ptr<Task> task) {
 
 void Dispatcher::FinishThreads() {
   file_thread_.Finish();
-  callback_thread_.Finish();
-  loss_threads_.Finish();
+  gates_.AwaitAll([this] {
+    callback_thread_.Drain();
+    loss_threads_.Finish();
+  });
+  has_finished_ = true;
 }
 
 }  // namespace lockstep::kv::internal

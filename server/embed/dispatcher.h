@@ -19,6 +19,7 @@
 
 #include "runtime/posix/threads.h"
 #include "server/embed/call_labels.h"
+#include "server/embed/callback_gates.h"
 #include "server/embed/future.h"
 #include "server/embed/loop.h"
 #include "server/kv/client_core.h"
@@ -47,7 +48,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   static constexpr size_t kOpenCallsMax = 65'536;
   static constexpr size_t kOpenBytesMax = 256 << 20;
 
-  explicit Dispatcher(std::chrono::milliseconds default_timeout) : default_timeout_(default_timeout) {}
+  // The user's callbacks will have the calling thread's signal mask.
+  explicit Dispatcher(std::chrono::milliseconds default_timeout);
 
   // ---- Methods for the loop's thread.
 
@@ -58,8 +60,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   // ---- Methods for any thread.
 
-  // Runs `start(core, deadline, done)` on the event loop. If `start` returns an Activity (a long-running operation,
-  // see server/kv/caller.h), Future::Cancel aborts that operation.
+  // Runs `start(core, deadline, done)` on the event loop. Future::Cancel ends the calls and activities that `start`
+  // has begun. If `start` returns a function, it also calls that with the reason.
   template <typename T, typename Start>
   Future<T> Call(Timeout timeout, const CallTraits& traits, Start start);
   // Runs `work` on the loop, or drops it if the loop has ended.
@@ -71,8 +73,10 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   TaskThread& file_thread() { return file_thread_; }
   // Returns the threads that report lost leases and locks. Such a report must not wait for any other callback.
   TaskPool& loss_threads() { return loss_threads_; }
+  CallbackGates& gates() { return gates_; }
   // Waits until the user's remaining callbacks have run. Call it after Detach.
   void FinishThreads();
+  bool has_finished() const { return has_finished_; }
 
  private:
   class Job {
@@ -112,6 +116,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   TaskThread callback_thread_;
   TaskThread file_thread_;
   TaskPool loss_threads_;
+  CallbackGates gates_{callback_thread_};
+  std::atomic<bool> has_finished_ = false;
 };
 
 // A CallJob combines three objects: the queued call, the shared state of its Future, and the task that runs its
@@ -131,30 +137,39 @@ class Dispatcher::CallJob final : public Job,
     self_ = this->shared_from_this();
     is_open_ = true;
     Done<T> done = [this](Result<T> finished) {
-      is_open_ = false;
       const auto self = std::move(self_);
-      Finish(std::move(finished));
+      dispatcher_->Release(traits_.bytes);
+      if (is_open_.exchange(false)) Finish(std::move(finished));
     };
-    if constexpr (std::is_void_v<std::invoke_result_t<Start&, ClientCore&, int64_t, Done<T>>>) {
-      start_(core, deadline, std::move(done));
-    } else {
-      activity_ = start_(core, deadline, std::move(done));
-    }
+    started_ = core.caller.Collect([&] {
+      if constexpr (std::is_void_v<std::invoke_result_t<Start&, ClientCore&, int64_t, Done<T>>>) {
+        start_(core, deadline, std::move(done));
+      } else {
+        cancel_ = start_(core, deadline, std::move(done));
+      }
+    });
   }
-  void Refuse(const absl::Status& why) override { Finish(Failure{why}); }
+  void Refuse(const absl::Status& why) override {
+    dispatcher_->Release(traits_.bytes);
+    Finish(Failure{why});
+  }
   void Run() override { std::exchange(this->callback, nullptr)(*std::move(this->result)); }
 
   void Cancel() override {
-    dispatcher_->Post([self = this->shared_from_this()](ClientCore&) {
-      const std::shared_ptr<Activity> activity = self->activity_.lock();
-      if (self->is_open_ && activity != nullptr) activity->Abort(absl::CancelledError("the call was cancelled"));
-    });
+    dispatcher_->Post([self = this->shared_from_this()](ClientCore& core) { self->CancelOnLoop(core); });
   }
 
  private:
+  void CancelOnLoop(ClientCore& core) {
+    if (!is_open_) return;
+    const absl::Status why = absl::CancelledError("the call was cancelled");
+    core.caller.Cancel(started_, why);
+    if (cancel_ != nullptr) cancel_(why);
+    // Every write has ended by now. A batched read or a repeated renewal goes on, and its result is dropped.
+    if (!traits_.must_deliver && is_open_.exchange(false)) Finish(Failure{why});
+  }
   void Finish(Result<T> finished) {
     if (span_ != 0) Simulator::Current()->EndCall(span_, finished.outcome(), Summary(finished));
-    dispatcher_->Release(traits_.bytes);
     this->result.emplace(std::move(finished));
     this->MarkReady();
   }
@@ -175,7 +190,8 @@ class Dispatcher::CallJob final : public Job,
   std::shared_ptr<CallJob> self_;  // Keeps this job alive while the ClientCore runs the call.
   // The flag is atomic because a Backup call completes on the file I/O thread, not on the event loop.
   std::atomic<bool> is_open_ = false;
-  std::weak_ptr<Activity> activity_;
+  Caller::Span started_;
+  std::function<void(const absl::Status&)> cancel_;
 };
 
 template <typename T, typename Start>

@@ -74,13 +74,14 @@ class [[nodiscard]] Future {
   }
 
   // Passes the result to `callback`, exactly once, on the client's callback thread. Callbacks run one at a time. They
-  // may make any call, also a blocking one, and never delay the server. They must not throw.
+  // may make any call, also a blocking one, and never delay the server. They must not throw. Once the client has
+  // been destroyed, `callback` runs on the calling thread.
   void Then(std::function<void(Result<T>)> callback) {
     state_->callback = std::move(callback);
     state_->ExpectCallback();
   }
 
-  // Makes a Lock, Campaign, WaitForLeader or Backup that is still waiting fail with Cancelled. Other calls ignore this.
+  // Makes the call fail with Cancelled, unless it has finished. The outcome says whether it may have taken effect.
   // Another thread may call it during Get.
   void Cancel() { state_->Cancel(); }
 

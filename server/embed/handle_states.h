@@ -23,14 +23,13 @@ struct HandleState {
 
   // Runs a user's callback and returns true. Once Silence has been called, it skips the callback and returns false.
   bool RunCallback(const std::function<void()>& callback);
-  // Waits for any callback of this handle that is running on another thread, and prevents later ones from running.
+  // Prevents later callbacks of this handle, and waits for a running one as CallbackGates::Close does.
   void Silence();
   void AbortActivity();
 
   const std::shared_ptr<Dispatcher> dispatcher;
   std::weak_ptr<Activity> activity;
-  threading::RecursiveMutex callback_mutex;
-  bool is_silenced = false;
+  CallbackGates::Gate gate;
   SpanId lock_span = 0;
 };
 

@@ -8,15 +8,11 @@ namespace lockstep::kv {
 namespace internal {
 
 bool HandleState::RunCallback(const std::function<void()>& callback) {
-  const std::lock_guard lock(callback_mutex);
-  if (is_silenced) return false;
-  callback();
-  return true;
+  return dispatcher->gates().Pass(gate, callback);
 }
 
 void HandleState::Silence() {
-  const std::lock_guard lock(callback_mutex);
-  is_silenced = true;
+  dispatcher->gates().Close(gate);
   if (Simulator* const simulator = Simulator::Current()) simulator->EndLock(lock_span, "released");
 }
 
@@ -66,15 +62,19 @@ Future<WatchResponse> NextEvents(const WatchState& state, Timeout timeout) {
   return state.dispatcher->Call<WatchResponse>(
       timeout.value_or(kNoTimeout), {.label = Label("Next"), .must_deliver = true, .is_exempt = true},
       [weak = state.stream](ClientCore&, int64_t deadline, Done<WatchResponse> done) {
-        if (const auto stream = weak.lock()) return stream->Next(deadline, std::move(done));
-        done(Failure{absl::CancelledError("the watch has been cancelled")});
+        const auto stream = weak.lock();
+        stream != nullptr ? stream->Next(deadline, std::move(done))
+                          : done(Failure{absl::CancelledError("the watch has been cancelled")});
+        return [weak](const absl::Status& why) { weak.lock()->StopWaiting(why); };
       });
 }
 
 void FeedSubscriber(const std::shared_ptr<WatchState>& state) {
   NextEvents(*state, kNoTimeout).Then([state](Result<WatchResponse> response) {
     const bool continues = response.ok();
-    if (state->RunCallback([&] { state->subscriber(std::move(response)); }) && continues) FeedSubscriber(state);
+    if (!state->RunCallback([&] { state->subscriber(std::move(response)); })) return;
+    // If the subscriber has just destroyed its client, it must not be called again.
+    if (continues && !state->dispatcher->has_finished()) FeedSubscriber(state);
   });
 }
 

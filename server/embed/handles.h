@@ -1,8 +1,9 @@
 // This file defines the handles of a watch, of a lease that is kept alive, and of a lock. kv::Client creates them.
 //
 // Handles are movable and thread-safe, and may outlive their client. If one of a handle's callbacks is running on
-// another thread, the destructor waits for it, and no further callback starts. The destructor does not wait for the
-// cluster.
+// another thread, the destructor waits for it, and no further callback starts. If that callback is itself waiting for
+// the caller, in a destructor of the same client or of one of its handles, the destructor returns instead of
+// deadlocking. It never waits for the cluster. A callback may use and destroy any handle, including its own.
 #ifndef LOCKSTEP_SERVER_EMBED_HANDLES_H_
 #define LOCKSTEP_SERVER_EMBED_HANDLES_H_
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/posix/tls.h"
+#include "server/embed/exit_hook.h"
 #include "server/member/settings.h"
 
 namespace lockstep::kv::internal {
@@ -67,6 +68,10 @@ absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOption
   std::unique_lock lock(remote->mutex_);
   remote->started_.Wait(lock, [&remote] { return remote->start_status_.has_value(); });
   if (!remote->start_status_->ok()) return *remote->start_status_;
+  if (urls.front().is_secure && Simulator::Current() == nullptr) {
+    remote->stopped_ = std::make_shared<std::once_flag>();
+    StopAtExit(Library::kOpenSsl, remote->stopped_, [self = remote.get(), &stopped = *remote->stopped_] { std::call_once(stopped, &RemoteLoop::Stop, self); });
+  }
   return remote;
 }
 
@@ -76,7 +81,9 @@ void RemoteLoop::ReportStart(const absl::Status& status) {
   started_.NotifyAll();
 }
 
-RemoteLoop::~RemoteLoop() {
+RemoteLoop::~RemoteLoop() { stopped_ == nullptr ? Stop() : std::call_once(*stopped_, &RemoteLoop::Stop, this); }
+
+void RemoteLoop::Stop() {
   dispatcher_->Post([this](ClientCore& core) { core.caller.Shutdown(ClientClosed(), [this] { loop_->Stop(); }); });
   thread_.Join();
 }

@@ -23,11 +23,13 @@ class RemoteLoop {
 
  private:
   explicit RemoteLoop(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+  void Stop();
   void ReportStart(const absl::Status& status);
 
   const std::shared_ptr<Dispatcher> dispatcher_;
   Loop* loop_ = nullptr;  // Only the loop's thread uses it.
   threading::Thread thread_;
+  std::shared_ptr<std::once_flag> stopped_;  // The flag exists if the exit of the process may also call Stop.
 
   std::mutex mutex_;
   threading::Condition started_;

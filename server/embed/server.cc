@@ -91,6 +91,8 @@ Server::~Server() {
 
 absl::Status Server::WaitUntilReady(Timeout timeout) { return loop_->WaitUntilReady(timeout); }
 
+uint64_t Server::member_id() const { return loop_->member_id(); }
+
 std::string Server::client_url() const { return loop_->urls().client; }
 
 std::string Server::metrics_url() const { return loop_->urls().metrics; }

@@ -23,12 +23,15 @@ namespace internal {
 class ServerLoop;
 }  // namespace internal
 
+using runtime::RestoreOptions;
+
 class Server {
  public:
   // Starts a member on a thread of its own, and returns once it has opened its data directory and its ports. It does
   // not wait for a leader, so one thread can start a whole cluster. A member of a restored cluster opens its directory
   // only when all other members have started; Start does not wait for that either. Errors: InvalidArgument for an
-  // invalid option; any error from opening the directory or the ports, loading certificates, or joining the cluster.
+  // invalid option; Cancelled if the member has been removed; any error from opening the directory or the ports,
+  // loading certificates, or joining the cluster.
   static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options);
 
   // Runs a member on the calling thread, for a dedicated server program such as lockstepd. The first time that
@@ -45,9 +48,10 @@ class Server {
   // compacted, so that fencing tokens exceed those that the old cluster issued after the backup. If several members
   // are restored for a second time, set `bump_revision` above the last revision of the cluster that they replace.
   static absl::Status Restore(const std::string& backup_path, const ServerOptions& options,
-                              const runtime::RestoreOptions& restore = {});
+                              const RestoreOptions& restore = {});
 
-  // Calls Stop, and waits for the user's callbacks to return.
+  // Calls Stop, and waits for the user's callbacks to return. A callback may destroy the server; the other callbacks
+  // then run before that returns.
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -55,9 +59,13 @@ class Server {
   // Returns the client of this member. It uses no socket, and works whether or not the member leads.
   Client& client() { return *client_; }
 
-  // Waits until the member has caught up with a leader. The timeout defaults to ServerOptions::default_timeout. Errors:
+  // Waits until the member has caught up with a leader that a majority follows now. The timeout defaults to
+  // ServerOptions::default_timeout; a member that was ready before gets at least one election timeout. Errors:
   // DeadlineExceeded; if the member has stopped, the error that says why.
   absl::Status WaitUntilReady(Timeout timeout = {});
+
+  // Returns this member's id. It is zero while a member of a restored cluster waits for the others.
+  uint64_t member_id() const;
 
   // The next two methods return the URLs at which the member listens, with the port number that was actually bound.
   // They return an empty string if there is no such listener.
@@ -74,8 +82,7 @@ class Server {
   // takes a few seconds at most. Later calls of the client are refused.
   void Stop();
   // Waits until the member has stopped. It returns OK after Stop, Cancelled if the member was removed from its cluster,
-  // and otherwise the failure. After DataLoss from the disk engine, the directory and the ports stay in use until the
-  // process ends.
+  // and otherwise the failure. The directory and the ports are free by then.
   absl::Status Wait();
 
  private:

@@ -4,8 +4,12 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "runtime/machine/exceptions.h"
+#include "runtime/posix/worker.h"
+#include "server/embed/exit_hook.h"
 #include "server/kv/local_client.h"
 #include "server/kv/operations.h"
 #include "server/member/daemon.h"
@@ -16,9 +20,8 @@ namespace {
 
 absl::Status ServerStopped() { return absl::CancelledError("the server has been stopped"); }
 
-[[noreturn]] void SleepForever() {
-  while (true) pause();
-}
+// This exception unwinds the thread on which the disk engine has failed.
+struct EngineFailure : runtime::HostException, runtime::Worker::Halt {};
 
 // Returns `address` with its port replaced by that of `bound`, the listener's actual address. The host stays as it was
 // configured, because a TLS certificate may be valid only for that name.
@@ -48,11 +51,7 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
 ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
     : options_(options),
       settings_(std::move(settings)),
-      // Logging stops once a disk engine failure has halted the server (see Halt). Some of the server's threads then
-      // never end, so they may outlive the objects that the user's log callback uses.
-      log_(level, options.log == nullptr ? runtime::LogLines::Output() : [this](std::string_view line) {
-        if (!is_halted_) options_.log(line);
-      }),
+      log_(level, options.log),
       dispatcher_(std::make_shared<Dispatcher>(options.default_timeout)) {}
 
 absl::Status ServerLoop::StartOnOwnThread() {
@@ -83,11 +82,12 @@ absl::Status ServerLoop::Serve(int stop_fd) {
     return created.status();
   }
   Loop& loop = **created;
-  loop_thread_ = threading::CurrentThreadId();
   loop_ = &loop;
   std::optional<runtime::PosixEnvironment> posix;
-  runtime::MemberEnvironment& env = loop.real() == nullptr ? Simulator::Current()->PrepareMember()
-      : posix.emplace(*loop.real(), log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
+  runtime::MemberEnvironment& env =
+      loop.real() == nullptr
+          ? Simulator::Current()->PrepareMember()
+          : posix.emplace(*loop.real(), log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
   auto member = std::make_unique<runtime::MemberServer>(
       env, settings_, log_,
       runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
@@ -98,20 +98,31 @@ absl::Status ServerLoop::Serve(int stop_fd) {
   core_ = core.get();
   dispatcher_->Attach(loop, *core);
   if (stop_fd >= 0) WatchForStop(stop_fd);
-  member->Start();
-  if (member->awaits_restored_members()) MarkStarted({});
-  loop.Run();
+  try {
+    member->Start();
+    if (member->awaits_restored_members()) MarkStarted({});
+    loop.Run();
+  } catch (const EngineFailure&) {
+    // Halt has recorded the failure. The member is destroyed below, without running another task.
+  }
 
   is_stopping_ = true;
   if (stop_fd >= 0) loop.real()->Unwatch(stop_fd);
-  dispatcher_->Detach(failure_.ok()
-                          ? ServerStopped()
-                          : absl::UnavailableError("the server has stopped: " + std::string(failure_.message())));
+  dispatcher_->Detach(Refusal());
   core.reset();
   const bool has_started = member->daemon() != nullptr;
   member.reset();
   if (has_started || failure_.ok()) log_.Info(has_started ? "stopped" : "stopped during startup");
-  return failure_;
+  return is_halted_ ? Refusal() : failure_;
+}
+
+absl::Status ServerLoop::Refusal() const {
+  if (is_halted_) {
+    return absl::DataLossError(settings_.data_dir +
+                               ": the disk engine cannot read or write its files; the log has the reason");
+  }
+  return failure_.ok() ? ServerStopped()
+                       : absl::UnavailableError("the server has stopped: " + std::string(failure_.message()));
 }
 
 void ServerLoop::WatchForStop(int stop_fd) {
@@ -119,7 +130,8 @@ void ServerLoop::WatchForStop(int stop_fd) {
     signalfd_siginfo request{};  // This buffer is also large enough for a read from an eventfd or a pipe.
     const ssize_t bytes = read(stop_fd, &request, sizeof request);
     if (bytes < 0) return;
-    if (bytes == 0) loop_->real()->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
+    if (bytes == 0)
+      loop_->real()->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
     is_stopping_&& bytes > 0 ? loop_->Stop() : BeginStop();
   });
 }
@@ -134,6 +146,17 @@ void ServerLoop::OnStarted(const absl::Status& status) {
   if (loop_->real() != nullptr) loop_->real()->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
   const runtime::ClientServers& servers = daemon.client_servers();
+  member_id_ = runtime::MemberOf(daemon.record().self);
+  if (has_own_thread_ && loop_->real() != nullptr) {
+    const auto stop = [this] {
+      RequestStop();
+      JoinThread();
+    };
+    if (settings_.keeps_on_disk) StopAtExit(Library::kRocksDb, weak_from_this(), stop);
+    if (settings_.client_tls.is_set() || settings_.peer_tls.is_set() || settings_.auth_token.starts_with("jwt")) {
+      StopAtExit(Library::kOpenSsl, weak_from_this(), stop);
+    }
+  }
   MarkStarted(
       {.client = BoundUrl(daemon, settings_.listen_clients),
        .metrics = BoundUrl(daemon, settings_.listen_metrics),
@@ -177,16 +200,9 @@ void ServerLoop::BeginStop() {
 // ---- Methods that any thread may call.
 
 void ServerLoop::Halt() {
-  const absl::Status why = absl::DataLossError(
-      settings_.data_dir + ": the disk engine cannot read or write its files; the log has the reason");
-  const bool is_first = !is_halted_.exchange(true);
-  if (threading::CurrentThreadId() == loop_thread_) {
-    dispatcher_->Detach(why);
-  } else if (is_first) {
-    dispatcher_->Post([this](ClientCore&) { Halt(); });
-  }
-  MarkEnded(why);
-  SleepForever();
+  is_halted_ = true;
+  loop_->Stop();
+  throw EngineFailure();
 }
 
 void ServerLoop::MarkStarted(Urls urls) {
@@ -216,13 +232,25 @@ void ServerLoop::Notify(const std::function<void()>& callback) {
 }
 
 absl::Status ServerLoop::WaitUntilReady(Timeout timeout) {
+  const std::chrono::milliseconds limit = timeout.value_or(options_.default_timeout);
   std::unique_lock lock(mutex_);
-  changed_.WaitFor(lock, timeout.value_or(options_.default_timeout),
-                    [this] { return is_ready_ || result_.has_value(); });
+  const bool was_ready = is_ready_;
+  changed_.WaitFor(lock, limit, [this] { return is_ready_ || result_.has_value(); });
   if (result_.has_value()) return result_->ok() ? ServerStopped() : *result_;
-  if (is_ready_) return absl::OkStatus();
-  return absl::DeadlineExceededError(
-      "the member has not caught up with a leader; is a majority of its cluster running?");
+  if (!is_ready_) {
+    return absl::DeadlineExceededError(
+        "the member has not caught up with a leader; is a majority of its cluster running?");
+  }
+  if (!was_ready) return absl::OkStatus();
+  lock.unlock();
+  const auto confirm = [this](ClientCore& core, int64_t deadline, Done<Empty> done) {
+    AwaitMajority(core.caller, *member_, deadline, std::move(done));
+  };
+  const CallTraits traits{.label = Label("WaitUntilReady"), .is_exempt = true};
+  absl::Status status =
+      dispatcher_->Call<Empty>(std::max(limit, options_.election_timeout), traits, confirm).Get().status();
+  // Unavailable means that the member is stopping by itself, and Wait has the reason.
+  return absl::IsUnavailable(status) ? Wait() : status;
 }
 
 ServerLoop::Urls ServerLoop::urls() const {
@@ -231,10 +259,12 @@ ServerLoop::Urls ServerLoop::urls() const {
 }
 
 Future<std::string> ServerLoop::Metrics(Timeout timeout) {
-  return dispatcher_->Call<std::string>(timeout, {0, Label("Metrics")}, [this](ClientCore&, int64_t, const Done<std::string>& done) {
-    if (member_->daemon() == nullptr) return done(Failure{absl::UnavailableError("the server has not started yet")});
-    done(member_->daemon()->WriteMetrics());
-  });
+  return dispatcher_->Call<std::string>(
+      timeout, {0, Label("Metrics")}, [this](ClientCore&, int64_t, const Done<std::string>& done) {
+        if (member_->daemon() == nullptr)
+          return done(Failure{absl::UnavailableError("the server has not started yet")});
+        done(member_->daemon()->WriteMetrics());
+      });
 }
 
 void ServerLoop::RequestStop() {
@@ -248,7 +278,8 @@ absl::Status ServerLoop::Wait() {
 }
 
 void ServerLoop::JoinThread() {
-  is_halted_ ? thread_.Detach() : thread_.Join();
+  const std::lock_guard lock(join_mutex_);
+  thread_.Join();
 }
 
 }  // namespace lockstep::kv::internal

@@ -34,10 +34,11 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
 
   absl::Status WaitUntilReady(Timeout timeout);
   Urls urls() const;
+  uint64_t member_id() const { return member_id_; }
   Future<std::string> Metrics(Timeout timeout);
   void RequestStop();
   absl::Status Wait();
-  // Requires: Wait has returned.
+  // Requires: a stop has been requested.
   void JoinThread();
 
   const std::shared_ptr<Dispatcher>& dispatcher() const { return dispatcher_; }
@@ -54,9 +55,11 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   void OnReady();
   void OnFailure(const absl::Status& why);
   void BeginStop();
+  // Returns the status with which calls fail once the loop has ended.
+  absl::Status Refusal() const;
 
-  // Stops the member after a failure of the disk engine, whose failure callback must not return. As after a crash,
-  // nothing is flushed or destroyed: the threads involved sleep forever. Any of the server's threads may call this.
+  // Stops the member after a failure of the disk engine, whose failure callback must not return. It stops the loop,
+  // and unwinds the calling thread's task with an exception. Any of the server's threads may call this.
   [[noreturn]] void Halt();
   void MarkStarted(Urls urls);
   void MarkEnded(const absl::Status& result);
@@ -65,13 +68,14 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   const ServerOptions options_;
   const runtime::Settings settings_;
   std::atomic<bool> is_halted_ = false;
+  std::atomic<uint64_t> member_id_ = 0;
   const runtime::LogLines log_;
   const std::shared_ptr<Dispatcher> dispatcher_;
   threading::Thread thread_;
+  threading::RecursiveMutex join_mutex_;  // Both ~Server and the exit of the process may join the thread.
   bool has_own_thread_ = false;
 
-  // Only the loop's thread uses the following fields, and only while Serve runs.
-  threading::ThreadId loop_thread_ = 0;
+  // Apart from Halt, only the loop's thread uses the following fields, and only while Serve runs.
   Loop* loop_ = nullptr;
   runtime::MemberServer* member_ = nullptr;
   ClientCore* core_ = nullptr;

@@ -51,7 +51,12 @@ class LocalChannel::UnaryCall final : public Call {
       exchange_->Finish({RpcCode::kUnavailable, "the server has not started yet"});
       return;
     }
-    (*method)(request.message, exchange_);
+    try {
+      (*method)(request.message, exchange_);
+    } catch (...) {  // The server halts, but may still finish the call while it is destroyed.
+      exchange_->client = nullptr;
+      throw;
+    }
     may_have_run_ = !exchange_->ended();
   }
   ~UnaryCall() override { exchange_->client = nullptr; }
@@ -96,9 +101,10 @@ class LocalChannel::StreamingCall final : public Call {
   StreamingCall(LocalChannel& channel, const RpcMethods& methods, const RpcRequest& request, RpcHandler& handler)
       : Call(channel, handler), rpc_(MemoryRpc::Begin(methods, request.method, MetadataOf(request))) {
     rpc_->window_bytes = kWindowBytes;
-    rpc_->SetNotify([this] { MarkReady(); });
     rpc_->Write(request.message);
     if (request.is_last) rpc_->HalfClose();
+    // The callback is set last, because the calls above throw if the server halts.
+    rpc_->SetNotify([this] { MarkReady(); });
     may_have_run_ = !rpc_->ended();
     MarkReady();
   }

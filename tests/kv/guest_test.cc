@@ -90,6 +90,7 @@ TEST(GuestTest, AForkedChildHoldsNeitherTheDirectoryNorThePorts) {
 }
 
 void StoreDamagedValues(const ServerOptions& options) {
+  std::filesystem::remove_all(options.data_dir);
   auto server = Must(Server::Start(options));
   uint64_t bits = 1;
   for (int i = 0; i < 200; ++i) {
@@ -109,7 +110,6 @@ TEST(GuestTest, AFailureOfTheDiskEngineStopsOnlyItsServerAndReleasesEverything) 
   options.storage_engine = StorageEngine::kDisk;
   options.client_url = FreeUrls(1).front();
   options.configure = [](Settings& settings) { settings.checks_state_at_start = false; };
-  StoreDamagedValues(options);
   const auto bystander = Must(Server::Start(QuietOptions()));
   const KeyRange all = KeyRange::Prefix("");
   // These calls meet the damage at different places. The last one has its keys read by background threads.
@@ -132,14 +132,17 @@ TEST(GuestTest, AFailureOfTheDiskEngineStopsOnlyItsServerAndReleasesEverything) 
       }};
   std::vector<std::unique_ptr<Server>> failed;
   for (const auto& call : calls) {
+    StoreDamagedValues(options);
     Server& server = *failed.emplace_back(Must(Server::Start(options)));
     ASSERT_EQ(server.WaitUntilReady(), absl::OkStatus());
     ASSERT_TRUE(absl::IsDataLoss(call(server.client())));
     EXPECT_TRUE(absl::IsDataLoss(server.Wait()));
     EXPECT_EQ(server.client().Put("key", "value").outcome(), Outcome::kRefused);
+    EXPECT_FALSE(HasOpen(getpid(), options.data_dir));
     EXPECT_FALSE(HasOpen(getpid(), options.data_dir + "/keys/LOCK"));
   }
   // A change of the engine reads all values during the start.
+  StoreDamagedValues(options);
   options.storage_engine = StorageEngine::kMemory;
   for (int i = 0; i < 2; ++i) EXPECT_TRUE(absl::IsDataLoss(Server::Start(options).status()));
   Must(bystander->client().Put("key", "value"));

@@ -234,8 +234,8 @@ TEST(ServerTest, AsksClientsForCertificates) {
   const auto server = Must(Server::Start(options));
   Must(Must(Client::Connect({.endpoints = {server->client_url()}, .tls = options.client_tls}))
            ->Put("a", "1", {}, kTimeout));
-  const auto stranger =
-      Must(Client::Connect({.endpoints = {server->client_url()}, .tls = {.ca_file = options.client_tls.ca_file}}));
+  const auto stranger = Must(
+      Client::Connect({.endpoints = {server->client_url()}, .tls = TlsFiles{.authority = options.client_tls.ca_file}}));
   EXPECT_EQ(stranger->Put("a", "2", {}, milliseconds(500)).outcome(), Outcome::kRefused);
   EXPECT_EQ(ValueOf(server->client(), "a"), "1");
 }

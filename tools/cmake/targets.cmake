@@ -281,7 +281,8 @@ lockstep_library(lockstep.server.member.settings
   LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
 lockstep_library(lockstep.server.embed.client
   DIRECTORY server/embed
-  SOURCES backup_call.cc client.cc dispatcher.cc future.cc handles.cc loop.cc remote_loop.cc this_process.cc
+  SOURCES backup_call.cc callback_gates.cc client.cc dispatcher.cc exit_hook.cc future.cc handles.cc loop.cc
+    remote_loop.cc this_process.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
     lockstep.runtime.runtime lockstep.server.kv.kv lockstep.server.member.settings)
@@ -421,9 +422,9 @@ lockstep_library(lockstep.server.embed.server
   DIRECTORY server/embed
   SOURCES server.cc server_loop.cc server_options.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.server.embed.client
-    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.posix.posix
-    lockstep.server.member.settings)
+  LINKS absl::status absl::statusor absl::strings lockstep.runtime.machine.machine lockstep.runtime.posix.posix
+    lockstep.server.embed.client lockstep.server.kv.local_client lockstep.server.member.member
+    lockstep.server.member.posix.posix lockstep.server.member.settings)
 lockstep_component(kv_server
   LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.server)
 lockstep_library(lockstep.client.caller
