@@ -16,7 +16,7 @@ namespace lockstep::sim::member {
 namespace {
 
 static_assert(kHasFields<kv::GetOptions, 2> && kHasFields<kv::RangeOptions, 11> && kHasFields<kv::PutOptions, 2> &&
-                  kHasFields<kv::DeleteOptions, 1> && kHasFields<kv::WatchOptions, 4>,
+                  kHasFields<kv::DeleteOptions, 1> && kHasFields<kv::WatchOptions, 5>,
               "Series must draw the new option, and TypedModel must know it");
 
 class Series : public std::enable_shared_from_this<Series> {
@@ -120,7 +120,7 @@ class Series : public std::enable_shared_from_this<Series> {
   void Watch() {
     using Stream = std::weak_ptr<kv::internal::WatchStream>;
     const kv::KeyRange keys = DrawKeys();
-    const kv::WatchOptions options{DrawRevision(1), OneIn(2), OneIn(4), OneIn(4)};
+    const kv::WatchOptions options{DrawRevision(1), OneIn(2), OneIn(4), OneIn(4), OneIn(4)};
     if (options.start_revision == 0) return;
     const auto created = [=, this, self = shared_from_this()](const kv::Result<Stream>& watch) {
       const auto stream = watch.ok() ? watch->lock() : nullptr;
