@@ -46,23 +46,26 @@ absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOption
   auto tls = LoadTls(options.tls, urls);
   if (!tls.ok()) return tls.status();
   std::unique_ptr<RemoteLoop> remote(new RemoteLoop(std::move(dispatcher)));
-  auto thread = threading::StartThread([&self = *remote, urls, tls = *std::move(tls), credentials = options.credentials] {
-    const auto created = Loop::Create();
-    if (!created.ok()) return self.ReportStart(created.status());
-    Loop& loop = **created;
-    const std::unique_ptr<runtime::Network> network = loop.OpenNetwork(tls);
-    std::vector<std::unique_ptr<runtime::Http2Client>> channels;
-    channels.reserve(urls.size());
-    for (const runtime::Url& url : urls) {
-      channels.push_back(std::make_unique<runtime::Http2Client>(loop.clock(), loop.scheduler(), *network, url.address, url.is_secure));
-    }
-    ClientCore core(loop.clock(), loop.scheduler(), std::make_unique<Endpoints>(loop.scheduler(), std::move(channels)), credentials);
-    self.loop_ = &loop;
-    self.dispatcher_->Attach(loop, core);
-    self.ReportStart(absl::OkStatus());
-    loop.Run();
-    self.dispatcher_->Detach(ClientClosed());
-  });
+  auto thread =
+      threading::StartThread([&self = *remote, urls, tls = *std::move(tls), credentials = options.credentials] {
+        const auto created = Loop::Create();
+        if (!created.ok()) return self.ReportStart(created.status());
+        Loop& loop = **created;
+        const std::unique_ptr<runtime::Network> network = loop.OpenNetwork(tls);
+        std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+        channels.reserve(urls.size());
+        for (const runtime::Url& url : urls) {
+          channels.push_back(std::make_unique<runtime::Http2Client>(loop.clock(), loop.scheduler(), *network,
+                                                                    url.address, url.is_secure));
+        }
+        ClientCore core(loop.clock(), loop.scheduler(),
+                        std::make_unique<Endpoints>(loop.scheduler(), std::move(channels)), credentials);
+        self.loop_ = &loop;
+        self.dispatcher_->Attach(loop, core);
+        self.ReportStart(absl::OkStatus());
+        loop.Run();
+        self.dispatcher_->Detach(ClientClosed());
+      });
   if (!thread.ok()) return thread.status();
   remote->thread_ = *std::move(thread);
   std::unique_lock lock(remote->mutex_);
@@ -70,7 +73,9 @@ absl::StatusOr<std::unique_ptr<RemoteLoop>> RemoteLoop::Start(const ClientOption
   if (!remote->start_status_->ok()) return *remote->start_status_;
   if (urls.front().is_secure && Simulator::Current() == nullptr) {
     remote->stopped_ = std::make_shared<std::once_flag>();
-    StopAtExit(Library::kOpenSsl, remote->stopped_, [self = remote.get(), &stopped = *remote->stopped_] { std::call_once(stopped, &RemoteLoop::Stop, self); });
+    StopAtExit(Library::kOpenSsl, remote->stopped_, [self = remote.get(), &stopped = *remote->stopped_] {
+      std::call_once(stopped, &RemoteLoop::Stop, self);
+    });
   }
   return remote;
 }

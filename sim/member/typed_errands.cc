@@ -61,14 +61,16 @@ void ConfirmAuth(const TypedContext& client, Fleet& fleet, int64_t deadline) {
     return api::WaitUntilReady(client.caller(), deadline, client.Track<Empty>("a wait until ready", deadline));
   }
   if (client.choices().Below(2) == 1) {
-    return api::SetAuthEnabled(client.caller(), true, deadline, client.Track<Empty>("enabling authentication", deadline));
+    return api::SetAuthEnabled(client.caller(), true, deadline,
+                               client.Track<Empty>("enabling authentication", deadline));
   }
   api::EnableAuth(client.caller(), kRoot, deadline, client.Track<Empty>("enabling authentication", deadline));
 }
 
 void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   api::Caller& caller = client.caller();
-  const Host* const own = fleet.Pick([&](const Host& any) { return client.process != nullptr && any.process() == client.process; });
+  const Host* const own =
+      fleet.Pick([&](const Host& any) { return client.process != nullptr && any.process() == client.process; });
   const Host* const other = fleet.PickListeningMember();
   const uint64_t id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
   const auto tracked = [&] { return client.Track<Empty>("a maintenance call", deadline); };
@@ -77,10 +79,12 @@ void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
                    "WellFormedResponses", "the status is that of another member");
   };
   const auto check_alarms = [&client](const Result<std::vector<kv::Alarm>>& alarms) {
-    client.Require(!alarms.ok() || alarms->empty() || client.context.clients_raise_alarms, "StatesAgree", "an alarm is active");
+    client.Require(!alarms.ok() || alarms->empty() || client.context.clients_raise_alarms, "StatesAgree",
+                   "an alarm is active");
   };
   const auto check_ready = [&client, own, acknowledged = client.cluster.newest_revision](const Result<Empty>& ready) {
-    client.Require(!ready.ok() || own->store()->revision() >= acknowledged, "Linearizability", "a member is ready, but lacks an acknowledged write");
+    client.Require(!ready.ok() || own->store()->revision() >= acknowledged, "Linearizability",
+                   "a member is ready, but lacks an acknowledged write");
   };
   switch (client.choices().Below(own == nullptr ? 5 : 8)) {
     case 0:
@@ -94,7 +98,8 @@ void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
     case 4:
       return api::Defragment(caller, deadline, tracked());
     default:
-      return api::AwaitMajority(caller, *own->server(), deadline, client.Track<Empty>("a wait for a majority", deadline, check_ready));
+      return api::AwaitMajority(caller, *own->server(), deadline,
+                                client.Track<Empty>("a wait for a majority", deadline, check_ready));
   }
 }
 
@@ -106,14 +111,18 @@ void ManageUsers(const TypedContext& client, int64_t deadline) {
   const auto changed = [&] { return client.Track<Empty>("a change of users", deadline); };
   const auto listed = [&] { return client.Track<std::vector<std::string>>("a list", deadline); };
   const auto check = [&client, granted](const Result<std::vector<kv::Permission>>& found) {
-    client.Require(!found.ok() || found->empty() || *found == std::vector{granted}, "ResponsesMatchModel", "a role has a permission that was not granted");
+    client.Require(!found.ok() || found->empty() || *found == std::vector{granted}, "ResponsesMatchModel",
+                   "a role has a permission that was not granted");
   };
   const std::function<void()> calls[] = {
       [&] { api::AddUser(caller, name, "", deadline, changed()); },
       [&] { api::AddRole(caller, name, deadline, changed()); },
       [&] { api::GrantRole(caller, name, name, deadline, changed()); },
       [&] { api::GrantPermission(caller, name, granted.keys, granted.access, deadline, changed()); },
-      [&] { api::PermissionsOf(caller, name, deadline, client.Track<std::vector<kv::Permission>>("a list", deadline, check)); },
+      [&] {
+        api::PermissionsOf(caller, name, deadline,
+                           client.Track<std::vector<kv::Permission>>("a list", deadline, check));
+      },
       [&] { api::RolesOf(caller, name, deadline, listed()); },
       [&] { api::ListUsers(caller, deadline, listed()); },
       [&] { api::ListRoles(caller, deadline, listed()); },

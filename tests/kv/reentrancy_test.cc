@@ -85,7 +85,8 @@ TEST(ReentrancyTest, AllOtherCallbacksHaveRunWhenACallbackHasDestroyedTheirOwner
 
 TEST(ReentrancyTest, TwoRunningCallbacksMayDestroyEachOthersOwners) {
   enum Victim : uint8_t { kLock, kWatcher, kServer };
-  const std::pair<Victim, Victim> cases[] = {{kLock, kWatcher}, {kWatcher, kLock}, {kServer, kLock}, {kWatcher, kServer}};
+  const std::pair<Victim, Victim> cases[] = {
+      {kLock, kWatcher}, {kWatcher, kLock}, {kServer, kLock}, {kWatcher, kServer}};
   for (const auto& [of_loss, of_subscriber] : cases) {
     std::atomic<int> arrived = 0;
     std::atomic<int> returned = 0;
