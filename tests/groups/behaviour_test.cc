@@ -132,7 +132,9 @@ TEST_F(ManyGroups, MoreHungMachinesThanWorkersDelayNoOtherGroup) {
   Create(1, kHung, {1}, "hangs");
   Create(10, 10, {1});
   for (GroupId group = 1; group <= kHung; ++group) {
-    ASSERT_TRUE(Eventually([&] { return absl::IsUnknown(node(1).Propose(group, "a=b", 20'000).status); }));
+    // A proposal that has timed out may never be applied, so it is repeated until the machine hangs.
+    ASSERT_TRUE(Eventually(
+        [&] { return absl::IsUnknown(node(1).Propose(group, "a=b", 20'000).status) && hung_calls_ == group; }));
   }
   ASSERT_TRUE(Eventually([&] { return hung_calls_ == kHung; }));
   Put(10, "a", "b");
