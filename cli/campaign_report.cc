@@ -61,6 +61,7 @@ std::vector<CoverageSection> FaultsAndGoals(const sim::Counters& times, const si
 
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack) {
+  if (stack == sim::Stack::kApplication) return FaultsAndGoals(times, seeds, faults, std::array{"CallSucceeded"});
   if (stack == sim::Stack::kMember) return FaultsAndGoals(times, seeds, faults, sim::member::kGoalNames);
   if (stack == sim::Stack::kMulti) return FaultsAndGoals(times, seeds, faults, sim::multi::kGoalNames);
   std::vector<CoverageSection> sections = {

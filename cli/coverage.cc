@@ -39,7 +39,7 @@ int RunCoverage(const Program& program, int argc, char** argv) {
   app.add_flag("--no-color", no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   OperationCounts operations;
-  options.stack = sim::Stack::kFull;
+  options.stack = program.stack;
   options.faults = sim::FaultsOf(options.stack);
   options.run = operations.Counting(program.recorder.run);
   CatchInterrupts();

@@ -9,6 +9,7 @@
 #include "cli/campaign_report.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
+#include "traces/application.h"
 #include "traces/text.h"
 
 namespace lockstep::cli {
@@ -19,6 +20,8 @@ class LastLines {
  public:
   void Take(const traces::proto::Record& record) {
     constexpr size_t kLinesMax = 25;
+    if (record.has_header()) is_application_ = traces::IsOfApplication(record.header());
+    if (is_application_ && !traces::ConcernsApplication(record)) return;
     if (record.has_header() || record.has_choices() || record.has_end()) return;
     lines_.push_back(narrator_.Line(record));
     if (lines_.size() > kLinesMax) lines_.pop_front();
@@ -26,6 +29,7 @@ class LastLines {
   std::vector<std::string> lines() const { return {lines_.begin(), lines_.end()}; }
 
  private:
+  bool is_application_ = false;
   traces::Narrator narrator_;
   std::deque<std::string> lines_;
 };

@@ -151,6 +151,10 @@ std::string Heading(const Arguments& arguments, const CampaignPlan& plan, const 
                                                  : absl::StrCat(arguments.minutes, " minutes of seeds");
   const std::string shard =
       arguments.shard ? absl::StrCat("shard ", arguments.shard_index, "/", plan.shards, ": ") : "";
+  if (arguments.stack == sim::Stack::kApplication) {
+    return absl::StrCat("Running ", shard, amount, " from ", range.first, ", ", arguments.jobs,
+                        " at a time, your processes with whole servers, ", faults.size(), " kinds of faults");
+  }
   const std::string drawn_nodes = arguments.stack == sim::Stack::kMulti ? "3 to 5" : "1 to 7";
   return absl::StrCat("Running ", shard, amount, " from ", range.first, ", ", arguments.jobs, " at a time, ",
                       arguments.nodes > 0 ? absl::StrCat(arguments.nodes) : drawn_nodes,
@@ -235,6 +239,7 @@ int Fuzz(const Program& program, const Arguments& arguments, const std::vector<s
 
 int RunFuzz(const Program& program, int argc, char** argv) {
   Arguments arguments;
+  arguments.stack_name = ToString(program.stack);
   CLI::App app(
       "Simulates a cluster under a random failure scenario for each seed, and checks every step.\n"
       "Stops at the first violation, writes its trace and prints how to replay it. Ctrl-C stops and prints a summary.\n"

@@ -18,6 +18,10 @@ class DoneOperations final : public sim::Observer {
   void OnClient(const sim::ClientEvent& event) override {
     if (event.answer == sim::Answer::kOk) ++times[OperationRow(event.words)];
   }
+  void OnActivity(const sim::ActivityEvent& event) override {
+    const bool returns = event.kind == sim::ActivityEvent::Kind::kCall && event.phase == sim::FaultPhase::kEnd;
+    if (returns) ++times[OperationRow(event.text.substr(0, event.text.find_first_of("('", event.text.find(": "))))];
+  }
   std::map<std::string, uint64_t> times;
 };
 

@@ -78,7 +78,7 @@ std::string MakeTraceDirectory(const std::string& wanted) {
 
 }  // namespace
 
-int MainWith(int argc, char** argv, const Runner& run) {
+int MainWith(int argc, char** argv, const Runner& run, Stack stack) {
   std::vector<char*> arguments(argv, argv + argc);
   FuzzOptions options;
   if (!TakeIsolationFlags(arguments, options)) {
@@ -86,7 +86,7 @@ int MainWith(int argc, char** argv, const Runner& run) {
     return 2;
   }
   const std::string_view verb = arguments.size() > 1 ? arguments[1] : "";
-  const cli::Program program = cli::OwnProgram(argv[0], RunnerFor(verb, run, options));
+  const cli::Program program = cli::OwnProgram(argv[0], RunnerFor(verb, run, options), stack);
   std::vector<cli::Verb> verbs = cli::RunVerbs(program);
   verbs.push_back({"coverage", "count the operation outcomes, actions, faults and node situations that the seeds reach",
                    [&program](int count, char** words) { return cli::RunCoverage(program, count, words); }});
@@ -100,14 +100,14 @@ int MainWith(int argc, char** argv, const Runner& run) {
   return status;
 }
 
-FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options) {
+FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options, Stack stack) {
   if (!(options.call_timeout_seconds > 0)) return {.failure = "FuzzOptions::call_timeout_seconds must be above 0"};
   CampaignOptions campaign;
-  campaign.stack = Stack::kFull;
+  campaign.stack = stack;
   campaign.start_seed = options.start_seed;
   campaign.seeds = options.seeds;
   campaign.jobs = options.jobs != 0 ? options.jobs : std::max(1u, std::thread::hardware_concurrency());
-  campaign.faults = FaultsOf(Stack::kFull);
+  campaign.faults = FaultsOf(stack);
   campaign.run = RunnerFor("fuzz", run, options);
   const std::atomic<bool> never = false;
   const CampaignResult result = RunCampaign(campaign, never);

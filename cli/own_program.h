@@ -24,7 +24,7 @@
 namespace lockstep::sim {
 
 // Runs the subcommand that the arguments name, and returns the program's exit status.
-int MainWith(int argc, char** argv, const Runner& run);
+int MainWith(int argc, char** argv, const Runner& run, Stack stack = Stack::kFull);
 
 template <std::derived_from<ModelledApplication> Own>
 int Main(int argc, char** argv, const Own& application) {
@@ -54,7 +54,7 @@ struct FuzzResult {
   friend std::ostream& operator<<(std::ostream& out, const FuzzResult& result);
 };
 
-FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options);
+FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options, Stack stack = Stack::kFull);
 
 // Runs seeds until one fails.
 template <std::derived_from<ModelledApplication> Own>

@@ -37,9 +37,10 @@ Program Lockstep() {
   return {command != nullptr ? ShellWord(command) : "lockstep", {kVersion, sim::kBuildFingerprint}, false};
 }
 
-Program OwnProgram(const std::string& path, sim::Runner run) {
+Program OwnProgram(const std::string& path, sim::Runner run, sim::Stack stack) {
   const std::string name = path.substr(path.rfind('/') + 1);
-  return {ShellWord(path), {absl::StrCat(kVersion, " with ", name), ExecutableFingerprint(), std::move(run)}, true};
+  return {
+      ShellWord(path), {absl::StrCat(kVersion, " with ", name), ExecutableFingerprint(), std::move(run)}, true, stack};
 }
 
 }  // namespace lockstep::cli

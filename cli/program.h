@@ -16,11 +16,12 @@ struct Program {
   // This is true for a user's own simulator, which always simulates the same application. It is false for
   // `lockstep`, where --stack selects what to simulate.
   bool is_own = false;
+  sim::Stack stack = sim::Stack::kFull;  // The program simulates this unless --stack says otherwise.
 };
 
 Program Lockstep();
 // Describes a user's program. `path` is the path by which the executable was started.
-Program OwnProgram(const std::string& path, sim::Runner run);
+Program OwnProgram(const std::string& path, sim::Runner run, sim::Stack stack = sim::Stack::kFull);
 
 }  // namespace lockstep::cli
 

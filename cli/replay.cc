@@ -24,6 +24,7 @@
 #include "cli/verbs.h"
 #include "sim/recording/alignment.h"
 #include "sim/recording/recorded_check.h"
+#include "traces/application.h"
 #include "traces/diff.h"
 #include "traces/groups.h"
 #include "traces/reader.h"
@@ -56,9 +57,10 @@ struct Arguments {
   uint64_t to = std::numeric_limits<uint64_t>::max();
 };
 
-PrintOptions PrintOptionsOf(const Arguments& arguments) {
+PrintOptions PrintOptionsOf(const Arguments& arguments, const traces::proto::Header& header = {}) {
+  const bool wants_steps = arguments.ndjson || arguments.verbose || arguments.group != 0;
   return {.ndjson = arguments.ndjson, .from = arguments.from, .to = arguments.to, .effects = arguments.verbose,
-          .group = arguments.group};
+          .group = arguments.group, .only_application = !wants_steps && traces::IsOfApplication(header)};
 }
 
 int Fail(const absl::Status& status) {
@@ -102,7 +104,7 @@ int PrintRecorded(const Program& program, const Arguments& arguments, const Pale
   if (!reader.ok()) return Fail(reader.status());
   std::FILE* words = arguments.ndjson ? stderr : stdout;
   PrintHead(summary->header, arguments.path, program, arguments, words);
-  TracePrinter printer(PrintOptionsOf(arguments), palette);
+  TracePrinter printer(PrintOptionsOf(arguments, summary->header), palette);
   traces::proto::Record record;
   while (true) {
     const absl::StatusOr<bool> more = reader->Next(&record);
@@ -213,9 +215,13 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
 int RunAgain(const Program& program, const Arguments& arguments, const Palette& palette) {
   const absl::StatusOr<sim::Replayable> replayable = sim::LoadTrace(arguments.path);
   if (!replayable.ok()) return Fail(replayable.status());
+  if (replayable->scenario.application_stack && program.stack != sim::Stack::kApplication) {
+    return Fail(absl::InvalidArgumentError(
+        arguments.path + " is a run of an application: replay it with the program that wrote it, or add --recorded"));
+  }
   std::FILE* words = arguments.ndjson ? stderr : stdout;
   PrintHead(replayable->trace.header, arguments.path, program, arguments, words);
-  TracePrinter printer(PrintOptionsOf(arguments), palette);
+  TracePrinter printer(PrintOptionsOf(arguments, replayable->trace.header), palette);
   traces::proto::End end;
   sim::ReplayView view;
   view.run = program.recorder.run;

@@ -95,12 +95,14 @@ std::optional<sim::FailingRun> RunAgain(const sim::Runner& run, const sim::Repla
   return sim::FailingRun{replayable.scenario, found->draws, *result.violation, result.steps, sim::EventsOf(result), 0};
 }
 
-bool HasOperators(const sim::FailingRun& run) { return run.scenario.member_stack || run.scenario.multi_stack; }
+bool HasProcesses(const sim::FailingRun& run) {
+  return run.scenario.member_stack || run.scenario.multi_stack || run.scenario.application_stack;
+}
 
 // The scenario file of a run, as short as it can be. Nothing if it does not fail when written down.
 std::optional<sim::ShrunkLines> LinesOf(const sim::FailingRun& run, const sim::ShrinkOptions& options) {
   // These stacks run several groups or clusters, and a scenario file has one.
-  if (HasOperators(run)) return std::nullopt;
+  if (HasProcesses(run)) return std::nullopt;
   sim::Transcriber transcriber(run.scenario);
   sim::Choices choices = sim::Choices::Replay(run.draws);
   (void)options.run(run.scenario, choices, &transcriber, {});
@@ -124,8 +126,8 @@ std::string WhyNoScenario(const Program& program, const sim::FailingRun& run) {
     return absl::StrCat("No scenario file: ", property,
                         " depends on more than the order of steps (time, or what clients were told).");
   }
-  if (HasOperators(run)) {
-    return "No scenario file: it cannot describe operators or several groups, so the trace is the result.";
+  if (HasProcesses(run)) {
+    return "No scenario file: it cannot describe programs, operators or several groups, so the trace is the result.";
   }
   return absl::StrCat(
       "No scenario file: it plays bare cores, and with these steps they keep ", property,
@@ -137,6 +139,11 @@ std::string WhyNoScenario(const Program& program, const sim::FailingRun& run) {
 void PrintRun(const char* what, const sim::FailingRun& run) {
   uint64_t faults = 0;
   for (const sim::FaultRow& row : sim::FaultTable()) faults += run.scenario.fault_ppm[row.fault] != 0 ? 1 : 0;
+  if (run.scenario.application_stack) {
+    std::printf("%-8s %s events (calls, locks, log lines and faults), beside %s steps of the servers\n", what,
+                WithThousands(run.events).c_str(), WithThousands(run.steps).c_str());
+    return;
+  }
   std::printf("%-8s %s events, %u nodes, %u clients, %llu kinds of faults, %s steps of the core, %s draws\n", what,
               WithThousands(run.events).c_str(), run.scenario.servers, run.scenario.clients,
               static_cast<unsigned long long>(faults), WithThousands(run.steps).c_str(),
@@ -172,7 +179,7 @@ int Shrink(const Program& program, const Arguments& arguments) {
   options.deadline = began;
   const bool can_be_lines = LinesOf(*failing, options).has_value();
   options.deadline = after(arguments.seconds * (can_be_lines ? kShareOfDraws : 1));
-  const sim::FailingRun smaller = (HasOperators(*failing) ? sim::ShrinkStreams : sim::ShrinkDraws)(*failing, options);
+  const sim::FailingRun smaller = (HasProcesses(*failing) ? sim::ShrinkStreams : sim::ShrinkDraws)(*failing, options);
   options.deadline = after(arguments.seconds);
   std::optional<sim::ShrunkLines> lines = LinesOf(smaller, options);
   if (!lines.has_value() && can_be_lines) lines = LinesOf(*failing, options);

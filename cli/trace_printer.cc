@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/effect.h"
+#include "traces/application.h"
 #include "traces/convert.h"
 #include "traces/groups.h"
 #include "traces/json.h"
@@ -15,6 +16,7 @@ void TracePrinter::Print(const traces::proto::Record& record) {
   if (record.has_step()) step_ = record.step().step();
   const std::string line = narrator_.Line(record);
   visible_ = step_ >= options_.from && step_ <= options_.to && traces::Concerns(record, options_.group);
+  if (options_.only_application && !traces::ConcernsApplication(record)) visible_ = false;
   if (!visible_) return;
   if (options_.ndjson) {
     std::printf("%s\n", traces::ToJson(record).c_str());

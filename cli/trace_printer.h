@@ -20,6 +20,7 @@ struct PrintOptions {
   uint64_t to = std::numeric_limits<uint64_t>::max();
   bool effects = false;  // If true, each step is followed by one line for each of its effects.
   uint64_t group = 0;  // If this is not 0, the records of other Raft groups are left out.
+  bool only_application = false;  // If true, the steps of the servers are left out.
 };
 
 // To standard output.

@@ -29,6 +29,7 @@
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
 #include "traces/shared_recording.h"
+#include "traces/view/application_page.h"
 #include "traces/view/trace_page.h"
 
 namespace lockstep::cli {
@@ -153,6 +154,11 @@ int RunView(const Program& program, int argc, char** argv) {
   if (is_recording && at.empty() && app.count("--seconds") == 0) {
     const std::string others = paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "";
     const absl::StatusOr<std::string> html = ViewIncident(recordings.paths(), NameOf(path) + others);
+    if (!html.ok()) return Fail(html.status());
+    if (!html->empty()) return WritePage(output, *html);
+  }
+  if (!is_recording && !IsScenarioFile(path) && group == 0) {
+    const absl::StatusOr<std::string> html = traces::view::ApplicationPage(path, NameOf(path));
     if (!html.ok()) return Fail(html.status());
     if (!html->empty()) return WritePage(output, *html);
   }

@@ -5,14 +5,17 @@
 namespace lockstep::sim {
 namespace {
 
-// Both the member and the multi stack have these faults.
+// Any simulated process (sim/process) has these faults.
 constexpr std::array kOfProcesses = {
     Fault::kLoss,         Fault::kDelay,       Fault::kHalfOpen,      Fault::kSplitRead,      Fault::kPartition,
     Fault::kOneWay,       Fault::kPartial,     Fault::kIsolateLeader, Fault::kCrash,          Fault::kCrashLeader,
     Fault::kCrashAll,     Fault::kCrashAtFile, Fault::kShutdown,      Fault::kCrashAtStartup, Fault::kLoseUnsynced,
     Fault::kTornWrite,    Fault::kSlowDisk,    Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
     Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
-    Fault::kClockJump, Fault::kWipe, Fault::kMembership, Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy, Fault::kClientRestart};
+    Fault::kClockJump};
+// The member and multi stacks have these faults of operators and clients.
+constexpr std::array kOfOperators = {Fault::kWipe, Fault::kMembership, Fault::kLostFile, Fault::kTruncatedFile,
+                                     Fault::kForeignCopy, Fault::kOlderCopy, Fault::kClientRestart};
 
 // The multi stack also has these faults of other stacks.
 constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fault::kDamagedBlock, Fault::kApplyStall, Fault::kMachineException, Fault::kBackup};
@@ -21,8 +24,10 @@ constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fa
 
 bool FaultRow::known(Stack stack) const {
   const auto is_in = [this](const auto& faults) { return std::ranges::find(faults, fault) != faults.end(); };
-  if (stack == Stack::kMulti) return servers == Servers::kGroups || is_in(kOfProcesses) || is_in(kSharedWithGroups);
-  if (stack == Stack::kMember) return servers == Servers::kMembers || is_in(kOfProcesses);
+  if (stack == Stack::kApplication) return is_in(kOfProcesses);
+  const bool is_shared = is_in(kOfProcesses) || is_in(kOfOperators);
+  if (stack == Stack::kMulti) return servers == Servers::kGroups || is_shared || is_in(kSharedWithGroups);
+  if (stack == Stack::kMember) return servers == Servers::kMembers || is_shared;
   if (servers == Servers::kGroups || servers == Servers::kMembers) return false;
   if (servers == Servers::kEmbedders) return stack == Stack::kFull;
   return servers == Servers::kAll || (servers == Servers::kBareCores) == (stack == Stack::kCore);
@@ -40,6 +45,8 @@ const char* ToString(Stack stack) {
       return "member";
     case Stack::kMulti:
       return "multi";
+    case Stack::kApplication:
+      return "application";
   }
   return "";
 }
@@ -49,6 +56,7 @@ std::optional<Stack> StackNamed(std::string_view name) {
   if (name == "core") return Stack::kCore;
   if (name == "service") return Stack::kService;
   if (name == "member") return Stack::kMember;
+  if (name == "application") return Stack::kApplication;
   if (name == "multi") return Stack::kMulti;
   return std::nullopt;
 }

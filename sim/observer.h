@@ -103,6 +103,19 @@ struct ClientEvent {
   std::string_view words;            // What it is, if the other fields do not say it all.
 };
 
+// An ActivityEvent is something that a process or a resource of an application does or suffers.
+struct ActivityEvent {
+  enum class Kind : uint8_t { kLog, kCall, kLock, kFault };  // Traces store these numbers.
+
+  int64_t time_micros = 0;
+  Kind kind = Kind::kLog;
+  FaultPhase phase = FaultPhase::kOnce;
+  uint64_t span = 0;    // The beginning and the end of an activity have the same number.
+  uint32_t server = 0;  // Faults and cuts name the lane's computer by this number. A resource has none.
+  std::string_view lane;
+  std::string_view text;
+};
+
 class Observer {
  public:
   virtual ~Observer() = default;
@@ -118,6 +131,7 @@ class Observer {
   virtual void OnAnswer(NodeId /*node*/, const traces::proto::Told&) {}
   // The member stack reports what a server has logged, and what an operator does. `node` may be kNoNode.
   virtual void OnLog(int64_t /*time_micros*/, NodeId /*node*/, std::string_view /*text*/) {}
+  virtual void OnActivity(const ActivityEvent&) {}
   // The safety phase is over: a majority is healed for good.
   virtual void OnHealed(int64_t /*time_micros*/) {}
 };

@@ -21,6 +21,7 @@ std::unique_ptr<Cluster> MakeCluster(World& world) {
       return MakeStackCluster(world, MakeServiceApplication(world));
     case Stack::kMember:
     case Stack::kMulti:
+    case Stack::kApplication:
     case Stack::kCore:
       break;
   }
@@ -30,7 +31,7 @@ std::unique_ptr<Cluster> MakeCluster(World& world) {
 }  // namespace
 
 RunResult Run(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (scenario.stack() == Stack::kMember || scenario.stack() == Stack::kMulti) {
+  if (scenario.member_stack || scenario.multi_stack || scenario.application_stack) {
     RunResult refused;
     refused.violation = {
         .property = "UnsupportedStack",

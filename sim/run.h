@@ -80,6 +80,7 @@ struct Counters {
   uint64_t operations_ok = 0;
   uint64_t operations_failed = 0;
   uint64_t operations_unknown = 0;
+  uint64_t activities = 0;  // Counts the calls, locks and log lines of an application's processes.
 
   void Add(const Counters& other);
 };

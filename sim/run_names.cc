@@ -115,6 +115,7 @@ const char* ToString(HistoryVerdict verdict) {
 }
 
 void Counters::Add(const Counters& other) {
+  activities += other.activities;
   for (size_t i = 0; i < kActionCount; ++i) actions[i] += other.actions[i];
   for (size_t i = 0; i < kEffectCount; ++i) effects[i] += other.effects[i];
   for (size_t i = 0; i < kTransitionCount; ++i) transitions[i] += other.transitions[i];

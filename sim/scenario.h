@@ -21,6 +21,8 @@ struct Scenario {
   bool member_stack = false;
   // Servers host many groups (Stack::kMulti).
   bool multi_stack = false;
+  // A user's processes run beside the servers (Stack::kApplication).
+  bool application_stack = false;
 
   // If true, operators of whole nodes use AddMember, Promote and Remove, and nodes are given only founders' addresses.
   bool by_members = false;
@@ -109,6 +111,7 @@ struct Scenario {
   uint32_t rare_fault = 0;
 
   Stack stack() const {
+    if (application_stack) return Stack::kApplication;
     if (member_stack) return Stack::kMember;
     if (multi_stack) return Stack::kMulti;
     if (services) return Stack::kService;
@@ -126,6 +129,7 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("services", s.services);
   visit("member_stack", s.member_stack);
   visit("multi_stack", s.multi_stack);
+  visit("application_stack", s.application_stack);
   visit("by_client", s.by_client);
   visit("by_members", s.by_members);
   visit("clients_per_caller", s.clients_per_caller);

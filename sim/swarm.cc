@@ -305,6 +305,26 @@ void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenari
   }
 }
 
+// These times suit leases of two seconds. The run stretches them if the application takes longer ones.
+void DrawApplication(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  static constexpr uint32_t kServers[] = {1, 1, 3, 3, 3, 3, 3, 5};
+  scenario.servers = scenario.founders = options.servers.value_or(OneOf(choices, kServers));
+  scenario.founding_learners = 0;
+  scenario.election_timeout_micros = 250'000;
+  scenario.safety_micros = choices.Between(4'000'000, 10'000'000);
+  scenario.liveness_bound_micros = 60'000'000;
+  scenario.fault_interval_micros = choices.Between(300'000, 1'200'000);
+  scenario.fault_duration_max_micros = choices.Between(300'000, 4'000'000);
+  scenario.options.lease_micros = 0;
+  scenario.disk_engine = choices.Below(32) == 0;
+  static constexpr uint64_t kSnapshotEntries[] = {0, 0, 25};
+  scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
+  for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition}) MaybeAdd(choices, options, {fault}, scenario);
+  for (const FaultRow& row : FaultTable()) {
+    if (!row.known(Stack::kApplication)) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 // These faults test features rather than the protocol. They come on top of the others, so that they do not thin them
 // out.
 void DrawEmbedderFaults(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
@@ -326,6 +346,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   scenario.services = options.stack == Stack::kService;
   scenario.member_stack = options.stack == Stack::kMember;
   scenario.multi_stack = options.stack == Stack::kMulti;
+  scenario.application_stack = options.stack == Stack::kApplication;
   DrawCluster(choices, options, scenario);
   DrawTiming(choices, scenario);
   DrawLimits(choices, scenario);
@@ -354,6 +375,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   if (scenario.by_members) MaybeAdd(choices, options, {Fault::kMembership}, scenario);
   if (scenario.services && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
   DrawDiskEngine(choices, options, scenario);
+  if (scenario.application_stack) DrawApplication(choices, options, scenario);
   DrawEmbedderFaults(choices, options, scenario);
   return scenario;
 }

@@ -178,6 +178,8 @@ std::string Happening(const proto::Record& record) {
       return OperationText(record.operation());
     case proto::Record::kLog:
       return record.log().text();
+    case proto::Record::kActivity:
+      return absl::StrCat("[", record.activity().lane(), "] ", record.activity().text());
     case proto::Record::kHealed:
       return "HEALED: from now on a majority works without faults";
     case proto::Record::kEnd:
@@ -314,6 +316,8 @@ int64_t TimeMicros(const proto::Record& record) {
       return record.operation().time_micros();
     case proto::Record::kLog:
       return record.log().time_micros();
+    case proto::Record::kActivity:
+      return record.activity().time_micros();
     case proto::Record::kHealed:
       return record.healed().time_micros();
     case proto::Record::kEnd:

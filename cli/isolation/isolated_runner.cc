@@ -48,6 +48,7 @@ struct LastCall {
   decltype(sim::Counters::transitions) transitions;
   sim::FaultArray<uint64_t> faults;
   uint64_t operations_invoked;
+  uint64_t activities;
   std::array<char, 1024> description;  // The text is null-terminated.
 };
 static_assert(std::is_trivially_copyable_v<LastCall> && sizeof(LastCall) <= kWorkerNoteBytes);
@@ -115,6 +116,7 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
     last_.transitions = world.counters.transitions;
     last_.faults = world.counters.faults;
     last_.operations_invoked = world.counters.operations_invoked;
+    last_.activities = world.counters.activities;
     last_.description[ToString(call).copy(last_.description.data(), last_.description.size() - 1)] = '\0';
     draws_in_call_ = 0;
     channel_.Progress();
@@ -130,7 +132,7 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
 
 // Returns the result of a run whose worker crashed or stalled. The violation's text contains nothing that depends on
 // the computer or on the timeouts, because a replay compares that text with the recorded one.
-sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
+sim::RunResult ResultOfLostRun(const sim::Scenario& scenario, const WorkerEnd& end) {
   LastCall last;
   std::memcpy(&last, end.note.data(), sizeof(last));
   last.description.back() = '\0';
@@ -140,6 +142,11 @@ sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
                            : end.kind == WorkerEnd::Kind::kCrashed ? end.crash
                                                                    : "sent a corrupted result";
   std::string evidence = absl::StrCat(last.is_running ? call : "the run", " ", what);
+  if (hangs && last.is_running && scenario.application_stack) {
+    evidence +=
+        ". Either it never waits, or it blocks a real thread, as std::mutex, std::condition_variable and std::future "
+        "do; wait only with kv::this_process";
+  }
   if (!last.is_running && !call.empty()) {
     absl::StrAppend(&evidence, " outside your code, which may have corrupted memory. The last call was ", call);
   }
@@ -154,6 +161,7 @@ sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
   result.counters.transitions = last.transitions;
   result.counters.faults = last.faults;
   result.counters.operations_invoked = last.operations_invoked;
+  result.counters.activities = last.activities;
   return result;
 }
 
@@ -163,7 +171,8 @@ sim::Runner Isolated(sim::Runner run, const IsolationOptions& options) {
   const auto stall_seconds = std::make_shared<std::atomic<double>>(options.worker.stall_seconds);
   return [run = std::move(run), options, stall_seconds](const sim::Scenario& scenario, sim::Choices& choices,
                                                         sim::Observer* observer, const sim::Checks& checks) {
-    if (scenario.stack() != sim::Stack::kFull) return run(scenario, choices, observer, checks);
+    if (scenario.stack() != sim::Stack::kFull && !scenario.application_stack)
+      return run(scenario, choices, observer, checks);
     RunReader reader(choices, observer);
     const absl::StatusOr<WorkerEnd> end = RunInWorker(
         {*stall_seconds, options.worker.output},
@@ -179,7 +188,7 @@ sim::Runner Isolated(sim::Runner run, const IsolationOptions& options) {
       std::fwrite(end->output.data(), 1, end->output.size(), stderr);
       result = *std::move(reader.result());
     } else {
-      result = ResultOfLostRun(*end);
+      result = ResultOfLostRun(scenario, *end);
     }
     if (end->kind == WorkerEnd::Kind::kStalled && options.lowers_limit_after_hang) {
       double original = options.worker.stall_seconds;

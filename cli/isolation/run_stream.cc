@@ -14,7 +14,21 @@ namespace {
 
 // A message consists of a tag, its length as a varint, and its bytes. The message for a random draw has only a tag
 // and, as a varint, the upper bound of the random number.
-enum Tag : char { kDraw, kStart, kCrash, kStep, kMessage, kFault, kCut, kClient, kHealed, kResult, kLabel };
+enum Tag : char {
+  kDraw,
+  kStart,
+  kCrash,
+  kStep,
+  kMessage,
+  kFault,
+  kCut,
+  kClient,
+  kHealed,
+  kResult,
+  kLabel,
+  kActivity,
+  kLog
+};
 constexpr uint64_t kMessageBytesMax = 256 << 20;
 
 template <typename T>
@@ -83,17 +97,19 @@ void RunWriter::OnLabel(const sim::DrawLabel& label) {
 
 void RunWriter::OnStart(const sim::StartEvent& event) {
   const DurableState& durable = event.durable;
-  Write(kStart, event.time_micros, event.node, event.state.options, event.state.start, durable.term, durable.voted_for,
-        durable.snapshot.last_included, durable.snapshot.configuration, durable.snapshot.bytes, durable.log);
+  Write(kStart, event.group, event.server, event.time_micros, event.node, event.state.options, event.state.start,
+        durable.term, durable.voted_for, durable.snapshot.last_included, durable.snapshot.configuration,
+        durable.snapshot.bytes, durable.log);
 }
 
 void RunWriter::OnStep(const sim::StepEvent& event) {
-  Write(kStep, event.step, event.time_micros, event.node, event.effects_done,
+  Write(kStep, event.group, event.step, event.time_micros, event.node, event.effects_done,
         Serialized<traces::proto::Input>(event.input));
 }
 
 void RunWriter::OnMessage(const sim::MessageEvent& event) {
-  Write(kMessage, event.time_micros, event.fate, event.id, Serialized<traces::proto::Message>(event.message));
+  Write(kMessage, event.group, event.time_micros, event.fate, event.id,
+        Serialized<traces::proto::Message>(event.message));
 }
 
 void RunWriter::OnCrash(const sim::CrashEvent& event) { Write(kCrash, event); }
@@ -104,6 +120,8 @@ void RunWriter::OnCut(const sim::CutEvent& event) { Write(kCut, event); }
 
 void RunWriter::OnClient(const sim::ClientEvent& event) { Write(kClient, event, event.words); }
 
+void RunWriter::OnActivity(const sim::ActivityEvent& event) { Write(kActivity, event, event.lane, event.text); }
+void RunWriter::OnLog(int64_t time_micros, NodeId node, std::string_view text) { Write(kLog, time_micros, node, text); }
 void RunWriter::OnHealed(int64_t time_micros) { Write(kHealed, time_micros); }
 
 void RunWriter::OnResult(const sim::RunResult& result) {
@@ -113,7 +131,7 @@ void RunWriter::OnResult(const sim::RunResult& result) {
         violation.node, violation.evidence, result.history, result.steps, result.events, result.simulated_micros,
         result.digest, counters.actions, counters.effects, counters.transitions, counters.faults, counters.goals,
         counters.service, counters.operations_invoked, counters.operations_ok, counters.operations_failed,
-        counters.operations_unknown);
+        counters.operations_unknown, counters.activities);
 }
 
 // ---- Reading -------------------------------------------------------------------------------------------
@@ -226,6 +244,8 @@ bool RunReader::Read(char tag, Fields& fields) {
     if (!fields.Get(event)) return false;
     if constexpr (std::is_same_v<Event, sim::ClientEvent>) {
       if (!fields.Get(event.words)) return false;
+    } else if constexpr (std::is_same_v<Event, sim::ActivityEvent>) {
+      if (!fields.Get(event.lane, event.text)) return false;
     }
     (observer_->*method)(event);
     return true;
@@ -243,10 +263,20 @@ bool RunReader::Read(char tag, Fields& fields) {
       return deliver(&sim::Observer::OnCut);
     case kClient:
       return deliver(&sim::Observer::OnClient);
+    case kActivity:
+      return deliver(&sim::Observer::OnActivity);
+    case kLog: {
+      int64_t time_micros = 0;
+      NodeId node;
+      std::string_view text;
+      if (!fields.Get(time_micros, node, text)) return false;
+      observer_->OnLog(time_micros, node, text);
+      return true;
+    }
     case kMessage: {
       Message message;
       sim::MessageEvent event{.message = message};
-      if (!fields.Get(event.time_micros, event.fate, event.id, message)) return false;
+      if (!fields.Get(event.group, event.time_micros, event.fate, event.id, message)) return false;
       observer_->OnMessage(event);
       return true;
     }
@@ -262,33 +292,38 @@ bool RunReader::Read(char tag, Fields& fields) {
 }
 
 bool RunReader::ReadStart(Fields& fields) {
+  uint64_t group = 0;
+  uint32_t server = 0;
   int64_t time_micros = 0;
   NodeId node;
   Options options;
   uint64_t start = 0;
   DurableState durable;
-  if (!fields.Get(time_micros, node, options, start, durable.term, durable.voted_for, durable.snapshot.last_included,
-                  durable.snapshot.configuration, durable.snapshot.bytes, durable.log)) {
+  if (!fields.Get(group, server, time_micros, node, options, start, durable.term, durable.voted_for,
+                  durable.snapshot.last_included, durable.snapshot.configuration, durable.snapshot.bytes,
+                  durable.log)) {
     return false;
   }
   effects_.clear();
   absl::StatusOr<State> state = Start(node, options, start, durable, effects_);
   if (!state.ok()) return false;
-  observer_->OnStart({time_micros, node, durable, states_[node] = *std::move(state), effects_});
+  observer_->OnStart({time_micros, node, durable, states_[{group, node}] = *std::move(state), effects_, group, server});
   return true;
 }
 
 bool RunReader::ReadStep(Fields& fields) {
+  uint64_t group = 0;
   uint64_t step = 0;
   int64_t time_micros = 0;
   NodeId node;
   size_t effects_done = 0;
   Input input;
-  if (!fields.Get(step, time_micros, node, effects_done, input) || !states_.contains(node)) return false;
-  State& state = states_[node];
+  if (!fields.Get(group, step, time_micros, node, effects_done, input) || !states_.contains({group, node}))
+    return false;
+  State& state = states_[{group, node}];
   effects_.clear();
   Step(state, input, effects_);
-  observer_->OnStep({step, time_micros, node, input, effects_, effects_done, state});
+  observer_->OnStep({step, time_micros, node, input, effects_, effects_done, state, group});
   return true;
 }
 
@@ -301,7 +336,7 @@ bool RunReader::ReadResult(Fields& fields) {
                   violation.evidence, result.history, result.steps, result.events, result.simulated_micros,
                   result.digest, counters.actions, counters.effects, counters.transitions, counters.faults,
                   counters.goals, counters.service, counters.operations_invoked, counters.operations_ok,
-                  counters.operations_failed, counters.operations_unknown)) {
+                  counters.operations_failed, counters.operations_unknown, counters.activities)) {
     return false;
   }
   if (has_violation) result.violation = std::move(violation);

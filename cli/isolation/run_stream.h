@@ -19,7 +19,7 @@
 
 namespace lockstep::cli {
 
-// RunWriter encodes a simulator run. It supports only simulations of whole nodes (--stack=full).
+// RunWriter encodes a simulator run. It supports only simulations of whole nodes and of applications.
 class RunWriter final : public sim::Observer {
  public:
   explicit RunWriter(std::function<void(std::string_view)> send) : send_(std::move(send)) {}
@@ -37,6 +37,8 @@ class RunWriter final : public sim::Observer {
   void OnFault(const sim::FaultEvent& event) override;
   void OnCut(const sim::CutEvent& event) override;
   void OnClient(const sim::ClientEvent& event) override;
+  void OnActivity(const sim::ActivityEvent& event) override;
+  void OnLog(int64_t time_micros, NodeId node, std::string_view text) override;
   void OnHealed(int64_t time_micros) override;
 
  private:
@@ -73,7 +75,7 @@ class RunReader {
   std::string pending_;  // Buffers the beginning of an incomplete message.
   sim::DrawLabel label_;
   bool is_malformed_ = false;
-  std::map<NodeId, State> states_;
+  std::map<std::pair<uint64_t, NodeId>, State> states_;  // The key is a group and a node.
   EffectSink effects_;
   std::optional<sim::RunResult> result_;
 };

@@ -27,6 +27,8 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   void DrawStartupFaults(bool rewrites_directory);
   bool has_failed_stat() const { return has_failed_stat_; }
   void SetInstallingSnapshot(bool is_installing) { is_installing_snapshot_ = is_installing; }
+  void SetLeading(bool is_leading) { is_leading_ = is_leading; }
+  bool is_leading() const { return is_leading_; }
   // Declares that the directory lacks what the member has promised. No peer may then receive a Raft message from it.
   void MarkAsForgetful() { is_intact_ = false; }
   const bool& is_intact() const { return is_intact_; }
@@ -73,6 +75,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   const kvsm::DiskOptions& engine_options();
 
   Context& context_;
+  bool is_leading_ = false;
   bool is_intact_ = true;
   bool rewrites_directory_ = false;
   bool is_installing_snapshot_ = false;

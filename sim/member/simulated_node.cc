@@ -46,6 +46,7 @@ class MemberChecker final : public StepChecker {
     for (const Effect& effect : effects) {
       if (std::holds_alternative<effect::InstallSnapshot>(effect)) member_process_.SetInstallingSnapshot(true);
     }
+    member_process_.SetLeading(state.role == Role::kLeader);
     StepChecker::OnStep(input, state, effects);
   }
 

@@ -43,6 +43,8 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   void MaybeStartOnFullDisk();
   // Ends the faults that occur only during a start. From now on, reads may be damaged.
   void EndStartup();
+  // Declares that a running process recovers from its files again.
+  void BeginStartup() { is_starting_ = true; }
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // Keeps the writes and the background work that begin before `micros` from completing before it.
   void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }

@@ -15,7 +15,7 @@ namespace {
 namespace proto = traces::proto;
 using traces::ToProto;
 
-constexpr uint32_t kTraceMinorVersion = 1;
+constexpr uint32_t kTraceMinorVersion = 2;
 
 void ToProto(const State& from, proto::NodeState* to) {
   to->set_role(ToProto(from.role));
@@ -178,6 +178,18 @@ void Recorder::OnLog(int64_t time_micros, NodeId node, std::string_view text) {
   log->set_time_micros(time_micros);
   PutNode(node, log);
   log->set_text(std::string(text));
+  Emit();
+}
+
+void Recorder::OnActivity(const ActivityEvent& event) {
+  proto::Activity* activity = record_.mutable_activity();
+  activity->set_time_micros(event.time_micros);
+  activity->set_kind(static_cast<proto::Activity::Kind>(event.kind));
+  activity->set_phase(static_cast<proto::Phase>(event.phase));
+  activity->set_span(event.span);
+  activity->set_server(event.server);
+  activity->set_lane(std::string(event.lane));
+  activity->set_text(std::string(event.text));
   Emit();
 }
 

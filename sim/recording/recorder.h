@@ -40,6 +40,7 @@ class Recorder : public Observer {
   void OnFault(const FaultEvent& event) override;
   void OnCut(const CutEvent& event) override;
   void OnClient(const ClientEvent& event) override;
+  void OnActivity(const ActivityEvent& event) override;
   void OnLog(int64_t time_micros, NodeId node, std::string_view text) override;
   void OnHealed(int64_t time_micros) override;
 

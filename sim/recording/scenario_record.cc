@@ -30,7 +30,7 @@ bool IsYounger(std::string_view name) {
   return name == "member_stack" || name == "by_client" || name == "disk_engine" || name == "durable_every" ||
          name == "calm_timeouts" || name == "by_members" || name == "clients_per_caller" || name == "caller_window" ||
          name == "suspends_lease_holders" || name == "options.stalled_checks_max" || name == "multi_stack" ||
-         name.starts_with("rare_");
+         name == "application_stack" || name.starts_with("rare_");
 }
 
 struct Range {

@@ -35,6 +35,7 @@ bool StandsAlone(std::string_view name) {
                                                 "services",
                                                 "member_stack",
                                                 "multi_stack",
+                                                "application_stack",
                                                 "servers",
                                                 "founders",
                                                 "founding_learners",

@@ -25,6 +25,11 @@ const std::array<bool, kActionCount>& Silent() {
 
 uint64_t EventsOf(const RunResult& result) {
   const Counters& counters = result.counters;
+  if (counters.activities != 0) {
+    uint64_t events = counters.activities;
+    for (const FaultRow& row : FaultTable()) events += counters.faults[row.fault];
+    return events;
+  }
   uint64_t events = counters.operations_invoked;
   for (size_t action = 0; action < kActionCount; ++action) events += Silent()[action] ? 0 : counters.actions[action];
   for (const Transition transition : {Transition::kStopped, Transition::kRestarted}) {

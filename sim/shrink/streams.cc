@@ -67,8 +67,17 @@ void RemovePeriod(Choices& random, Candidate& candidate) {
   }
 }
 
+void RemoveStrikes(Choices& random, Candidate& candidate) {
+  const int64_t begin = random.Between(0, candidate.run.violation.time_micros);
+  const int64_t end = random.Between(begin, candidate.run.violation.time_micros);
+  for (LabelledDraw& draw : candidate.draws) {
+    if (draw.label.stream.fault != 0 && draw.label.time_micros >= begin && draw.label.time_micros <= end)
+      draw.value = 0;
+  }
+}
+
 constexpr std::array kRemovals = {RemoveFaults,   RemoveFaults, RemoveServers, RemoveClients,
-                                  RemoveFeatures, RemovePeriod, RemovePeriod};
+                                  RemoveFeatures, RemovePeriod, RemovePeriod,  RemoveStrikes};
 
 std::optional<Candidate> RunCandidate(const FailingRun& like, Choices choices, const Checks& checks,
                                       const Runner& run) {
@@ -84,6 +93,10 @@ std::optional<Candidate> TryRemoval(Candidate candidate, uint64_t attempt, const
   Choices random = Choices::Seeded(attempt);
   kRemovals[attempt % kRemovals.size()](random, candidate);
   candidate.run.scenario.steps_max = candidate.run.steps * 3 / 2 + 1;
+  // An application's mistake is often easy to hit again, and sooner, under the faults that are left.
+  if (candidate.run.scenario.application_stack && random.Below(3) == 0) {
+    return RunCandidate(candidate.run, Choices::Seeded(random.Bits()), checks, run);
+  }
   StreamReplay source(candidate.draws, random.Below(2) == 0 ? 0 : random.Below(StreamReplay::kAlignments));
   return RunCandidate(candidate.run, Choices::FromSource(source), checks, run);
 }

@@ -80,6 +80,8 @@ const std::vector<IncludeRule>& IncludeRules() {
        {"absl/", "rocksdb/"},
        {"runtime/node", "runtime/posix"},
        true},
+      // It replaces the operating system below server/embed.
+      {"sim/application/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {"runtime/node", "runtime/posix"}, true},
       {"sim/member/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},

@@ -927,6 +927,12 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
     spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
     spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+lockstep_library(lockstep.traces.readers
+  DIRECTORY traces
+  SOURCES diff.cc groups.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
+    lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
   SOURCES campaign_report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc safe_output.cc
@@ -935,7 +941,7 @@ lockstep_library(lockstep.cli.fuzz_verb
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
     lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.recording.make_build_fingerprint
     lockstep.sim.recording.recording lockstep.sim.run lockstep.sim.service.goals lockstep.sim.sim
-    lockstep.spec.properties.properties lockstep.traces.traces pkg:nlohmann_json)
+    lockstep.spec.properties.properties lockstep.traces.readers lockstep.traces.traces pkg:nlohmann_json)
 set(lockstep_script [==[
 literal() {
   printf 'const std::string_view %s = R"page~(' "$1"
@@ -954,6 +960,8 @@ literal() {
   literal kCampaignScript < traces/view/campaign.js
   literal kIncidentHtml < traces/view/incident.html
   literal kIncidentScript < traces/view/incident.js
+  literal kApplicationHtml < traces/view/application.html
+  literal kApplicationScript < traces/view/application.js
   echo '}  // namespace lockstep::traces::view'
 } > "$OUTPUT"
 ]==])
@@ -961,13 +969,13 @@ lockstep_generated(lockstep.traces.view.page_template_cc
   OUTPUT traces/view/page_template.cc
   INPUTS traces/view/style.css traces/view/trace.html traces/view/trace_run.js traces/view/trace_picture.js
     traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js traces/view/incident.html
-    traces/view/incident.js)
+    traces/view/incident.js traces/view/application.html traces/view/application.js)
 lockstep_library(lockstep.traces.view.view
   DIRECTORY traces/view
-  SOURCES campaign_page.cc columns.cc incident_page.cc page.cc trace_page.cc
+  SOURCES application_page.cc campaign_page.cc columns.cc incident_page.cc page.cc trace_page.cc
   PARTS 1
-  LINKS absl::strings lockstep.traces.trace_proto lockstep.traces.traces lockstep.traces.view.page_template_cc
-    pkg:nlohmann_json)
+  LINKS absl::statusor absl::strings lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces
+    lockstep.traces.view.page_template_cc pkg:nlohmann_json)
 lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
   SOURCES campaign_file.cc campaign_html.cc campaign_merge.cc campaign_output.cc campaign_plan.cc campaign_shard.cc
@@ -998,12 +1006,6 @@ lockstep_library(lockstep.sim.shrink.shrink
   SOURCES draws.cc events.cc lines.cc parallel.cc streams.cc transcriber.cc
   PARTS 1
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
-lockstep_library(lockstep.traces.readers
-  DIRECTORY traces
-  SOURCES diff.cc groups.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
-  PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
-    lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.sim.incident.incident
   DIRECTORY sim/incident
   SOURCES answers.cc excerpt.cc forced_restart.cc incident.cc leadership.cc member.cc order.cc reenactment.cc
@@ -1049,6 +1051,49 @@ lockstep_library(lockstep.sim.rocks.rocks
     lockstep.sim.sim pkg:rocksdb)
 lockstep_component(sim_disk
   LINKS Lockstep::disk Lockstep::sim lockstep.sim.rocks.rocks)
+lockstep_library(lockstep.sim.process.process
+  DIRECTORY sim/process
+  SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
+    simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
+  PARTS 2
+  LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
+lockstep_library(lockstep.kvsm.znodes.model.model
+  DIRECTORY kvsm/znodes/model
+  SOURCES generator.cc log_model.cc model.cc rules.cc
+  PARTS 1
+  LINKS absl::strings lockstep.kvsm.znodes.znodes)
+lockstep_library(lockstep.server.zookeeper.kerberos
+  DIRECTORY server/zookeeper
+  SOURCES kerberos.cc principal_rules.cc
+  LINKS absl::statusor absl::strings lockstep.server.zookeeper.server)
+lockstep_library(lockstep.sim.zookeeper.zookeeper
+  DIRECTORY sim/zookeeper
+  SOURCES connection.cc context.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc request_generator.cc
+    session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
+  PARTS 2
+  LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
+    lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes
+    lockstep.server.zookeeper.kerberos lockstep.sim.sim)
+lockstep_library(lockstep.sim.member.environment
+  DIRECTORY sim/member
+  SOURCES command_line.cc context.cc process.cc simulated_node.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.recording.recording lockstep.server.member.member lockstep.server.member.settings
+    lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.sim lockstep.sim.zookeeper.zookeeper)
+lockstep_library(lockstep.sim.application.application
+  DIRECTORY sim/application
+  SOURCES deployment.cc fiber_threads.cc kernel.cc lanes.cc program_host.cc real_calls.cc
+  PARTS 1
+  LINKS -ldl absl::cleanup absl::status absl::strings lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
+    lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.server.embed.client
+    lockstep.server.embed.server lockstep.server.member.settings lockstep.sim.member.environment lockstep.sim.own.own
+    lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.sim)
+lockstep_component(sim_kv
+  LINKS Lockstep::kv_server Lockstep::sim_disk lockstep.sim.application.application)
 lockstep_library(lockstep.sim.explore.explore
   DIRECTORY sim/explore
   SOURCES bounds.cc checkpoint.cc ghost.cc outcomes.cc process.cc rename.cc search.cc space.cc
@@ -1160,11 +1205,6 @@ lockstep_library(lockstep.cli.version
   SOURCES version.cc
   DEFINES LOCKSTEP_BUILD_MODE=\"optimised\"
   LINKS lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb pkg:CLI11)
-lockstep_library(lockstep.kvsm.znodes.model.model
-  DIRECTORY kvsm/znodes/model
-  SOURCES generator.cc log_model.cc model.cc rules.cc
-  PARTS 1
-  LINKS absl::strings lockstep.kvsm.znodes.znodes)
 lockstep_library(lockstep.server.zookeeper.files.testing.testing
   DIRECTORY server/zookeeper/files/testing
   SOURCES ensemble.cc file_writer.cc
@@ -1181,13 +1221,6 @@ lockstep_library(lockstep.sim.disk_runner
   SOURCES disk_runner.cc
   LINKS lockstep.sim.full.full lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.service.disk_application
     lockstep.sim.sim)
-lockstep_library(lockstep.sim.process.process
-  DIRECTORY sim/process
-  SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
-    simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
-  PARTS 2
-  LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
-    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES client_process.cc context.cc file_mistakes.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc
@@ -1201,26 +1234,13 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
     lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
     lockstep.spec.refinement.refinement)
-lockstep_library(lockstep.server.zookeeper.kerberos
-  DIRECTORY server/zookeeper
-  SOURCES kerberos.cc principal_rules.cc
-  LINKS absl::statusor absl::strings lockstep.server.zookeeper.server)
-lockstep_library(lockstep.sim.zookeeper.zookeeper
-  DIRECTORY sim/zookeeper
-  SOURCES connection.cc context.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc request_generator.cc
-    session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
-  PARTS 2
-  LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
-    lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes
-    lockstep.server.zookeeper.kerberos lockstep.sim.sim)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc command_line.cc context.cc
-    etcd_wal.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc
-    operator.cc outages.cc procedure.cc process.cc restore_command.cc rpc_response.cc run.cc simulated_node.cc
-    simulation.cc stalled_client.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc
-    typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
+  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc host.cc
+    http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc operator.cc outages.cc
+    procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc stalled_client.cc typed_clients.cc
+    typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc
+    workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
@@ -1231,9 +1251,9 @@ lockstep_library(lockstep.sim.member.member
     lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
     lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
     lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
-    lockstep.sim.full.wires lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
-    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto
-    pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+    lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process
+    lockstep.sim.rocks.rocks lockstep.sim.service.request_generator lockstep.sim.sim lockstep.sim.zookeeper.zookeeper
+    pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc

@@ -13,6 +13,8 @@ extern const std::string_view kCampaignHtml;
 extern const std::string_view kCampaignScript;
 extern const std::string_view kIncidentHtml;
 extern const std::string_view kIncidentScript;
+extern const std::string_view kApplicationHtml;
+extern const std::string_view kApplicationScript;
 
 }  // namespace lockstep::traces::view
 

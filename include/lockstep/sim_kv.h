@@ -1,0 +1,26 @@
+// Lockstep::sim_kv runs your program on kv::Client in the simulator, against the real server. It needs
+// Lockstep::kv_server and Lockstep::sim_disk.
+//
+// Write a function that fills in a `Deployment`. `Main` turns it into a simulator program, and `Fuzz` into a test.
+#ifndef LOCKSTEP_INCLUDE_LOCKSTEP_SIM_KV_H_
+#define LOCKSTEP_INCLUDE_LOCKSTEP_SIM_KV_H_
+
+static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
+
+#include "lockstep/kv_server.h"
+#include "lockstep/sim.h"
+#include "sim/application/deployment.h"
+
+namespace lockstep::sim {
+
+inline int Main(int argc, char** argv, const KvApplication& application) {
+  return MainWith(argc, argv, RunnerOf(application), Stack::kApplication);
+}
+
+inline FuzzResult Fuzz(const KvApplication& application, const FuzzOptions& options = {}) {
+  return FuzzWith(RunnerOf(application), options, Stack::kApplication);
+}
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_INCLUDE_LOCKSTEP_SIM_KV_H_

@@ -1,0 +1,177 @@
+#include "sim/application/fiber_threads.h"
+
+#include <cxxabi.h>
+
+#include <stdexcept>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "sim/own/user_call.h"
+#include "sim/rocks/fiber.h"
+#include "sim/server_disk.h"
+
+namespace lockstep::sim::app {
+
+namespace {
+
+// The tasks of all event loops run on the simulator's own stack, so they share this id with the loops' threads.
+constexpr ThreadId kLoopId = 1;
+constexpr size_t kThreadsMax = 10'000;
+constexpr std::chrono::hours kForever(24 * 10);
+
+// The Itanium C++ ABI keeps this for each thread. A fiber needs its own, because it may wait in a catch block.
+struct ExceptionState {
+  void* caught = nullptr;
+  unsigned uncaught = 0;
+};
+
+void SwapExceptionState(ExceptionState& other) {
+  std::swap(*reinterpret_cast<ExceptionState*>(abi::__cxa_get_globals()), other);
+}
+
+}  // namespace
+
+struct FiberThreads::FiberThread {
+  ThreadId id;
+  Actor& actor;
+  std::function<void()>* work;  // Only the thread itself deletes this, because a crash runs no destructor.
+  std::unique_ptr<Fiber> fiber = nullptr;
+  const void* key = nullptr;
+  runtime::TaskId wakeup = 0;
+  bool is_loop = false;
+  ExceptionState exceptions = {};
+};
+
+FiberThreads::FiberThreads(World& world) : world_(world), last_id_(kLoopId) {
+  SetCurrent(this);
+  SetRealCallListener(this);
+}
+
+FiberThreads::~FiberThreads() {
+  SetRealCallListener(nullptr);
+  SetCurrent(nullptr);
+}
+
+void FiberThreads::RunAs(Actor& actor, const std::function<void()>& work) {
+  const absl::Cleanup restore = [this, outer = std::exchange(actor_, &actor)] { actor_ = outer; };
+  work();
+}
+
+void FiberThreads::RunOutside(const std::string& name, const std::function<void()>& work) {
+  Actor outside{{name}};
+  CallUser(world_, {.function = name.c_str()}, [&] { RunAs(outside, work); });
+}
+
+void FiberThreads::Abandon(Actor& actor) {
+  for (ThreadId id = 0; threads_.upper_bound(id) != threads_.end();) {
+    FiberThread& thread = *threads_.upper_bound(id)->second;
+    id = thread.id;
+    if (&thread.actor != &actor) continue;
+    if (thread.is_loop) RunAs(actor, [&] { Resume(thread); });
+    if (auto left = threads_.extract(id)) abandoned_.push_back(std::move(left.mapped()));
+  }
+}
+
+void FiberThreads::BecomeLoop() { running_->is_loop = true; }
+
+bool FiberThreads::is_in_user_thread() const { return running_ != nullptr && !running_->is_loop; }
+
+void FiberThreads::RequireThread() {
+  if (running_ != nullptr) return;
+  const std::string why = actor_->lane.name +
+                          " waits or starts a thread outside the threads of a process. The declaration, checks, "
+                          "operations of resources and log callbacks must return at once";
+  world_.Fail("ValidDeploymentProp", kNoNode, why);
+  throw std::logic_error(why);
+}
+
+absl::StatusOr<ThreadId> FiberThreads::Start(std::function<void()> work) {
+  if (actor_->process == nullptr) RequireThread();
+  if (threads_.size() + abandoned_.size() >= kThreadsMax) {
+    const std::string why =
+        absl::StrCat("a simulated run has at most ", kThreadsMax, " threads, with those that crashed");
+    world_.Fail("ValidDeploymentProp", kNoNode, why);
+    return absl::ResourceExhaustedError(why);
+  }
+  const ThreadId id = ++last_id_;
+  threads_[id] = std::make_unique<FiberThread>(FiberThread{id, *actor_, new std::function<void()>(std::move(work))});
+  WakeAfter(*threads_[id], DrawLatency());
+  return id;
+}
+
+void FiberThreads::RunBody(FiberThread& thread) {
+  const Lane& lane = thread.actor.lane;
+  const auto fail = [&](const char* what) {
+    world_.Fail("UncaughtException", {lane.server, 0}, absl::StrCat(Readable(what, 1000), ", thrown in ", lane.name));
+  };
+  try {
+    const std::unique_ptr<std::function<void()>> work(thread.work);
+    (*work)();
+  } catch (const ProcessExit&) {
+    return;  // Process::Exit has already recorded that the process exited.
+  } catch (const std::exception& error) {
+    fail(error.what());
+  } catch (...) {
+    fail("an object that is not a std::exception");
+  }
+}
+
+void FiberThreads::Resume(FiberThread& thread) {
+  if (thread.fiber == nullptr) thread.fiber = std::make_unique<Fiber>([this, &thread] { RunBody(thread); });
+  const Lane& lane = thread.actor.lane;
+  const UserCallScope scope(world_, {.function = lane.name.c_str(), .node = {lane.server, 0}});
+  thread.key = nullptr;
+  thread.wakeup = 0;
+  running_ = &thread;
+  SwapExceptionState(thread.exceptions);
+  const bool has_returned = thread.fiber->Resume();
+  SwapExceptionState(thread.exceptions);
+  running_ = nullptr;
+  if (!has_returned) return;
+  Unpark(&thread);
+  threads_.erase(ThreadId{thread.id});
+}
+
+// The latency of a wakeup decides the order of threads, and makes time pass in a loop that never sleeps.
+int64_t FiberThreads::DrawLatency() { return world_.over ? 0 : world_.choices.Between(10, 200); }
+
+void FiberThreads::WakeAfter(FiberThread& thread, int64_t micros) {
+  TaskList& tasks = thread.actor.process->tasks();
+  if (thread.wakeup != 0) tasks.Cancel(thread.wakeup);
+  thread.wakeup = tasks.RunAfter(micros, [this, &thread] { Resume(thread); });
+}
+
+void FiberThreads::Join(ThreadId thread) {
+  while (thread != CurrentId() && threads_.contains(thread)) Park(threads_[thread].get(), kForever);
+}
+
+ThreadId FiberThreads::CurrentId() const { return is_in_user_thread() ? running_->id : kLoopId; }
+
+void FiberThreads::Park(const void* key, std::chrono::microseconds timeout) {
+  RequireThread();
+  running_->key = key;
+  if (timeout < kForever) WakeAfter(*running_, timeout.count() + DrawLatency());
+  running_->fiber->Suspend();
+}
+
+void FiberThreads::Unpark(const void* key) {
+  for (const auto& [id, thread] : threads_) {
+    if (thread->key != key) continue;
+    thread->key = nullptr;
+    WakeAfter(*thread, thread->is_loop ? 0 : DrawLatency());
+  }
+}
+
+void FiberThreads::Yield() {
+  if (is_in_user_thread()) Park(nullptr, {});
+}
+
+void FiberThreads::OnRealCall(RealCall call) {
+  const bool is_users = is_in_user_thread() || (actor_ != &simulator_ && actor_->process == nullptr);
+  if (!is_users || (call == RealCall::kClock && allows_real_clock_)) return;
+  world_.Fail("DeterministicProp", {actor_->lane.server, 0}, absl::StrCat(actor_->lane.name, " ", Explain(call)));
+  if (running_ != nullptr) Park(nullptr, kForever);
+}
+
+}  // namespace lockstep::sim::app

@@ -1,0 +1,82 @@
+// FiberThreads runs the threads of all simulated processes on fibers. Resuming a thread is a task of its process, so
+// pauses and crashes strike threads as they strike servers.
+#ifndef LOCKSTEP_SIM_APPLICATION_FIBER_THREADS_H_
+#define LOCKSTEP_SIM_APPLICATION_FIBER_THREADS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/embed/simulator.h"
+#include "sim/application/lanes.h"
+#include "sim/application/real_calls.h"
+#include "sim/member/process.h"
+
+namespace lockstep::sim::app {
+
+using runtime::threading::ThreadId;
+
+// An Actor is a process across its restarts, or code outside all processes, such as a check.
+struct Actor {
+  Lane lane;
+  member::Process* process = nullptr;
+  std::map<std::string, uint32_t> moments = {};  // Counts the opportunities for a fault, by the name of the call.
+};
+
+class FiberThreads : public kv::internal::Simulator, private RealCallListener {
+ public:
+  // Makes this object the simulator of the calling thread until it is destroyed.
+  explicit FiberThreads(World& world);
+  virtual ~FiberThreads();
+
+  // Runs the simulator's `work` on behalf of `actor`.
+  void RunAs(Actor& actor, const std::function<void()>& work);
+  // Runs a user's `work` outside all processes, where it cannot wait.
+  void RunOutside(const std::string& name, const std::function<void()>& work);
+  // Ends the threads of a dead process. Its event loops destroy their servers and clients, and no other thread runs.
+  void Abandon(Actor& actor);
+  // Declares that the calling thread runs an event loop, which it leaves when its process is dead.
+  void BecomeLoop();
+  void AllowRealClock() { allows_real_clock_ = true; }
+
+  absl::StatusOr<ThreadId> Start(std::function<void()> work) override;
+  void Join(ThreadId thread) override;
+  ThreadId CurrentId() const override;
+  void Park(const void* key, std::chrono::microseconds timeout) override;
+  void Unpark(const void* key) override;
+  void Yield() override;
+
+ protected:
+  Actor& actor() const { return *actor_; }
+  bool is_in_user_thread() const;
+  // Fails the run and throws unless a thread is running.
+  void RequireThread();
+
+  World& world_;
+
+ private:
+  struct FiberThread;
+
+  void OnRealCall(RealCall call) override;
+  void RunBody(FiberThread& thread);
+  int64_t DrawLatency();
+  void WakeAfter(FiberThread& thread, int64_t micros);
+  void Resume(FiberThread& thread);
+
+  Actor simulator_{{"the simulator"}};
+  Actor* actor_ = &simulator_;
+  FiberThread* running_ = nullptr;
+  bool allows_real_clock_ = false;
+  ThreadId last_id_;
+  std::map<ThreadId, std::unique_ptr<FiberThread>> threads_;
+  // These stacks stay mapped, because requests in flight and checks may point into them.
+  std::vector<std::unique_ptr<FiberThread>> abandoned_;
+};
+
+}  // namespace lockstep::sim::app
+
+#endif  // LOCKSTEP_SIM_APPLICATION_FIBER_THREADS_H_

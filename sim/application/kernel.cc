@@ -1,0 +1,137 @@
+#include "sim/application/kernel.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/lifetime.h"
+#include "server/member/settings.h"
+
+namespace lockstep::sim::app {
+
+namespace {
+
+using runtime::threading::kWaitMax;
+
+// The tasks of a SimulatedLoop are those of its process, so its thread only waits for Stop.
+class SimulatedLoop final : public kv::internal::Loop {
+ public:
+  SimulatedLoop(FiberThreads& threads, member::Process& process) : threads_(threads), process_(process) {}
+
+  runtime::Clock& clock() override { return process_.tasks(); }
+  runtime::Scheduler& scheduler() override { return process_.tasks(); }
+  std::unique_ptr<runtime::Network> OpenNetwork(std::shared_ptr<runtime::TlsContext> /*tls*/) override {
+    return process_.network().Open();
+  }
+  runtime::EventLoop* real() override { return nullptr; }
+  void Post(runtime::Task task) override { process_.tasks().RunAfter(0, lifetime_.Guard(std::move(task))); }
+  void Run() override {
+    process_.EndStartup();
+    while (!lifetime_.has_ended() && !process_.is_dead()) threads_.Park(this, kWaitMax);
+  }
+  void Stop() override {
+    lifetime_.End();
+    threads_.Unpark(this);
+  }
+
+ private:
+  FiberThreads& threads_;
+  member::Process& process_;
+  runtime::Lifetime lifetime_;
+};
+
+}  // namespace
+
+std::unique_ptr<kv::internal::Loop> Kernel::MakeLoop() {
+  BecomeLoop();
+  return std::make_unique<SimulatedLoop>(*this, *actor().process);
+}
+
+void Kernel::AdaptSettings(const std::string& data_dir, runtime::Settings& settings) {
+  settings.data_dir = (std::filesystem::path("/") / data_dir / "store").lexically_normal().relative_path();
+  const runtime::Settings defaults;
+  settings.client_connections_max = defaults.client_connections_max;
+  settings.client_buffer_bytes_max = defaults.client_buffer_bytes_max;
+  settings.watch_bytes_max = defaults.watch_bytes_max;
+  settings.response_bytes_max = defaults.response_bytes_max;
+  settings.bcrypt_cost = 4;
+  settings.segment_bytes = world_.scenario.segment_bytes;
+  settings.snapshot_entries = world_.scenario.options.snapshot_interval_entries;
+}
+
+runtime::MemberEnvironment& Kernel::PrepareMember() {
+  member::Process& process = *actor().process;
+  process.BeginStartup();
+  process.DrawStartupFaults(/*rewrites_directory=*/false);
+  return process;
+}
+
+uint64_t Kernel::Random(uint64_t bound) {
+  const auto stream = world_.DrawAs(StreamKind::kClient, actor().lane.server);
+  return world_.over ? 0 : world_.choices.Below(bound);
+}
+
+// The number of faults grows only with the logarithm of the number of calls, so a rare call gets its share.
+uint32_t Kernel::RarityOf(std::string_view label) {
+  return 4 + actor().moments[std::string(label.substr(0, label.find_first_of(" 0123456789")))]++;
+}
+
+bool Kernel::Strikes(Fault fault, uint32_t rarity) {
+  if (!world_.faults_on || actor().process == nullptr ||
+      !world_.Strikes(fault, world_.scenario.fault_ppm[fault] / rarity))
+    return false;
+  world_.Inject(fault, FaultPhase::kOnce, {actor().lane.server, 0});
+  return true;
+}
+
+int64_t Kernel::DrawLongDelay() {
+  const int64_t micros = world_.choices.Between(1, 3 * time_scale_micros_);
+  calm_micros_ = std::max(calm_micros_, world_.now + micros);
+  return micros;
+}
+
+SpanId Kernel::BeginCall(std::string_view label) {
+  if (is_in_user_thread()) {
+    const uint32_t rarity = RarityOf(label);
+    if (Strikes(Fault::kPause, rarity)) {
+      actor().process->tasks().PauseUntil(world_.now + DrawLongDelay());
+    } else if (Strikes(Fault::kCrash, 2 * rarity)) {
+      actor().process->Kill();
+    }
+    Yield();
+  }
+  ++world_.counters.operations_invoked;
+  return lanes_.Begin(actor().lane, Kind::kCall, label);
+}
+
+void Kernel::EndCall(SpanId call, kv::Outcome outcome, std::string_view result) {
+  if (!lanes_.End(call, result)) return;
+  Counters& counters = world_.counters;
+  ++(outcome == kv::Outcome::kOk        ? counters.operations_ok
+     : outcome == kv::Outcome::kRefused ? counters.operations_failed
+                                        : counters.operations_unknown);
+  if (Strikes(Fault::kPause, 2 * RarityOf(""))) actor().process->tasks().PauseUntil(world_.now + DrawLongDelay());
+}
+
+SpanId Kernel::BeginLock(std::string_view name, int64_t token) {
+  return lanes_.Begin(actor().lane, Kind::kLock, absl::StrCat("holds ", std::string(name), " with token ", token));
+}
+
+void Kernel::CallResource(const std::string& name, std::string_view label, const std::function<void()>& operation) {
+  RequireThread();
+  const std::string resource = Readable(name, 100);
+  const std::string text = absl::StrCat(resource, ".", std::string(label));
+  const SpanId call = BeginCall(text);
+  const auto delay = [&] { return Strikes(Fault::kDelay, RarityOf(text)) ? DrawLongDelay() : world_.NetworkDelay(); };
+  context_.tasks.RunAfter(delay(), [&] {
+    RunOutside(resource, operation);
+    Unpark(&call);
+  });
+  Park(&call, kWaitMax);
+  Park(nullptr, std::chrono::microseconds(delay()));
+  EndCall(call, kv::Outcome::kOk, "returns");
+  Yield();
+}
+
+}  // namespace lockstep::sim::app

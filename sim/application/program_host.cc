@@ -1,0 +1,99 @@
+#include "sim/application/program_host.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "sim/server_disk.h"
+
+namespace lockstep::sim::app {
+
+ProgramHost::ProgramHost(member::Context& context, Kernel& kernel, Lane lane, MainFunction main, int64_t delay_micros)
+    : Supervisor(context, lane.server),
+      context_(context),
+      kernel_(kernel),
+      actor_{std::move(lane)},
+      main_(std::move(main)) {
+  StartSoon(delay_micros);
+}
+
+ProgramHost::~ProgramHost() {
+  if (process_ != nullptr) Crash();
+}
+
+void ProgramHost::Start() {
+  kernel_.lanes().End(downtime_, "restarted");
+  auto process = std::make_unique<member::Process>(context_, number_, disk_);
+  process->EndStartup();
+  actor_.process = process.get();
+  process_ = std::move(process);
+  const auto run_main = [this] {
+    // The copy keeps what a process changes in its function's captures from surviving a crash.
+    const int status = MainFunction(main_)(*this);
+    kernel_.Log(absl::StrCat("exits with status ", status));
+    has_finished_ = status == 0;
+    process_->ExitAtOnce();
+  };
+  kernel_.RunAs(actor_, [&] { kernel_.Start(run_main).IgnoreError(); });
+}
+
+int ProgramHost::RunServer(const kv::ServerOptions& options) {
+  auto started = kv::Server::Start(options);
+  absl::Status status = started.status();
+  if (status.ok()) {
+    const std::shared_ptr<kv::Server> server = *std::move(started);
+    server_ = server;
+    status = server->Wait();
+  }
+  if (absl::IsCancelled(status)) return 0;  // The application has removed the member.
+  const bool is_full = process_->has_had_full_disk() && absl::IsResourceExhausted(status);
+  if (!status.ok() && !is_full && !process_->IsInjectedIoError(status))
+    world_.Fail("UnexpectedExit", {number_, 0}, status.ToString());
+  return 1;
+}
+
+void ProgramHost::Shutdown() {
+  if (server_.expired()) return process_->ExitAtOnce();
+  const auto stop = [this] {
+    if (const auto server = server_.lock()) server->Stop();
+  };
+  kernel_.RunAs(actor_, [&] { kernel_.Start(stop).IgnoreError(); });
+}
+
+void ProgramHost::RunNextTask() {
+  ShowPause();
+  try {
+    kernel_.RunAs(actor_, [this] { process_->tasks().RunNext(); });
+  } catch (const ProcessExit&) {
+    return;  // Process::Exit has already recorded that the process exited.
+  }
+}
+
+void ProgramHost::StopProgram() {
+  kernel_.lanes().EndAll(lane(), "the process ended");
+  kernel_.Abandon(actor_);
+  server_.reset();
+}
+
+bool ProgramHost::OnEnded(bool has_crashed) {
+  actor_.process = nullptr;
+  if (!has_finished_) downtime_ = kernel_.lanes().Begin(lane(), Kind::kFault, has_crashed ? "crashed" : "down");
+  return !has_finished_;
+}
+
+void ProgramHost::ShowPause() {
+  const bool is_paused = process_ != nullptr && process_->tasks().is_paused();
+  if (is_paused == (pause_ != 0)) return;
+  if (is_paused) {
+    const bool stands_still = next_due() >= process_->tasks().paused_until();
+    pause_ = kernel_.lanes().Begin(lane(), Kind::kFault, stands_still ? "paused" : "short of CPU");
+  } else {
+    kernel_.lanes().End(std::exchange(pause_, 0), "over");
+  }
+}
+
+void ProgramHost::ShowCut(const std::string& names) {
+  kernel_.lanes().End(cut_, "over");
+  if (!names.empty() && !has_finished_) cut_ = kernel_.lanes().Begin(lane(), Kind::kFault, "cannot reach " + names);
+}
+
+}  // namespace lockstep::sim::app

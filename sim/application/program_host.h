@@ -1,0 +1,57 @@
+// ProgramHost is a computer that runs a main function, and starts it again after each crash or failure.
+#ifndef LOCKSTEP_SIM_APPLICATION_PROGRAM_HOST_H_
+#define LOCKSTEP_SIM_APPLICATION_PROGRAM_HOST_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "server/embed/server.h"
+#include "sim/application/kernel.h"
+#include "sim/process/supervisor.h"
+
+namespace lockstep::sim::app {
+
+class ProgramHost final : public Supervisor {
+ public:
+  using MainFunction = std::function<int(ProgramHost&)>;
+
+  // The first process starts after `delay_micros`. `context` and `kernel` outlive this object.
+  ProgramHost(member::Context& context, Kernel& kernel, Lane lane, MainFunction main, int64_t delay_micros);
+  ~ProgramHost() override;
+
+  const Lane& lane() const { return actor_.lane; }
+  bool has_finished() const { return has_finished_; }
+  // Runs one of the simulator's own servers, as a main function.
+  int RunServer(const kv::ServerOptions& options);
+  // Shows in the lane whether the process is paused.
+  void ShowPause();
+  // Shows in the lane which processes this one cannot reach. `names` may be empty.
+  void ShowCut(const std::string& names);
+
+  // The production clock keeps counting during a suspend.
+  bool needs_steady_clock() const override { return true; }
+  bool Leads() override { return actor_.process != nullptr && actor_.process->is_leading(); }
+  // Stops one of the simulator's servers gracefully. A user's program has no signal handler, so it just ends.
+  void Shutdown() override;
+  void RunNextTask() override;
+
+ private:
+  void Start() override;
+  void StopProgram() override;
+  bool OnEnded(bool has_crashed) override;
+
+  member::Context& context_;
+  Kernel& kernel_;
+  Actor actor_;
+  const MainFunction main_;
+  std::weak_ptr<kv::Server> server_;
+  bool has_finished_ = false;
+  SpanId pause_ = 0;
+  SpanId cut_ = 0;
+  SpanId downtime_ = 0;
+};
+
+}  // namespace lockstep::sim::app
+
+#endif  // LOCKSTEP_SIM_APPLICATION_PROGRAM_HOST_H_

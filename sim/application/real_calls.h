@@ -1,0 +1,28 @@
+// A simulated program that uses the real clock, real threads or real sockets cannot be replayed. This file's source
+// defines those functions of the C library, tells a listener of each call, and then passes the call on.
+#ifndef LOCKSTEP_SIM_APPLICATION_REAL_CALLS_H_
+#define LOCKSTEP_SIM_APPLICATION_REAL_CALLS_H_
+
+#include <cstdint>
+
+namespace lockstep::sim::app {
+
+enum class RealCall : uint8_t { kClock, kSleep, kThread, kRandom, kSocket };
+
+// Returns what the call does, and what to use instead.
+const char* Explain(RealCall call);
+
+class RealCallListener {
+ public:
+  virtual void OnRealCall(RealCall call) = 0;
+
+ protected:
+  ~RealCallListener() = default;
+};
+
+// Sets the listener of this thread. It may be null.
+void SetRealCallListener(RealCallListener* listener);
+
+}  // namespace lockstep::sim::app
+
+#endif  // LOCKSTEP_SIM_APPLICATION_REAL_CALLS_H_

@@ -1,0 +1,214 @@
+// Each program here makes a classic mistake unless `is_correct` is true.
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "lockstep/sim_kv.h"
+
+namespace lockstep::sim {
+namespace {
+
+namespace this_process = kv::this_process;
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+
+// Adds a process that repeats `work` at random intervals until the faults have ended.
+void AddWorker(Deployment& run, const std::string& name, const std::function<void(kv::Client&)>& work) {
+  run.AddClient(name, [&run, work](const kv::ClientOptions& options) {
+    const auto client = kv::Client::Connect(options).value();
+    for (; !run.have_faults_ended(); this_process::Sleep(1ms * this_process::Random(400))) work(*client);
+    return 0;
+  });
+}
+
+int64_t NumberOf(const kv::GetResponse& response) { return response.record ? std::stoll(response.record->value) : 0; }
+
+// Two workers take numbers from a counter. `take` returns the number, or 0 if it has got none.
+void TakeNumbers(Deployment& run, const std::function<int64_t(kv::Client&)>& take) {
+  auto& taken = run.Make<std::set<int64_t>>();
+  for (const char* name : {"a", "b"}) {
+    AddWorker(run, name, [&run, &taken, take](kv::Client& client) {
+      const int64_t number = take(client);
+      if (number != 0 && !taken.insert(number).second) run.Fail("Mistake", "a number was handed out twice");
+    });
+  }
+}
+
+int64_t Increment(kv::Client& client, const kv::GetResponse& read, bool is_guarded, const kv::Compare& guard) {
+  kv::Transaction txn{.then = {kv::PutOp{"counter", std::to_string(NumberOf(read) + 1)}}};
+  if (is_guarded) txn.when = {guard};
+  const auto done = client.Txn(txn);
+  return done.ok() && done->succeeded ? NumberOf(read) + 1 : 0;
+}
+
+void ActsAfterIsHeld(Deployment& run, bool is_correct) {
+  TakeNumbers(run, [is_correct](kv::Client& client) -> int64_t {
+    const auto lock = client.Lock("lock", {.ttl = 2s});
+    if (!lock.ok()) return 0;
+    const auto read = client.Get("counter");
+    return read.ok() && lock->is_held() ? Increment(client, *read, is_correct, lock->Guard()) : 0;
+  });
+}
+
+void ModifiesWithoutComparing(Deployment& run, bool is_correct) {
+  TakeNumbers(run, [is_correct](kv::Client& client) -> int64_t {
+    const auto read = client.Get("counter");
+    if (!read.ok()) return 0;
+    return Increment(client, *read, is_correct,
+                     kv::Compare::ModRevision("counter", kv::Relation::kLess, read->revision + 1));
+  });
+}
+
+void RepeatsAfterUnknown(Deployment& run, bool is_correct) {
+  auto& orders = run.Make<int>();
+  AddWorker(run, "shop", [&run, &orders, is_correct](kv::Client& client) {
+    const std::string key = "order/" + std::to_string(++orders);
+    kv::Transaction txn{.then = {kv::PutOp{key, "placed"}}};
+    if (is_correct) txn.when = {kv::Compare::Missing(key)};
+    while (!client.Txn(txn).ok()) this_process::Sleep(100ms);
+    const auto read = client.Get(key);
+    if (read.ok() && read->record.value().version > 1) run.Fail("Mistake", key + " was placed twice");
+  });
+}
+
+void TakesUnknownForFailure(Deployment& run, bool is_correct) {
+  auto& orders = run.Make<int>();
+  auto& declined = run.Make<std::set<std::string>>();
+  AddWorker(run, "shop", [&orders, &declined, is_correct](kv::Client& client) {
+    const std::string key = "order/" + std::to_string(++orders);
+    const auto put = client.Put(key, "placed");
+    if (is_correct ? put.outcome() == kv::Outcome::kRefused : !put.ok()) declined.insert(key);
+  });
+  run.Eventually("Mistake", [&declined](kv::Client& client) {
+    const auto all = client.Range(kv::KeyRange::Prefix("order/"));
+    if (!all.ok()) return all.status();
+    const auto is_declined = [&](const kv::Record& record) { return declined.contains(record.key); };
+    return Require(std::ranges::none_of(all->records, is_declined), "a declined order was placed");
+  });
+}
+
+// One process adds keys, and another counts them in a cache.
+void CacheKeys(Deployment& run, bool watches_from_read, bool reads_again) {
+  auto& added = run.Make<int>();
+  auto& cached = run.Make<int64_t>();
+  const kv::KeyRange keys = kv::KeyRange::Prefix("item/");
+  AddWorker(run, "writer",
+            [&added](kv::Client& client) { client.Put("item/" + std::to_string(++added), "").IgnoreError(); });
+  run.AddClient("cache", [=, &cached](const kv::ClientOptions& options) {
+    const auto client = kv::Client::Connect(options).value();
+    const auto all = client->Range(keys);
+    if (!all.ok()) return 1;
+    cached = all->count;
+    for (int64_t start = watches_from_read ? all->revision + 1 : 0;; start = 0) {
+      auto watcher = client->Watch(keys, {.start_revision = start});
+      if (!watcher.ok()) return 1;
+      auto next = watcher->Next();
+      for (; next.ok(); next = watcher->Next()) cached += std::ssize(next->events);
+      if (reads_again || !absl::IsOutOfRange(next.status())) return 1;
+    }
+  });
+  run.Eventually("Mistake", [keys, &cached](kv::Client& client) {
+    const auto all = client.Range(keys, {.count_only = true});
+    return all.ok() ? Require(all->count == cached, "the cache differs from the store") : all.status();
+  });
+}
+
+void WatchesFromNow(Deployment& run, bool is_correct) { CacheKeys(run, is_correct, true); }
+
+void IgnoresCompaction(Deployment& run, bool is_correct) { CacheKeys(run, true, is_correct); }
+
+void TrustsASerializableRead(Deployment& run, bool is_correct) {
+  auto& changed = run.Make<int64_t>();
+  AddWorker(run, "admin", [&changed](kv::Client& client) {
+    if (const auto put = client.Put("password", "new"); put.ok()) changed = put->revision;
+  });
+  AddWorker(run, "login", [&run, &changed, is_correct](kv::Client& client) {
+    const int64_t required = changed;
+    const auto read = client.Get("password", {.serializable = !is_correct});
+    if (read.ok() && read->record && read->record->mod_revision < required)
+      run.Fail("Mistake", "an old password works");
+  });
+}
+
+void SplitsATransaction(Deployment& run, bool is_correct) {
+  auto& files = run.Make<int>();
+  AddWorker(run, "writer", [&files, is_correct](kv::Client& client) {
+    const kv::PutOp inode{"inode/" + std::to_string(++files), ""}, name{"name/" + std::to_string(files), ""};
+    using Steps = std::vector<kv::Transaction>;
+    for (const auto& txn : is_correct ? Steps{{.then = {inode, name}}} : Steps{{.then = {inode}}, {.then = {name}}}) {
+      while (!client.Txn(txn).ok()) this_process::Sleep(100ms);
+    }
+  });
+  run.Eventually("Mistake", [](kv::Client& client) {
+    const auto inodes = client.Range(kv::KeyRange::Prefix("inode/")),
+               names = client.Range(kv::KeyRange::Prefix("name/"));
+    return Require(inodes.ok() && names.ok() && inodes->count == names->count, "an inode has no name");
+  });
+}
+
+void LocksWithoutALease(Deployment& run, bool is_correct) {
+  AddWorker(run, "worker", [is_correct](kv::Client& client) {
+    const auto lease = client.GrantLease(2s);
+    if (!lease.ok()) return;
+    const auto taken = client.Txn({.when = {kv::Compare::Missing("busy")},
+                                   .then = {kv::PutOp{"busy", "", {.lease = is_correct ? lease->id : 0}}}});
+    if (!taken.ok() || !taken->succeeded) return;
+    this_process::Sleep(300ms);
+    while (!client.Delete("busy").ok()) this_process::Sleep(100ms);
+  });
+  run.Eventually("Mistake", [](kv::Client& client) {
+    const auto read = client.Get("busy");
+    return Require(read.ok() && !read->record, "the lock is never released");
+  });
+}
+
+void RegistersOnlyOnce(Deployment& run, bool is_correct) {
+  run.AddClient("service", [is_correct](const kv::ClientOptions& options) {
+    const auto client = kv::Client::Connect(options).value();
+    const auto lease = client->GrantLease(2s);
+    if (!lease.ok()) return 1;
+    const auto kept = client->KeepAlive(lease->id);
+    if (!kept.ok() || !client->Put("service", "address", {.lease = lease->id}).ok()) return 1;
+    while (!is_correct || kept->is_alive()) this_process::Sleep(500ms);
+    return 1;
+  });
+  run.Eventually("Mistake", [](kv::Client& client) {
+    const auto read = client.Get("service");
+    return Require(read.ok() && read->record, "the service is not registered");
+  });
+}
+
+struct Mistake {
+  const char* name;
+  void (*deploy)(Deployment&, bool is_correct);
+};
+
+class MistakeTest : public testing::TestWithParam<Mistake> {};
+
+TEST_P(MistakeTest, IsCaughtAndItsCorrectionPasses) {
+  const FuzzResult wrong = Fuzz([](Deployment& run) { GetParam().deploy(run, false); }, {.seeds = 200, .jobs = 1});
+  EXPECT_THAT(wrong.failure, HasSubstr("FAILED: Mistake does not hold"));
+  EXPECT_THAT(wrong.failure, testing::Not(HasSubstr("was not the same")));
+  RecordProperty("seeds", std::to_string(wrong.seeds));
+  EXPECT_THAT(Fuzz([](Deployment& run) { GetParam().deploy(run, true); }, {.seeds = 200, .jobs = 1}), Passes());
+}
+
+INSTANTIATE_TEST_SUITE_P(Classic, MistakeTest,
+                         testing::ValuesIn(std::vector<Mistake>{
+                             {"ActsAfterIsHeld", ActsAfterIsHeld},
+                             {"ModifiesWithoutComparing", ModifiesWithoutComparing},
+                             {"RepeatsAfterUnknown", RepeatsAfterUnknown},
+                             {"TakesUnknownForFailure", TakesUnknownForFailure},
+                             {"WatchesFromNow", WatchesFromNow},
+                             {"IgnoresCompaction", IgnoresCompaction},
+                             {"TrustsASerializableRead", TrustsASerializableRead},
+                             {"SplitsATransaction", SplitsATransaction},
+                             {"LocksWithoutALease", LocksWithoutALease},
+                             {"RegistersOnlyOnce", RegistersOnlyOnce},
+                         }),
+                         [](const auto& info) { return std::string(info.param.name); });
+
+}  // namespace
+}  // namespace lockstep::sim
