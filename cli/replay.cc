@@ -225,7 +225,7 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
   traces::proto::End end;
   sim::ReplayView view;
   view.run = program.recorder.run;
-  // The same sources replay exactly, but their fingerprint does not cover a user's state machine.
+  // The same sources replay exactly, but a user's program may also depend on its libraries and its environment.
   if (!replayable->draws.empty() && (program.is_own || replayable->trace.header.build() != program.recorder.build)) {
     if (const auto found = sim::Reproduce(*replayable, view.run)) view.alignment = found->alignment;
   }
@@ -279,14 +279,15 @@ int RunReplay(const Program& program, int argc, char** argv) {
                  "For recordings: write the events of a time window as a scenario file for the simulator");
   app.add_option("--at", arguments.stretch.at,
                  "With --scenario: the midpoint of the window (default: the first violation, or else the "
-                 "longest period without a leader)")
-      ->needs("--scenario");
+                 "longest period without a leader)");
   app.add_option("--seconds", arguments.stretch.seconds, "With --scenario: the length of the window")
       ->capture_default_str()
-      ->needs("--scenario")
       ->check(CLI::Range(TimeWindow::kSecondsMin, TimeWindow::kSecondsMax).description(""));
   app.add_flag("--no-color", arguments.no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
+  if (arguments.scenario.empty() && app.count("--at") + app.count("--seconds") != 0) {
+    std::fprintf(stderr, "replay: --at and --seconds have no effect without --scenario\n");
+  }
   arguments.path = arguments.paths.front();
   const bool is_recording = traces::IsRecording(arguments.path) || traces::IsSharedRecording(arguments.path);
   if (arguments.group != 0 && !is_recording) {

@@ -142,7 +142,7 @@ int RunView(const Program& program, int argc, char** argv) {
     return Fail(absl::InvalidArgumentError(path + " is no recording of a member: give one trace or scenario file"));
   }
   if (!is_recording && app.count("--at") + app.count("--seconds") != 0) {
-    return Fail(absl::InvalidArgumentError(path + " is no recording of a member: leave out --at and --seconds"));
+    std::fprintf(stderr, "view: %s is no recording of a member, so --at and --seconds have no effect\n", path.c_str());
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";

@@ -26,6 +26,13 @@
 namespace filestore {
 namespace {
 
+// A message may contain a stored name, whose control characters must not reach the terminal.
+void PrintError(const absl::Status& status) {
+  std::string text;
+  for (const char& c : status.message()) text += c >= ' ' && c <= '~' ? std::string(1, c) : absl::CEscape({&c, 1});
+  std::cerr << "filestore: " << text << "\n";
+}
+
 constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
 
   put NAME FILE    stores FILE, or the standard input if FILE is -
@@ -132,7 +139,7 @@ int Main(Arguments arguments) {
   options.default_timeout = std::chrono::seconds(arguments.Number("--timeout", 30, 1, 600));
   const auto command = ParseCommand(arguments);
   if (const absl::Status flags = arguments.Check(); command == nullptr || !flags.ok()) {
-    if (command != nullptr) std::cerr << "filestore: " << flags.message() << "\n";
+    if (command != nullptr) PrintError(flags);
     std::cerr << kUsage;
     return 2;
   }
@@ -140,7 +147,7 @@ int Main(Arguments arguments) {
   FileStore store(client);
   absl::Status status = client.status().ok() ? command(store) : client.status();
   if (!std::cout.flush()) status.Update(FileError("standard output"));
-  if (!status.ok()) std::cerr << "filestore: " << status.message() << "\n";
+  if (!status.ok()) PrintError(status);
   return status.ok() ? 0 : 1;
 }
 

@@ -43,7 +43,7 @@ class Simulation final : public Deployment {
       : world_(world), scenario_(scenario), context_(world), kernel_(context_), nemesis_(context_) {
     context_.before_apply = [this](uint32_t, std::span<const runtime::Command> commands) { FollowLeases(commands); };
   }
-  ~Simulation() {
+  ~Simulation() override {
     hosts_.clear();
     while (!objects_.empty()) objects_.pop_back();
   }

@@ -23,6 +23,8 @@ class Resource;
 
 class Deployment {
  public:
+  virtual ~Deployment() = default;
+
   // ---- Processes. `main` runs again after a crash, and if it returns anything but 0. A crash runs no destructor.
   // A run has at most 32 processes, of which 7 may embed a member. Their names must differ.
 
@@ -74,9 +76,6 @@ class Deployment {
   virtual bool have_faults_ended() const = 0;
   // Returns false while the process is down. A paused process is running.
   virtual bool IsRunning(std::string_view process) = 0;
-
- protected:
-  ~Deployment() = default;
 
  private:
   template <typename T>

@@ -284,7 +284,7 @@ TEST(Replay, WhatWasNotRecordedIsNotCalledCorrect) {
   std::ofstream(cut) << std::ifstream(kRecording).rdbuf();
   EXPECT_THAT(RunProgram({"view", cut, "--at=2020-01-01"}).err, HasSubstr("nothing was recorded"));
   EXPECT_EQ(RunProgram({"view", cut, "--seconds=1e30"}).status, 2);
-  EXPECT_EQ(RunProgram({"replay", cut, "--at=2020-01-01"}).status, 2);
+  EXPECT_THAT(RunProgram({"replay", cut, "--at=2020-01-01"}).err, HasSubstr("no effect"));
 
   // Member 1 takes over from member 2 long after this cut, so it was not down.
   std::filesystem::resize_file(cut, 40'000);
