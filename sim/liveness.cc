@@ -233,6 +233,13 @@ std::string Simulation::Unsettled() const {
     if (!Has(healthy_, node.id().number) || node.open_requests() == 0) continue;
     return std::to_string(node.open_requests()) + " requests at node " + ToString(node.id()) + " have no outcome";
   }
+  // After a failed transfer, a whole node owes another one, because it gets no lease in this term.
+  const Server* leader = world_.scenario.full_stack ? Leader() : nullptr;
+  if (leader != nullptr && leader->state().options.lease_micros > 0 && leader->state().leading.lease_revoked) {
+    for (const NodeId voter : leader->state().configuration().voters) {
+      if (voter != leader->id() && Has(healthy_, voter.number)) return "the leader stays without a lease";
+    }
+  }
   return Disagreement();
 }
 

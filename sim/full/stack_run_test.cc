@@ -48,6 +48,11 @@ TEST(StackRunTest, ATermThatArrivesLateIsNoElectionWithoutAReason) {
   EXPECT_EQ(Text(RunOf(DrawScenario(866'917'169'651, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, a failed transfer has revoked the leader's lease, and its next attempt comes after the healing.
+TEST(StackRunTest, TheCalmBeginsWhenTheLeaderHasALeaseAgain) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(435'141'330'466, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // With this seed, the leader's disk stays too full for its state machine, but still has room in the log.
 TEST(StackRunTest, ALeaderThatCannotSaveItsStateHandsOver) {
   EXPECT_EQ(Text(RunOf(DrawScenario(5196, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
