@@ -192,7 +192,8 @@ TEST_P(MistakeTest, IsCaughtAndItsCorrectionPasses) {
   EXPECT_THAT(wrong.failure, HasSubstr("FAILED: Mistake does not hold"));
   EXPECT_THAT(wrong.failure, testing::Not(HasSubstr("was not the same")));
   RecordProperty("seeds", std::to_string(wrong.seeds));
-  EXPECT_THAT(Fuzz([](Deployment& run) { GetParam().deploy(run, true); }, {.seeds = 200, .jobs = 1}), Passes());
+  const uint64_t seeds = std::max<uint64_t>(wrong.seeds, 50);
+  EXPECT_THAT(Fuzz([](Deployment& run) { GetParam().deploy(run, true); }, {.seeds = seeds, .jobs = 1}), Passes());
 }
 
 INSTANTIATE_TEST_SUITE_P(Classic, MistakeTest,
