@@ -149,6 +149,17 @@ TEST_F(LogTest, WhatIsReadDamagedIsNotWrittenBack) {
   EXPECT_GT(last, 4u);
 }
 
+TEST_F(LogTest, ANewLogSurvivesADamagedReadOfAnyByte) {
+  for (int reads = 0; reads < 8; ++reads) {
+    for (faults.damaged_offset = 0; faults.damaged_offset < 200; ++faults.damaged_offset) {
+      faults.reads_to_damage = reads;
+      TryOpen().IgnoreError();
+      faults.reads_to_damage = -1;
+      ASSERT_EQ(TryOpen(), absl::OkStatus()) << reads << " good reads, offset " << faults.damaged_offset;
+    }
+  }
+}
+
 TEST_F(LogTest, BeginsEmpty) {
   EXPECT_EQ(stored.term, 0u);
   EXPECT_EQ(stored.log, Log({}, {0, Members(3)}));

@@ -222,6 +222,12 @@ class Replayer {
                      absl::StrCat("no good record, although ", PathOf(openings_.upper_bound(segment)->first),
                                   " says that good ones reach up to ", *known_end));
     }
+    // ReadOpenings has found a good header and first record. These bytes may be written back, so they must be good too.
+    if (offset == kSegmentHeaderBytes || !DecodeSegmentHeader(content->view()).ok()) {
+      return absl::DataLossError(absl::StrCat(PathOf(segment), ", offset 0: the beginning does not follow the previous ",
+                                              "segment, or a second read gives other bytes than the first: start again, ",
+                                              "and replace the device if that does not help"));
+    }
     result_.end = {segment, static_cast<uint32_t>(offset)};
     if (!known_end.has_value()) last_content_ = *content;
     return absl::OkStatus();
