@@ -49,7 +49,7 @@ struct Event {
   uint32_t branch = kAbsent;
   std::vector<uint32_t> unknown_fields;  // The names of fields that the format does not define.
   uint32_t error = kAbsent;
-  absl::InlinedVector<uint32_t, 4> bookkeeping_fields;  // These are the names of unused fields such as "node".
+  std::vector<uint32_t> bookkeeping_fields;  // These are the names of unused fields such as "node".
 };
 
 // Reads the map data[map] as an event into *event.
