@@ -13,7 +13,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/history_file.h"
