@@ -11,8 +11,6 @@
 #include "server/member/shell_word.h"
 
 namespace lockstep::runtime {
-namespace {}  // namespace
-
 std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory) {
   auto input = env.OpenInput(EtcdDatabasePath(directory));
   if (!input.ok()) return {};
