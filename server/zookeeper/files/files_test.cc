@@ -189,8 +189,9 @@ TEST(RealFiles, TheOperatorsMistakesAreRefused) {
   EXPECT_THAT(ErrorOf(files, {"data", "typo"}), HasSubstr("NOT_FOUND: typo"));
   files["data/version-2/log.1"] = "";
   EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("both data/version-2 and log/version-2 have"));
+  files.erase("data/version-2/log.1");
   files["log/version-2/log.300000001.gz"] = "";
-  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("log.300000001.gz: this is not the name of"));
+  EXPECT_THAT(LossOf(files, kTwoDirectories), HasSubstr("log.300000001.gz: this is not the name of"));
 }
 
 TEST(RealFiles, AMissingLogIsReported) {

@@ -79,11 +79,6 @@ absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& d
 }
 
 absl::Status CheckListings(const Listing& data, const Listing& log, bool names_log_directory) {
-  if (!log.unknown_logs.empty()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(log.PathOf(log.unknown_logs.front()),
-                     ": this is not the name of a transaction log. Give the file its original name, or move it away"));
-  }
   // A server that has just received a snapshot from its leader has no log.
   if (log.logs.empty() && (!names_log_directory || data.snapshots.empty())) {
     return absl::FailedPreconditionError(
@@ -145,6 +140,12 @@ class Recovery {
   }
 
   absl::Status ReplayLogs(const Listing& log) {
+    for (const std::string& name : log.unknown_logs) {
+      result_.lacks_writes = true;
+      Warn(log.PathOf(name) +
+           ": this is not the name of a transaction log, so the file was not read. If it is a renamed log, give it its "
+           "original name; if it is a copy, move it away. Then import again");
+    }
     if (log.logs.empty()) {
       if (result_.snapshot_path.empty()) return Explain("there is neither a valid snapshot nor a transaction log");
       WarnOfShortLog(absl::StrCat(log.directory, " has no transaction log"));
