@@ -53,6 +53,7 @@ with_cmake() {
   cmake -S "$here" -B "$folder/cmake" -DCMAKE_PREFIX_PATH="$folder/installed"
   cmake --build "$folder/cmake"
   "$folder/cmake/colours" "$folder/colours1"
+  "$folder/cmake/standby" fuzz --start-seed=1 --seeds=5 --output="$folder"
   "$folder/cmake/scheduler" "$folder/scheduler"
   "$folder/cmake/total" fuzz --seeds=20 --output="$folder"
 }
