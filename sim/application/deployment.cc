@@ -21,6 +21,7 @@ namespace {
 
 constexpr size_t kProcessesMax = 32;
 constexpr int64_t kLeaseScaleSecondsMax = 60;
+constexpr int kElectionTimeoutsPerTimeScale = 8;
 constexpr std::chrono::minutes kTimeScaleMax(10);
 // A new cluster usually has a leader after this time. Until then a fault only delays it.
 constexpr int64_t kBootstrapMicros = 500'000;
@@ -59,6 +60,9 @@ class Simulation final : public Deployment {
     nemesis_.Heal();
     while (!world_.failed() && world_.now < std::max(nemesis_.calm_micros(), kernel_.calm_micros())) Step();
     have_faults_ended_ = true;
+    // Until the leases of dead processes have expired, their keys could satisfy a condition.
+    const int64_t settled = world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0);
+    while (!world_.failed() && world_.now < settled) Step();
     for (const auto& condition : conditions_) Await(condition);
   }
 
@@ -149,6 +153,7 @@ class Simulation final : public Deployment {
       context_.Log(server, Readable(line.substr(begin, line.rfind('}') - begin), 1000));
     };
     for (const auto& configure : configurations_) kernel_.RunOutside("ConfigureServers", [&] { configure(options); });
+    RaiseTimeScale(kElectionTimeoutsPerTimeScale * options.election_timeout);
     return options;
   }
 
@@ -189,6 +194,7 @@ class Simulation final : public Deployment {
       if (!decoded.has_value() || kvsm::PlainKind(decoded->kind) != kvsm::CommandKind::kLeaseGrant) continue;
       etcdserverpb::LeaseGrantRequest grant;
       if (!grant.ParseFromString(std::string(decoded->body))) continue;
+      has_leases_ = true;
       RaiseTimeScale(std::chrono::seconds(std::clamp<int64_t>(grant.ttl(), 0, kLeaseScaleSecondsMax)));
     }
   }
@@ -250,6 +256,7 @@ class Simulation final : public Deployment {
   kv::ClientOptions client_options_;
   std::deque<ProgramHost> hosts_;
   LinkSet cut_;
+  bool has_leases_ = false;
   bool have_faults_ended_ = false;
 };
 

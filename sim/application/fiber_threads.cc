@@ -167,6 +167,18 @@ void FiberThreads::Yield() {
   if (is_in_user_thread()) Park(nullptr, {});
 }
 
+void FiberThreads::Exit(int status) {
+  Log(absl::StrCat("exits with status ", status));
+  actor_->has_finished = status == 0;
+  actor_->process->ExitAtOnce();
+}
+
+void FiberThreads::OnExit(int status) {
+  if (!is_in_user_thread()) return;
+  Exit(status);
+  Park(nullptr, kForever);
+}
+
 void FiberThreads::OnRealCall(RealCall call) {
   const bool is_users = is_in_user_thread() || (actor_ != &simulator_ && actor_->process == nullptr);
   if (!is_users || (call == RealCall::kClock && allows_real_clock_)) return;

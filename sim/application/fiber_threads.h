@@ -24,6 +24,7 @@ using runtime::threading::ThreadId;
 struct Actor {
   Lane lane;
   member::Process* process = nullptr;
+  bool has_finished = false;                     // The process has exited with status 0, so it is not restarted.
   std::map<std::string, uint32_t> moments = {};  // Counts the opportunities for a fault, by the name of the call.
 };
 
@@ -41,6 +42,8 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   void Abandon(Actor& actor);
   // Declares that the calling thread runs an event loop, which it leaves when its process is dead.
   void BecomeLoop();
+  // Ends the calling process once its thread has returned or waits.
+  void Exit(int status);
   void AllowRealClock() { allows_real_clock_ = true; }
 
   absl::StatusOr<ThreadId> Start(std::function<void()> work) override;
@@ -62,6 +65,7 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   struct FiberThread;
 
   void OnRealCall(RealCall call) override;
+  void OnExit(int status) override;
   void RunBody(FiberThread& thread);
   int64_t DrawLatency();
   void WakeAfter(FiberThread& thread, int64_t micros);

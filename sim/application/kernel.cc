@@ -1,6 +1,7 @@
 #include "sim/application/kernel.h"
 
 #include <algorithm>
+#include <exception>
 #include <filesystem>
 #include <utility>
 
@@ -124,14 +125,22 @@ void Kernel::CallResource(const std::string& name, std::string_view label, const
   const std::string text = absl::StrCat(resource, ".", std::string(label));
   const SpanId call = BeginCall(text);
   const auto delay = [&] { return Strikes(Fault::kDelay, RarityOf(text)) ? DrawLongDelay() : world_.NetworkDelay(); };
+  std::exception_ptr thrown;
   context_.tasks.RunAfter(delay(), [&] {
-    RunOutside(resource, operation);
+    RunOutside(resource, [&] {
+      try {
+        operation();
+      } catch (...) {
+        thrown = std::current_exception();
+      }
+    });
     Unpark(&call);
   });
   Park(&call, kWaitMax);
   Park(nullptr, std::chrono::microseconds(delay()));
-  EndCall(call, kv::Outcome::kOk, "returns");
+  EndCall(call, kv::Outcome::kOk, thrown == nullptr ? "returns" : "throws");
   Yield();
+  if (thrown != nullptr) std::rethrow_exception(thrown);
 }
 
 }  // namespace lockstep::sim::app

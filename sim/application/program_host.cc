@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::app {
@@ -29,9 +28,7 @@ void ProgramHost::Start() {
   const auto run_main = [this] {
     // The copy keeps what a process changes in its function's captures from surviving a crash.
     const int status = MainFunction(main_)(*this);
-    kernel_.Log(absl::StrCat("exits with status ", status));
-    has_finished_ = status == 0;
-    process_->ExitAtOnce();
+    kernel_.Exit(status);
   };
   kernel_.RunAs(actor_, [&] { kernel_.Start(run_main).IgnoreError(); });
 }
@@ -76,8 +73,8 @@ void ProgramHost::StopProgram() {
 
 bool ProgramHost::OnEnded(bool has_crashed) {
   actor_.process = nullptr;
-  if (!has_finished_) downtime_ = kernel_.lanes().Begin(lane(), Kind::kFault, has_crashed ? "crashed" : "down");
-  return !has_finished_;
+  if (!actor_.has_finished) downtime_ = kernel_.lanes().Begin(lane(), Kind::kFault, has_crashed ? "crashed" : "down");
+  return !actor_.has_finished;
 }
 
 void ProgramHost::ShowPause() {
@@ -93,7 +90,8 @@ void ProgramHost::ShowPause() {
 
 void ProgramHost::ShowCut(const std::string& names) {
   kernel_.lanes().End(cut_, "over");
-  if (!names.empty() && !has_finished_) cut_ = kernel_.lanes().Begin(lane(), Kind::kFault, "cannot reach " + names);
+  if (!names.empty() && !actor_.has_finished)
+    cut_ = kernel_.lanes().Begin(lane(), Kind::kFault, "cannot reach " + names);
 }
 
 }  // namespace lockstep::sim::app

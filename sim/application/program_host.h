@@ -21,7 +21,6 @@ class ProgramHost final : public Supervisor {
   ~ProgramHost() override;
 
   const Lane& lane() const { return actor_.lane; }
-  bool has_finished() const { return has_finished_; }
   // Runs one of the simulator's own servers, as a main function.
   int RunServer(const kv::ServerOptions& options);
   // Shows in the lane whether the process is paused.
@@ -46,7 +45,6 @@ class ProgramHost final : public Supervisor {
   Actor actor_;
   const MainFunction main_;
   std::weak_ptr<kv::Server> server_;
-  bool has_finished_ = false;
   SpanId pause_ = 0;
   SpanId cut_ = 0;
   SpanId downtime_ = 0;

@@ -42,30 +42,37 @@ void SetRealCallListener(RealCallListener* listener) { real_call_listener = list
 
 // The definitions are weak, so that a program may have its own.
 // NOLINTBEGIN(bugprone-macro-parentheses)
-#define LOCKSTEP_HOOK(call, Result, Hook, symbol, parameters, arguments)               \
-  [[gnu::weak]] Result Hook parameters __asm__(symbol);                                \
-  Result Hook parameters {                                                             \
-    if (real_call_listener != nullptr) real_call_listener->OnRealCall(RealCall::call); \
-    static void* const original = FindOriginal("__interceptor_" symbol, symbol);       \
-    return reinterpret_cast<decltype(&Hook)>(original) arguments;                      \
+#define LOCKSTEP_HOOK(report, Result, Hook, symbol, parameters, arguments)       \
+  [[gnu::weak]] Result Hook parameters __asm__(symbol);                          \
+  Result Hook parameters {                                                       \
+    if (real_call_listener != nullptr) real_call_listener->report;               \
+    static void* const original = FindOriginal("__interceptor_" symbol, symbol); \
+    return reinterpret_cast<decltype(&Hook)>(original) arguments;                \
   }
 // NOLINTEND(bugprone-macro-parentheses)
 
-LOCKSTEP_HOOK(kClock, int, ClockGetTime, "clock_gettime", (clockid_t id, timespec* now), (id, now))
-LOCKSTEP_HOOK(kClock, int, GetTimeOfDay, "gettimeofday", (timeval * now, void* zone), (now, zone))
-LOCKSTEP_HOOK(kClock, time_t, GetTime, "time", (time_t * now), (now))
-LOCKSTEP_HOOK(kSleep, int, NanoSleep, "nanosleep", (const timespec* span, timespec* left), (span, left))
-LOCKSTEP_HOOK(kSleep, int, ClockNanoSleep, "clock_nanosleep",
+LOCKSTEP_HOOK(OnRealCall(RealCall::kClock), int, ClockGetTime, "clock_gettime", (clockid_t id, timespec* now),
+              (id, now))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kClock), int, GetTimeOfDay, "gettimeofday", (timeval * now, void* zone), (now, zone))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kClock), time_t, GetTime, "time", (time_t * now), (now))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kSleep), int, NanoSleep, "nanosleep", (const timespec* span, timespec* left),
+              (span, left))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kSleep), int, ClockNanoSleep, "clock_nanosleep",
               (clockid_t id, int flags, const timespec* span, timespec* left), (id, flags, span, left))
-LOCKSTEP_HOOK(kSleep, int, MicroSleep, "usleep", (useconds_t micros), (micros))
-LOCKSTEP_HOOK(kSleep, unsigned, SecondSleep, "sleep", (unsigned seconds), (seconds))
-LOCKSTEP_HOOK(kThread, int, CreateThread, "pthread_create",
+LOCKSTEP_HOOK(OnRealCall(RealCall::kSleep), int, MicroSleep, "usleep", (useconds_t micros), (micros))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kSleep), unsigned, SecondSleep, "sleep", (unsigned seconds), (seconds))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kThread), int, CreateThread, "pthread_create",
               (pthread_t * thread, const pthread_attr_t* attributes, void* (*work)(void*), void* argument),
               (thread, attributes, work, argument))
-LOCKSTEP_HOOK(kRandom, unsigned, DrawFromDevice, "_ZNSt13random_device9_M_getvalEv", (void* device), (device))
-LOCKSTEP_HOOK(kRandom, ssize_t, GetRandom, "getrandom", (void* bytes, size_t size, unsigned flags),
-              (bytes, size, flags))
-LOCKSTEP_HOOK(kSocket, int, OpenSocket, "socket", (int domain, int type, int protocol), (domain, type, protocol))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kRandom), unsigned, DrawFromDevice, "_ZNSt13random_device9_M_getvalEv",
+              (void* device), (device))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kRandom), ssize_t, GetRandom, "getrandom",
+              (void* bytes, size_t size, unsigned flags), (bytes, size, flags))
+LOCKSTEP_HOOK(OnRealCall(RealCall::kSocket), int, OpenSocket, "socket", (int domain, int type, int protocol),
+              (domain, type, protocol))
+LOCKSTEP_HOOK(OnExit(status), void, Exit, "exit", (int status), (status))
+LOCKSTEP_HOOK(OnExit(status), void, QuickExit, "quick_exit", (int status), (status))
+LOCKSTEP_HOOK(OnExit(status), void, ExitAtOnce, "_Exit", (int status), (status))
 
 #undef LOCKSTEP_HOOK
 

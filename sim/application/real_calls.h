@@ -15,6 +15,8 @@ const char* Explain(RealCall call);
 class RealCallListener {
  public:
   virtual void OnRealCall(RealCall call) = 0;
+  // Reports a call of exit, quick_exit or _Exit. If it returns, the real process ends.
+  virtual void OnExit(int status) = 0;
 
  protected:
   ~RealCallListener() = default;

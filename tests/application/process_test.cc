@@ -114,6 +114,22 @@ TEST(ProcessTest, ARequestOutlivesItsProcessWhoseDestructorsDoNotRun) {
   EXPECT_THAT(Fuzz(deploy, {.seeds = 100, .jobs = 1}).failure, HasSubstr("from the stack"));
 }
 
+TEST(ProcessTest, ExitEndsOneProcessAndAResourceThrowsToItsCaller) {
+  const auto deploy = [](Deployment& run) {
+    auto& device = run.AddResource<int>("device");
+    run.AddClient("worker", [&](const auto&) {
+      try {
+        device.Call("Print", [](int& calls) { throw ++calls; });
+      } catch (int calls) {
+        std::exit(calls < 3 ? 1 : 0);
+      }
+      return 0;
+    });
+    run.Eventually("Restarted", [&] { return Require(device.state() >= 3 && !run.IsRunning("worker"), ""); });
+  };
+  EXPECT_THAT(Fuzz(deploy, {.seeds = 5, .jobs = 1}), Passes());
+}
+
 TEST(ProcessTest, FaultsOutlastALongLease) {
   const auto deploy = [](Deployment& run) {
     run.AddClient("holder", [&](const auto& options) {
