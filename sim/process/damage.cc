@@ -39,6 +39,11 @@ bool Overlap(const std::string& a, const std::string& b) {
 
 Damage::Damage(Fault fault, std::string path, runtime::MemoryDisk& disk, const runtime::MemoryDisk& source)
     : fault_(fault), path_(std::move(path)), misplaced_(FilesAt(source, path_)) {
+  // The directories that are created above the path are misplaced too.
+  for (std::string above = path_; !misplaced_.empty() && above.find('/') != std::string::npos;) {
+    above.erase(above.rfind('/'));
+    if (!disk.IsDirectory(above)) misplaced_.push_back(above);
+  }
   Copy(disk, original_, path_);
   Erase(disk, path_);
   Copy(source, disk, path_);
@@ -56,6 +61,7 @@ Damage Damage::Truncate(StackContext& context, const std::string& path, runtime:
 
 void Damage::Undo(runtime::MemoryDisk& disk) const {
   for (const std::string& file : misplaced_) {
+    if (disk.IsDirectory(file) && !FilesAt(disk, file).empty()) continue;
     if (std::ranges::none_of(adopted_, [&file](const std::string& directory) { return Overlap(file, directory); })) {
       Erase(disk, file);
     }
