@@ -15,7 +15,8 @@ namespace {
 TEST(HostTest, KeepsItsOwnProtosOfTheSameNames) {
   EXPECT_TRUE(UseLockstep((testing::TempDir() + "linked").c_str()));
   const auto& pool = *google::protobuf::DescriptorPool::generated_pool();
-  for (const auto* type : {etcdserverpb::PutRequest::descriptor(), grpc::health::v1::HealthCheckRequest::descriptor()}) {
+  for (const auto* type :
+       {etcdserverpb::PutRequest::descriptor(), grpc::health::v1::HealthCheckRequest::descriptor()}) {
     EXPECT_EQ(type->field(0)->name(), "field_of_the_host");
     EXPECT_EQ(pool.FindMessageTypeByName(type->full_name()), type);
   }
