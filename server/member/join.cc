@@ -137,7 +137,8 @@ absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& en
   if (!record.ok() || !record->has_value() || !(*record)->is_founder) return record;
   const absl::Status flags = CheckInitialCluster(settings);
   if (flags.ok() && !settings.joins && (*record)->cluster_id == FoundedClusterId(settings)) return record;
-  if (!settings.names_cluster || (!flags.ok() && !settings.names_peer_urls)) return record;
+  if (!settings.names_cluster || !settings.initial_cluster.contains(settings.name)) return record;
+  if (!flags.ok() && !settings.names_peer_urls) return record;
   const std::string folder = settings.data_dir + "/member";
   const auto has_files = env.Exists(folder);
   if (!has_files.ok()) return has_files.status();
