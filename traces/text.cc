@@ -268,7 +268,6 @@ std::vector<std::string> Narrator::States() const {
 }
 
 std::string Narrator::Changes(Replica replica, const proto::NodeState& after) {
-  if (states_.try_emplace(replica, after).second) return "";  // A window of a recording begins without a start.
   const proto::NodeState before = std::exchange(states_[replica], after);
   std::string words;
   Change(words, "", InWords(before.role()), InWords(after.role()));

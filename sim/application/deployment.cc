@@ -181,8 +181,9 @@ class Simulation final : public Deployment {
     }
     for (const auto& client : clients_) {
       kv::ClientOptions options = client_options_;
-      std::ranges::rotate(options.endpoints,
-                          options.endpoints.begin() + world_.choices.Between(0, std::ssize(members_) - 1));
+      std::rotate(options.endpoints.begin(),
+                  options.endpoints.begin() + world_.choices.Between(0, std::ssize(members_) - 1),
+                  options.endpoints.end());
       const auto main = [options, own = client.function](ProgramHost&) { return own(options); };
       AddHost(client.name, main, world_.choices.Between(0, 2 * kBootstrapMicros));
     }
