@@ -255,6 +255,12 @@ void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& sce
   MaybeAdd(choices, options, {Fault::kCrash, Fault::kCrashAtFile, Fault::kLoseUnsynced}, scenario);
 }
 
+void DropUnknownFaults(Scenario& scenario) {
+  for (const FaultRow& row : FaultTable()) {
+    if (!row.known(scenario.stack())) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 // Whole servers have fixed timeouts of about a second, and an operator's procedure takes several of them.
 void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
   static constexpr uint32_t kFounders[] = {1, 2, 3, 3, 3, 3, 3, 4, 5};
@@ -276,9 +282,7 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   MaybeAdd(choices, options, {Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kEngineSwitch}, scenario);
   MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
   MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kRestore : Fault::kForceNewCluster}, scenario);
-  for (const FaultRow& row : FaultTable()) {
-    if (!row.known(Stack::kMember)) scenario.fault_ppm[row.fault] = 0;
-  }
+  DropUnknownFaults(scenario);
 }
 
 // A run has several groups, so it has fewer operations and election timeouts in each than a run of one group.
@@ -300,9 +304,7 @@ void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenari
   MaybeAdd(choices, options, {Fault::kMembership, Fault::kGroupChange, Fault::kReusedId}, scenario);
   static constexpr Fault kFileMistakes[] = {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy};
   MaybeAdd(choices, options, {OneOf(choices, kFileMistakes)}, scenario);
-  for (const FaultRow& row : FaultTable()) {
-    if (!row.known(Stack::kMulti)) scenario.fault_ppm[row.fault] = 0;
-  }
+  DropUnknownFaults(scenario);
 }
 
 // These times suit leases of two seconds. The run stretches them if the application takes longer ones.
@@ -320,9 +322,7 @@ void DrawApplication(Choices& choices, const SwarmOptions& options, Scenario& sc
   static constexpr uint64_t kSnapshotEntries[] = {0, 0, 25};
   scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
   for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition}) MaybeAdd(choices, options, {fault}, scenario);
-  for (const FaultRow& row : FaultTable()) {
-    if (!row.known(Stack::kApplication)) scenario.fault_ppm[row.fault] = 0;
-  }
+  DropUnknownFaults(scenario);
 }
 
 // These faults test features rather than the protocol. They come on top of the others, so that they do not thin them

@@ -34,10 +34,6 @@ Thread& Thread::operator=(Thread&& other) noexcept {
 void Thread::Join() {
   if (real_.joinable() && real_.get_id() != std::this_thread::get_id()) real_.join();
   if (simulated_ != 0 && current_simulator != nullptr) current_simulator->Join(simulated_);
-  Detach();
-}
-
-void Thread::Detach() {
   if (real_.joinable()) real_.detach();
   simulated_ = 0;
 }

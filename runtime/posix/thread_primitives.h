@@ -41,7 +41,7 @@ class ThreadSimulator {
 
 ThreadId CurrentThreadId();
 
-// Like a std::thread, a Thread must be joined or detached before it is destroyed.
+// Like a std::thread, a Thread must be joined before it is destroyed.
 class Thread {
  public:
   Thread() = default;
@@ -53,7 +53,6 @@ class Thread {
   bool is_joinable() const { return simulated_ != 0 || real_.joinable(); }
   // Waits for the thread if it is joinable. A thread that joins itself is detached instead.
   void Join();
-  void Detach();
 
  private:
   std::thread real_;

@@ -56,14 +56,13 @@ void Dispatcher::Post(std::function<void(ClientCore&)> work) {
 }
 
 void Dispatcher::Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds timeout) {
-  constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::hours(24 * 365 * 100);
   std::unique_lock lock(mutex_);
   if (loop_ == nullptr) {
     const absl::Status why = refusal_;
     lock.unlock();
     return job->Refuse(why);
   }
-  if (timeout < kTimeoutMax)
+  if (timeout < threading::kWaitMax)
     job->deadline = loop_->clock().ReadMonotonic().micros + std::max<int64_t>(0, timeout.count()) * 1000;
   queued_.push_back(std::move(job));
   if (queued_.size() == 1) loop_->Post([this] { RunJobs(); });

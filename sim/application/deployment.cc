@@ -209,11 +209,9 @@ class Simulation final : public Deployment {
   void ShowCut() {
     for (ProgramHost& host : hosts_) {
       std::vector<std::string> names;
-      for (const ProgramHost& other : hosts_) {
-        const bool is_member =
-            std::ranges::count(members_, other.lane().name, [](const auto& member) { return member.name; }) != 0;
-        if (is_member && (cut_.contains(host.number(), other.number()) || cut_.contains(other.number(), host.number())))
-          names.push_back(other.lane().name);
+      for (uint32_t server = 1; server <= members_.size(); ++server) {
+        if (cut_.contains(host.number(), server) || cut_.contains(server, host.number()))
+          names.push_back(members_[server - 1].name);
       }
       host.ShowCut(absl::StrJoin(names, ", "));
     }
