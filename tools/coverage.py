@@ -19,6 +19,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 OUTPUT = ROOT / ".build" / "coverage"
+PAGE = ROOT / "docs" / "line-coverage.md"
 OUTPUT_BASE = pathlib.Path.home() / ".cache" / "lockstep-bazel-coverage"
 SIMULATOR = "//cli:lockstep"
 SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
@@ -124,8 +125,8 @@ def collect(execution_root: pathlib.Path, objects: list[pathlib.Path], folders: 
     return {path: {number: (path, number) in executed_lines for number in numbers} for path, numbers in lines.items()}
 
 
-def report(lines: Lines) -> None:
-    """Prints the table of folders, and writes the lines that were not executed to a file."""
+def report(lines: Lines) -> dict[str, list[bool]]:
+    """Prints and returns the table of folders, and writes the lines that were not executed to a file."""
     by_folder: dict[str, list[bool]] = collections.defaultdict(list)
     missed_path = OUTPUT / "not-executed.txt"
     with missed_path.open("w") as missed:
@@ -136,6 +137,17 @@ def report(lines: Lines) -> None:
     for folder, executed in sorted(by_folder.items()):
         print(f"{folder:<28}{len(executed):>8}{sum(executed) / len(executed):>10.1%}")
     print(f"The lines that were not executed are listed in {missed_path}")
+    return by_folder
+
+
+def page(by_folder: dict[str, list[bool]], minutes: float) -> str:
+    """Returns the table as a page of the manual."""
+    rows = "".join(f"| `{folder}` | {len(executed):,} | {100 * sum(executed) / len(executed):.1f} % |\n"
+                   for folder, executed in sorted(by_folder.items()))
+    return ("# Line coverage\n\n`./run coverage` writes this file; [Coverage](coverage.md) has the method. "
+            "Directories without a row were not measured.\n\n"
+            f"Stacks: {', '.join(STACKS)}. Minutes of simulation: {minutes:g}.\n\n"
+            f"| directory | lines | executed |\n|---|--:|--:|\n{rows}")
 
 
 def main() -> int:
@@ -156,7 +168,9 @@ def main() -> int:
     try:
         execution_root, notes = build(folders + INLINE_CALLERS)
         passed = simulate(execution_root, arguments.stack or STACKS, arguments.minutes)
-        report(collect(execution_root, notes, folders))
+        by_folder = report(collect(execution_root, notes, folders))
+        if passed and folders == SHIPPED and not arguments.stack:
+            PAGE.write_text(page(by_folder, arguments.minutes))
     except subprocess.CalledProcessError as error:
         sys.exit(f"coverage: {error.cmd[0]} exited with status {error.returncode}\n{(error.stderr or b'').decode()}")
     return 0 if passed else 1

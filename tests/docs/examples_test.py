@@ -29,20 +29,6 @@ def lockstep(*arguments, directory=None):
                           stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", timeout=120, check=False)
 
 
-def commands(transcript):
-    """Yields each command of a console block with its expected output and exit status."""
-    parts = re.split(r"^\$ (.*)\n", transcript, flags=re.MULTILINE)
-    steps = list(zip(parts[1::2], parts[2::2]))
-    for (command, output), (next_command, next_output) in zip(steps, steps[1:] + [("", "")]):
-        if command != "echo $?":
-            yield command, output, int(next_output) if next_command == "echo $?" else 0
-
-
-def matches(expected, output):
-    """Returns true if `output` equals `expected`, in which `...` stands for any text."""
-    return re.fullmatch(".*".join(map(re.escape, expected.split("..."))), output, re.DOTALL) is not None
-
-
 class ExamplesTest(unittest.TestCase):
     def test_examples_print_what_the_manual_shows(self):
         for name in PAGES_WITH_EXAMPLES:
@@ -58,13 +44,13 @@ class ExamplesTest(unittest.TestCase):
 
     def run_transcript(self, place, transcript, directory):
         self.assertTrue(transcript.startswith("$ "), f"{place}: a console block must start with a command")
-        for command, expected, status in commands(transcript):
+        for command, expected, status in page.commands(transcript):
             program, *arguments = shlex.split(command)
             self.assertEqual("./run", program, place)
             result = lockstep(*arguments, directory=directory)
             report = f"{place}: {command} printed:\n{result.stdout[-3000:]}{result.stderr}"
             self.assertEqual(status, result.returncode, report)
-            self.assertTrue(matches(expected, result.stdout), report)
+            self.assertTrue(page.matches(expected, result.stdout), report)
 
     def test_commands_use_options_that_exist(self):
         verbs = re.findall(r"^  (\w+) ", lockstep("help").stdout, re.MULTILINE)

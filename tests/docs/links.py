@@ -8,6 +8,8 @@ import urllib.parse
 
 import page
 
+# This page must link every page of the manual.
+INDEX = "docs/README.md"
 # Files with these suffixes can refer to a documentation page in a comment, a help text or a message.
 SOURCE_SUFFIXES = {".h", ".cc", ".proto", ".sh", ".py", ".bzl", ".bazel", ".tla", ".v", ".ml", ".go", ".service"}
 # These tests build temporary source trees, so the Markdown files that they name do not exist in the project.
@@ -65,10 +67,10 @@ def broken_links(tree):
 
 
 def unlisted_pages(tree):
-    listed = {target for _, _, target, _ in relative_links(tree, "README.md")}
+    listed = {target for _, _, target, _ in relative_links(tree, INDEX)} if INDEX in tree.pages else set()
     for path in tree.pages:
-        if path.startswith("docs/") and path != "docs/README.md" and path not in listed:
-            yield f"README.md:1: there is no link to {path}; add it to the table of pages"
+        if path.startswith("docs/") and path != INDEX and path not in listed:
+            yield f"{INDEX}:1: there is no link to {path}; add it to the table of pages"
 
 
 def stale_paths(tree):

@@ -23,6 +23,7 @@ class CheckerTest(unittest.TestCase):
         self.assertEqual([], check({
             "README.md": "[a](docs/a.md#etcds-run---flags) [b](core) [c](core#log) [d](https://example.com/x.md#y)",
             "docs/a.md": "# etcd's `run --flags`\n## Same\n## Same\n[a](#same-1) [b](../core/a%20b.h)",
+            "docs/README.md": "[a](a.md)",
             "core/README.md": "# Log",
             "core/a b.h": "",
         }))
@@ -46,9 +47,9 @@ class CheckerTest(unittest.TestCase):
     def test_ignores_link_syntax_in_code(self):
         self.assertEqual([], check({"README.md": "`f[0](x)`\n\n    g[1](y)\n"}))
 
-    def test_finds_a_page_that_the_readme_does_not_link(self):
-        self.assertEqual(["README.md:1: there is no link to docs/more/b.md; add it to the table of pages"],
-                         check({"README.md": "[a](docs/a.md)", "docs/a.md": "[b](more/b.md)", "docs/more/b.md": ""}))
+    def test_finds_a_page_that_the_index_does_not_link(self):
+        self.assertEqual(["docs/README.md:1: there is no link to docs/more/b.md; add it to the table of pages"],
+                         check({"docs/README.md": "[a](a.md)", "docs/a.md": "[b](more/b.md)", "docs/more/b.md": ""}))
 
     def test_finds_a_stale_path_in_a_page(self):
         self.assertEqual(["README.md:1: core/gone.h does not exist"],

@@ -69,3 +69,17 @@ def parse(text):
             elif part.type in ("html_block", "html_inline"):
                 HtmlReader(page, line).feed(part.content)
     return page
+
+
+def commands(transcript):
+    """Yields each command of a console block with its expected output and exit status."""
+    parts = re.split(r"^\$ (.*)\n", transcript, flags=re.MULTILINE)
+    steps = list(zip(parts[1::2], parts[2::2]))
+    for (command, output), (next_command, next_output) in zip(steps, steps[1:] + [("", "")]):
+        if command != "echo $?":
+            yield command, output, int(next_output) if next_command == "echo $?" else 0
+
+
+def matches(expected, output):
+    """Returns true if `output` equals `expected`, in which `...` stands for any text."""
+    return re.fullmatch(".*".join(map(re.escape, expected.split("..."))), output, re.DOTALL) is not None

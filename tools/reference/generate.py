@@ -1,0 +1,100 @@
+#!/usr/bin/env -S python3 -B
+"""Writes the API reference, docs/reference, from the public headers.
+
+    tools/reference/generate.py
+"""
+
+import functools
+import itertools
+import pathlib
+import re
+import sys
+from collections.abc import Iterator
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+OUTPUT = ROOT / "docs/reference"
+sys.path.insert(0, str(ROOT / "tools"))
+
+from reference.declarations import Declaration, Header  # noqa: E402
+from reference.libraries import LIBRARIES  # noqa: E402
+
+# This type maps the path of a header to the declarations that a page shows of it.
+Sections = dict[str, list[Declaration]]
+
+
+@functools.cache
+def header(path: str) -> Header:
+    return Header((ROOT / path).read_text(encoding="utf-8"))
+
+
+@functools.cache
+def declarations(path: str) -> list[Declaration]:
+    try:
+        return header(path).declarations()
+    except (ValueError, IndexError) as error:
+        sys.exit(f"{path} cannot be parsed ({error}); format it, or extend tools/reference/declarations.py")
+
+
+def includes(path: str) -> list[str]:
+    return [included for included in header(path).includes if (ROOT / included).exists()]
+
+
+def aliased(entry: str) -> Iterator[tuple[str, Declaration]]:
+    """Yields each declaration that the public header `entry` imports with `using`, and its header."""
+    reached = [entry]
+    for path in reached:
+        reached.extend(included for included in includes(path) if included not in reached)
+    text = "".join(item.text for item in declarations(entry))
+    for name in re.findall(r"^using (?:\w+ = )?([\w:]+);", text, re.MULTILINE):
+        found = [(path, item) for path in reached for item in declarations(path)
+                 if f"{item.namespace}::{item.name.split('::')[-1]}" == f"lockstep::{name}"]
+        if not found:
+            sys.exit(f"{entry} imports {name}, but no declaration was found; extend tools/reference/declarations.py")
+        yield from found
+
+
+def render(name: str, sections: Sections) -> str:
+    library = LIBRARIES[name]
+    parts = [f"# lockstep/{name}.h",
+             "`tools/reference/generate.py` writes this page from the headers. [All libraries](../api.md#libraries)",
+             f"**Threads.** {library.threads}",
+             f"**Errors.** {library.errors} The comments name the errors of particular calls."]
+    rows = ["| header | types |", "|---|---|"]
+    for path, items in sections.items():
+        types = [f"`{item.name}`" for item in items if re.search(r"^(class|struct|enum) ", item.text, re.MULTILINE)]
+        rows.append(f"| [{path}](#{re.sub('[/.]', '', path)}) | {', '.join(types)} |")
+    parts.append("\n".join(rows))
+    for path, items in sections.items():
+        parts.append(f"## {path}")
+        if items == declarations(path):
+            parts.append(header(path).comment.strip())
+        for namespace, group in itertools.groupby(items, lambda item: item.namespace):
+            code = "".join(item.text for item in group).strip("\n")
+            parts.append(f"```cpp\nnamespace {namespace} {{\n\n{code}\n\n}}\n```")
+    return "\n\n".join(parts) + "\n"
+
+
+def pages() -> dict[str, str]:
+    """Returns the text of each page by its file name."""
+    if unlisted := {path.stem for path in ROOT.glob("include/lockstep/*.h")} - set(LIBRARIES):
+        sys.exit(f"add {', '.join(sorted(unlisted))} to tools/reference/libraries.py")
+    shown: set[str] = set()
+    result = {}
+    for name, library in LIBRARIES.items():
+        entry = f"include/lockstep/{name}.h"
+        paths = [entry, *library.headers.split(), *includes(entry)]
+        sections = {path: declarations(path) for path in paths if path not in shown}
+        shown.update(sections)
+        for path, item in aliased(entry):
+            if path not in shown:
+                sections.setdefault(path, []).append(item)
+        result[f"{name}.md"] = render(name, sections)
+    return result
+
+
+if __name__ == "__main__":
+    if sys.argv[1:]:
+        sys.exit(__doc__)
+    OUTPUT.mkdir(exist_ok=True)
+    for file, page in pages().items():
+        (OUTPUT / file).write_text(page, encoding="utf-8")

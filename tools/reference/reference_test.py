@@ -1,0 +1,39 @@
+#!/usr/bin/env -S python3 -B
+"""Tests the reduction of headers, and that docs/reference matches them."""
+
+import unittest
+
+import generate
+
+
+def reduced(code):
+    header = generate.Header(f"namespace a {{\n{code}}}  // namespace a\n")
+    return "".join(item.text for item in header.declarations())
+
+
+class ReferenceTest(unittest.TestCase):
+    def test_pages_match_the_headers(self):
+        written = {path.name: path.read_text(encoding="utf-8") for path in generate.OUTPUT.iterdir()}
+        stale = sorted({name for name, _ in written.items() ^ generate.pages().items()})
+        self.assertFalse(stale, "these pages of docs/reference are out of date; run tools/reference/generate.py")
+
+    def test_declarations_and_defaults_stay(self):
+        for code in ["// It's {.\nint F(T t = {}, char c = '}');  // Why.\n", "int n = 1'000;\nT t{1'000};\n",
+                     "enum class E { kA };\n", "struct Empty {};\n", "virtual bool F() { return true; }\n",
+                     "concept C = requires(T t) {\n  t.F();\n};\n", "std::function<void()> f = {};\n"]:
+            self.assertEqual(code, reduced(code))
+
+    def test_bodies_are_removed(self):
+        self.assertEqual("int F() const;  // Why.\n", reduced('int F() const { return G("}"); }  // Why.\n'))
+        self.assertEqual("A(int b);\nint c;\n", reduced("A(int b)\n    : b_(b), c_{b} {}\nint c;\n"))
+        self.assertEqual("requires requires(T t) { t; }\nint F();\n",
+                         reduced("requires requires(T t) { t; }\nint F() {}\n"))
+
+    def test_private_parts_are_removed(self):
+        self.assertEqual("class A {\n public:\n  int b;\n};\n",
+                         reduced("class A {\n  int a;\n public:\n  int b;\n\n private:\n  // Why.\n  int c;\n};\n"))
+        self.assertEqual("", reduced("class A;\nnamespace internal {\nint F();\n}\nexplicit B(internal::C c);\n"))
+
+
+if __name__ == "__main__":
+    unittest.main()
