@@ -146,6 +146,9 @@ int Main(const std::vector<std::string>& arguments) {
   if (const std::string path = flags->Text("zookeeper-config"); !path.empty()) {
     const auto text = ReadWhole(SystemCalls::Kernel(), path);
     if (!text.ok()) return refuse(text.status());
+    if (HasSeparateLogDirectory(*text) && line->restore.zookeeper_data_log_dir.empty()) {
+      log.Warn(path + " names a dataLogDir, whose writes are not imported without --zookeeper-data-log-dir");
+    }
     if (std::fputs(TranslateZooConfig(*text).c_str(), stdout) < 0 || std::fflush(stdout) != 0) return 1;
   }
   if (flags->Switch("dry-run")) {

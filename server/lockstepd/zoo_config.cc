@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <map>
 #include <optional>
 #include <utility>
@@ -51,6 +52,9 @@ constexpr NamePair kAdviceByPrefix[] = {
     {"extendedTypesEnabled", "TTL nodes are always enabled"},
     {"authProvider.", "SASL needs --zookeeper-jaas-file, and there are no plug-ins"},
     {"requireClientAuthScheme", "ZooKeeper ignores it too; see --zookeeper-enforce-auth-schemes"},
+    {"enforce.auth.schemes", "ZooKeeper uses it only with enforce.auth.enabled; see --zookeeper-enforce-auth-schemes"},
+    {"superUser",
+     "ZooKeeper takes its value as one name, and a name in --zookeeper-sasl-super-users has no comma or outer space"},
     {"sslQuorum", "use https peer URLs"},
     {"ssl.quorum.", "give PEM files as --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"},
     {"ssl.", "give PEM files as --cert-file, --key-file and --trusted-ca-file"},
@@ -73,6 +77,7 @@ class Translation {
     TranslateAddress();
     TranslateNumber("clientPort", "zookeeper-client-port", UINT16_MAX);
     TranslateNumber("secureClientPort", "zookeeper-secure-client-port", UINT16_MAX);
+    DecodeInteger("snapCount");
     TranslateNumber("snapCount", "snapshot-count", INT32_MAX);
     for (const auto& [name, flag] : kSameValue) {
       if (const auto value = Take(name)) Print(flag, *value);
@@ -112,6 +117,15 @@ class Translation {
     return std::nullopt;
   }
 
+  // Rewrites a setting in decimal. Java reads an integer system property as hexadecimal after 0x, and as octal after 0.
+  void DecodeInteger(const char* name) {
+    const auto setting = settings_.find(name);
+    if (setting == settings_.end() || setting->second.empty()) return;
+    char* end = nullptr;
+    const int64_t number = std::strtoll(setting->second.c_str(), &end, 0);
+    if (*end == '\0') setting->second = absl::StrCat(number);
+  }
+
   void TranslateNumber(const char* name, const char* flag, int64_t most) {
     const std::optional<std::string> value = Take(name);
     if (!value.has_value()) return;
@@ -148,12 +162,13 @@ class Translation {
   }
 
   void TranslateAddress() {
+    const bool has_plain = settings_.contains("clientPort"), has_secure = settings_.contains("secureClientPort");
+    if (!has_plain && !has_secure) return;
     const std::string plain = Take("clientPortAddress").value_or(kAllInterfaces);
     const std::string secure = Take("secureClientPortAddress").value_or(kAllInterfaces);
-    const bool has_plain = settings_.contains("clientPort"), has_secure = settings_.contains("secureClientPort");
     if (has_plain && has_secure && plain != secure)
       out_ += "# The two client ports have different addresses, but will share this one:\n";
-    if (has_plain || has_secure) Print("zookeeper-client-address", plain != kAllInterfaces ? plain : secure);
+    Print("zookeeper-client-address", plain != kAllInterfaces ? plain : secure);
   }
 
   void TranslateWhitelist() {
@@ -211,13 +226,13 @@ class Translation {
   void TranslateAccess() {
     if (const auto skips = Take("skipACL")) Print("zookeeper-skip-acl", *skips == "yes" ? "true" : "false");
     const auto is_true = [this](const char* name) { return absl::AsciiStrToLower(Take(name).value_or("")) == "true"; };
-    std::string schemes = Take("enforce.auth.schemes").value_or("");
-    if (!is_true("enforce.auth.enabled")) schemes.clear();
+    std::string schemes = is_true("enforce.auth.enabled") ? Take("enforce.auth.schemes").value_or("") : "";
     if (is_true("sessionRequireClientSASLAuth")) schemes = "sasl";
     if (!schemes.empty()) PrintList("zookeeper-enforce-auth-schemes", schemes);
     if (is_true("allowSaslFailedClients")) Print("zookeeper-allow-failed-sasl", "true");
     std::vector<std::string> users;
     for (const auto& [name, value] : std::map(settings_)) {
+      if (value.find(',') != std::string::npos || absl::StripAsciiWhitespace(value) != value) continue;
       if (name == "superUser" || name.starts_with("superUser.")) users.push_back(*Take(name));
     }
     if (!users.empty()) Print("zookeeper-sasl-super-users", absl::StrJoin(users, ","));
@@ -230,5 +245,10 @@ class Translation {
 }  // namespace
 
 std::string TranslateZooConfig(std::string_view text) { return Translation(text).Run(); }
+
+bool HasSeparateLogDirectory(std::string_view text) {
+  JavaProperties settings = ParseJavaProperties(text);
+  return settings.contains("dataLogDir") && settings["dataLogDir"] != settings["dataDir"];
+}
 
 }  // namespace lockstep::runtime

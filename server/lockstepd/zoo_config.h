@@ -11,6 +11,9 @@ namespace lockstep::runtime {
 // the values of the latter, because they may be passwords.
 std::string TranslateZooConfig(std::string_view text);
 
+// Returns true if the file names a dataLogDir other than its dataDir.
+bool HasSeparateLogDirectory(std::string_view text);
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_SERVER_LOCKSTEPD_ZOO_CONFIG_H_

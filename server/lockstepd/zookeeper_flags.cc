@@ -200,6 +200,11 @@ absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   status.Update(ReadSasl(flags, options));
   status.Update(ReadRequiredSchemes(flags, settings));
   if (!status.ok()) return status;
+  if (options.sasl_passwords.contains("super") && std::ranges::count(options.sasl_super_users, "super") == 0) {
+    settings.remarks.emplace_back(
+        "unlike in ZooKeeper, the JAAS user 'super' has no special rights; add it to --zookeeper-sasl-super-users if "
+        "it needs them");
+  }
   options.skips_acls = flags.Switch("zookeeper-skip-acl");
   options.allows_read_only = flags.Switch("zookeeper-read-only-mode");
   options.connections_per_address_max = flags.Number("zookeeper-max-client-connections");

@@ -225,6 +225,16 @@ TEST(ZooConfigTest, AnUnusableValueIsNamedAndBecomesNoFlag) {
   }
 }
 
+TEST(ZooConfigTest, NoSettingChangesItsMeaningOrVanishes) {
+  for (const std::string name : {"superUser", "superUser.1", "enforce.auth.schemes", "clientPortAddress"}) {
+    EXPECT_TRUE(TranslateZooConfig(name + "=a,b").starts_with(TranslateZooConfig("") + "# " + name + " has no flag"));
+  }
+  EXPECT_TRUE(TranslateZooConfig("superUser=a\nsuperUser.1=b").ends_with("--zookeeper-sasl-super-users=a,b\n"));
+  for (const std::string number : {"256", "0x100", "0400"}) {
+    EXPECT_TRUE(TranslateZooConfig("snapCount=" + number).starts_with("--snapshot-count=256\n"));
+  }
+}
+
 TEST(ZooConfigTest, TwoAddressesAreReported) {
   EXPECT_TRUE(TranslateZooConfig("clientPort=1\nsecureClientPort=2\nsecureClientPortAddress=a")
                   .starts_with("# The two client ports"));

@@ -63,7 +63,11 @@ class ImportTest(unittest.TestCase):
     def test_a_dry_run_reports_what_the_import_reports(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:
             member, config = cluster.members[0], cluster.directory / "zoo.cfg"
-            config.write_text("clientPort=2181\nforceSync=no\n")
+            config.write_text("clientPort=2181\nforceSync=no\ndataLogDir=/log\n")
+            jaas = cluster.directory / "jaas.conf"
+            jaas.write_text('Server { DigestLoginModule required user_super="secret"; };')
+            _, output = restore(member, DATA / "standalone/data", "--dry-run", f"--zookeeper-jaas-file={jaas}")
+            self.assertIn("'super' has no special rights", output)
             flags = ["--zookeeper-digest-algorithm=SHA-256", "--zookeeper-max-session-timeout=5s",
                      "--quota-backend-bytes=1000"]
             for dry_run in ["--dry-run"], []:
@@ -73,8 +77,17 @@ class ImportTest(unittest.TestCase):
                 self.assertEqual(status, 0, output)
                 self.assertNotIn("has no effect", output)
                 for text in [*(flag.split("=")[0] + " " for flag in flags), "set --zookeeper-jaas-file",
-                             "--zookeeper-client-port=2181\n", "# forceSync has no flag"]:
+                             "--zookeeper-client-port=2181\n", "# forceSync has no flag", "names a dataLogDir"]:
                     self.assertIn(text, output)
+
+    def test_snapshots_that_are_no_files_are_skipped(self):
+        with ensemble.lockstep(["memory"], start=False) as cluster:
+            data = cluster.directory / "zookeeper"
+            (data / "snapshot.fff1").mkdir(parents=True)
+            (data / "snapshot.fff2").symlink_to("gone")
+            status, output = restore(cluster.members[0], data, f"--zookeeper-data-log-dir={DATA}/standalone/data")
+            self.assertEqual(status, 0, output)
+            self.assertRegex(output, "(?s)snapshot.fff2.*snapshot.fff1.*the whole log was replayed")
 
     def test_mistakes_and_damage_leave_no_directory(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:

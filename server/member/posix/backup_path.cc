@@ -108,6 +108,10 @@ absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& direct
 }
 
 absl::StatusOr<BboltInput> OpenForReading(const std::string& path) {
+  std::error_code error;
+  if (const auto status = std::filesystem::status(path, error); !error && !is_regular_file(status)) {
+    return absl::DataLossError(path + ": this is not a regular file");
+  }
   auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   return InputOfFile(*std::move(file), path);

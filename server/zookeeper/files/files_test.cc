@@ -177,7 +177,8 @@ TEST(RealFiles, TheZxidIsAboveEveryEpochThatClientsMayHaveSeen) {
   files["data/version-2/currentEpoch"] = "2147483647";
   EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("no zxids are left"));
   files["data/version-2/currentEpoch"] = "";
-  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("currentEpoch: this file does not hold an epoch"));
+  EXPECT_THAT(Import(files, kTwoDirectories).value().warnings, Contains(HasSubstr("does not hold an epoch")));
+  EXPECT_EQ(Import(files, kTwoDirectories)->zxid, 3 * kEpoch);
 }
 
 TEST(RealFiles, TheOperatorsMistakesAreRefused) {
@@ -190,8 +191,20 @@ TEST(RealFiles, TheOperatorsMistakesAreRefused) {
   files["data/version-2/log.1"] = "";
   EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("both data/version-2 and log/version-2 have"));
   files.erase("data/version-2/log.1");
-  files["log/version-2/log.300000001.gz"] = "";
-  EXPECT_THAT(LossOf(files, kTwoDirectories), HasSubstr("log.300000001.gz: this is not the name of"));
+  files["log/version-2/log.300000001-old"] = "";
+  EXPECT_THAT(LossOf(files, kTwoDirectories), HasSubstr("log.300000001-old: this is not the name of"));
+}
+
+TEST(RealFiles, RenamedFilesAndStaleCopiesAreReadAsByZooKeeper) {
+  const FileContents original = TestData("standalone");
+  FileContents renamed, copied = original;
+  for (const auto& [path, content] : original) renamed[path + ".fixed"] = content;
+  renamed.erase("data/version-2/log.1.fixed");
+  for (const auto& [zxid, path] : Numbered(original, "log.")) copied[path + ".bak"] = original.at(path).substr(0, 300);
+  for (const FileContents& files : {renamed, copied}) {
+    EXPECT_EQ(Served(Import(files)), original.at("served.txt"));
+    EXPECT_EQ(LossOf(files), "");
+  }
 }
 
 TEST(RealFiles, AMissingLogIsReported) {
@@ -355,7 +368,7 @@ TEST(RealFiles, EveryFlippedBitOfALogIsReportedWithItsRecord) {
   std::vector<size_t> ends;
   std::string log = ShortLog(ends) + std::string(300, '\0');
   for (size_t offset = 0; offset < ends.back(); ++offset) {
-    if (offset >= 8 && offset < 16) continue;  // ZooKeeper does not use the database id.
+    if (offset >= 4 && offset < 16) continue;  // ZooKeeper uses neither the version nor the database id.
     const size_t record = offset < 16 ? 0 : *std::prev(std::ranges::upper_bound(ends, offset));
     for (int bit = 0; bit < 8; ++bit) {
       log[offset] ^= static_cast<char>(1 << bit);
@@ -549,11 +562,41 @@ TEST(WrittenFiles, OnlyTheOperatorCanAcceptWhatZooKeeperRefuses) {
   }
 }
 
+TEST(WrittenFiles, ADataDirectoryMayLackSnapshots) {
+  const FileContents files = {{"data/version-2/currentEpoch", "5"}, {"log/version-2/log.1", LogOf({1})}};
+  EXPECT_TRUE(IsDataDirectory(MemoryFileSystem(files), "data"));
+  EXPECT_EQ(Import(files, kTwoDirectories).value().zxid, 5 * kEpoch);
+  EXPECT_THAT(ErrorOf(files, {"data", "data"}), HasSubstr("--skip-hash-check accepts this"));
+  EXPECT_THAT(LossOf(files, {"data", "data", true}), HasSubstr("neither a valid snapshot nor"));
+}
+
 TEST(WrittenFiles, TheLossesThatZooKeeperOverlooksAreReported) {
   EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/log.3", LogOf({3})}}), HasSubstr("are missing"));
   EXPECT_THAT(LossOf({{"data/log.1", LogOf({1}) + std::string(50, '\0') + "x"}}), HasSubstr("is damaged"));
   EXPECT_THAT(LossOf({{"data/snapshot.5", SnapshotWith(7, 0, 5)}}, {"data", "data"}),
               AllOf(HasSubstr("no transaction log"), HasSubstr("ACLs are missing")));
+}
+
+TEST(WrittenFiles, ALogThatEndsBeforeItsSnapshotMayLackLaterWrites) {
+  for (const std::string& log : {LogOf({1, 2}), LogOf({})}) {
+    EXPECT_THAT(LossOf({{"data/log.1", log}, {"data/snapshot.3", SnapshotWith(7, 0)}}), HasSubstr("may be missing"));
+  }
+  EXPECT_EQ(LossOf({{"data/log.4", LogOf({})}, {"data/snapshot.3", SnapshotWith(7, 0)}}), "");
+  const std::string snapshot = TestData("standalone").at("data/version-2/snapshot.130");
+  EXPECT_THAT(LossOf({{"data/log.1", LogOf({1})}, {"data/snapshot.100000000", snapshot}}), HasSubstr("may be missing"));
+}
+
+TEST(WrittenFiles, TheFormatVersionIsIgnoredAsByZooKeeper) {
+  for (const char version : {'\0', '\3'}) {
+    std::string snapshot = SnapshotWith(7, 0), log = LogOf({1, 2}), seal;
+    snapshot[7] = log[7] = version;
+    AppendSeal(seal);
+    AppendSeal(snapshot.erase(snapshot.size() - seal.size()));
+    const FileContents files = {{"data/snapshot.0", snapshot}, {"data/log.1", log}};
+    const Recovered recovered = RecoverDirectory(MemoryFileSystem(files), kOneDirectory).value();
+    EXPECT_EQ(recovered.last_zxid, 2);
+    EXPECT_THAT(recovered.warnings, ElementsAre(HasSubstr("log.1: the format version is unknown")));
+  }
 }
 
 TEST(WrittenFiles, ALiveLogEndsAtARecordThatLooksDamagedOnlyOnce) {

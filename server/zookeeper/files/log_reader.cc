@@ -10,6 +10,7 @@ namespace {
 
 // A log starts with the magic and format version 2. The database id follows, which ZooKeeper does not use.
 constexpr std::string_view kLogSignature("ZKLG\0\0\0\2", 8);
+constexpr std::string_view kLogMagic = kLogSignature.substr(0, 4);
 constexpr size_t kLogHeaderBytes = 16;
 constexpr size_t kFrameBytes = 12;
 constexpr char kEndOfRecord = 'B';
@@ -59,15 +60,16 @@ bool ContainsRecord(std::string_view body, uint64_t checksum) {
 }
 
 // Reads the records of a log file. Sets `offset` to the start of each record before it reads that record.
-absl::StatusOr<LogEnd> ReadRecords(Stream& stream, uint64_t& offset,
+absl::StatusOr<LogEnd> ReadRecords(Stream& stream, uint64_t& offset, bool& has_unknown_version,
                                    absl::FunctionRef<absl::Status(const Transaction&)> visit) {
   const std::string_view header = stream.Take(kLogHeaderBytes);
-  if (!header.starts_with(kLogSignature)) {
+  if (!header.starts_with(kLogMagic)) {
     // The server may have been killed before it wrote all of the header.
     const std::string_view written = header.substr(0, header.find_last_not_of('\0') + 1);
     if (kLogSignature.starts_with(written) && EndsWithZeros(stream)) return LogEnd{0};
-    return absl::DataLossError("this is not a transaction log of ZooKeeper in format version 2");
+    return absl::DataLossError("this is not a transaction log of ZooKeeper");
   }
+  has_unknown_version = !header.starts_with(kLogSignature);
   while (true) {
     offset = stream.offset();
     const std::string_view frame_bytes = stream.Take(kFrameBytes);
@@ -100,7 +102,8 @@ absl::StatusOr<LogEnd> ReadLog(const std::string& path, FileInput input,
                                absl::FunctionRef<absl::Status(const Transaction&)> visit) {
   Stream stream = Stream::Plain(std::move(input));
   uint64_t offset = 0;
-  auto end = ReadRecords(stream, offset, visit);
+  bool has_unknown_version = false;
+  auto end = ReadRecords(stream, offset, has_unknown_version, visit);
   // Check for a read error first, because ReadRecords cannot distinguish one from the end of the file.
   if (!stream.status().ok()) return stream.status();
   const auto locate = [&](const absl::Status& status) {
@@ -108,6 +111,7 @@ absl::StatusOr<LogEnd> ReadLog(const std::string& path, FileInput input,
   };
   if (!end.ok()) return locate(end.status());
   if (!end->damage.ok()) end->damage = locate(end->damage);
+  end->has_unknown_version = has_unknown_version && offset > kLogHeaderBytes;
   return end;
 }
 

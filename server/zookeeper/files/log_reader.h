@@ -23,6 +23,7 @@ namespace lockstep::zookeeper::files {
 struct LogEnd {
   std::optional<uint64_t> torn_record_offset;
   absl::Status damage;  // This is DataLoss, with the offset, if the framing of a complete record is damaged.
+  bool has_unknown_version = false;  // ZooKeeper ignores the version, and the records have their own checksums.
 };
 
 // Passes each transaction to `visit`, and stops at its first error. `path` is used in error messages.

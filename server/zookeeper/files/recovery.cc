@@ -44,14 +44,13 @@ struct Listing {
   bool has_epoch_file = false;
 };
 
+// Like ZooKeeper, this function ignores everything after a second dot.
 std::optional<Zxid> ZxidInName(std::string_view name, std::string_view prefix) {
   if (!name.starts_with(prefix)) return std::nullopt;
   Zxid zxid = 0;
   const char* const end = name.data() + name.size();
   const auto [next, error] = std::from_chars(name.data() + prefix.size(), end, zxid, 16);
-  const std::string_view suffix(next, end);
-  const bool is_compressed = prefix == kSnapshotPrefix && (suffix == ".gz" || suffix == ".snappy");
-  if (error != std::errc() || zxid < 0 || !(suffix.empty() || is_compressed)) return std::nullopt;
+  if (error != std::errc() || zxid < 0 || (next != end && *next != '.')) return std::nullopt;
   return zxid;
 }
 
@@ -80,7 +79,7 @@ absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& d
 
 absl::Status CheckListings(const Listing& data, const Listing& log, bool names_log_directory) {
   // A server that has just received a snapshot from its leader has no log.
-  if (log.logs.empty() && (!names_log_directory || data.snapshots.empty())) {
+  if (log.logs.empty() && !names_log_directory) {
     return absl::FailedPreconditionError(
         absl::StrCat(log.directory,
                      " has no transaction log, so the latest writes would be missing. Give ZooKeeper's dataLogDir as "
@@ -93,6 +92,7 @@ absl::Status CheckListings(const Listing& data, const Listing& log, bool names_l
   return absl::OkStatus();
 }
 
+// Returns DataLoss if the file is damaged, which a standalone ZooKeeper does not notice.
 absl::StatusOr<int64_t> ReadCurrentEpoch(const FileSystem& file_system, const Listing& data) {
   if (!data.has_epoch_file) return 0;
   const std::string path = data.PathOf(kEpochFile);
@@ -103,8 +103,11 @@ absl::StatusOr<int64_t> ReadCurrentEpoch(const FileSystem& file_system, const Li
   if (!stream.status().ok()) return stream.status();
   int32_t epoch = 0;
   if (absl::SimpleAtoi(text, &epoch) && epoch >= 0) return epoch;
-  return absl::DataLossError(absl::StrCat(path, ": this file does not hold an epoch", kUseAnotherServer));
+  return absl::DataLossError(absl::StrCat(path, ": this file does not hold an epoch"));
 }
+
+// Returns true if a file is damaged or is a dangling link. Other errors, such as a missing permission, can be repaired.
+bool IsUnusable(const absl::Status& status) { return absl::IsDataLoss(status) || absl::IsNotFound(status); }
 
 absl::Status DamageOf(const absl::StatusOr<LogEnd>& end) { return end.ok() ? end->damage : end.status(); }
 
@@ -118,9 +121,8 @@ class Recovery {
     for (auto file = data.snapshots.rbegin(); file != data.snapshots.rend(); ++file) {
       const std::string path = data.PathOf(file->name);
       auto input = file_system_.open(path);
-      if (!input.ok()) return input.status();
-      auto snapshot = ReadSnapshot(path, *std::move(input));
-      if (absl::IsDataLoss(snapshot.status())) {
+      auto snapshot = input.ok() ? ReadSnapshot(path, *std::move(input)) : input.status();
+      if (IsUnusable(snapshot.status())) {
         damaged_.push_back({file->zxid, std::string(snapshot.status().message())});
         continue;
       }
@@ -147,15 +149,18 @@ class Recovery {
            "original name; if it is a copy, move it away. Then import again");
     }
     if (log.logs.empty()) {
-      if (result_.snapshot_path.empty()) return Explain("there is neither a valid snapshot nor a transaction log");
+      if (result_.snapshot_path.empty()) return RefuseOrWarn("there is neither a valid snapshot nor a transaction log");
       WarnOfShortLog(absl::StrCat(log.directory, " has no transaction log"));
     }
     size_t first = 0;
     while (first + 1 < log.logs.size() && log.logs[first + 1].zxid - 1 <= snapshot_zxid_) ++first;
+    // Of several copies of a log, any one may be the longest.
+    while (first > 0 && log.logs[first - 1].zxid == log.logs[first].zxid) --first;
     for (const NumberedFile& file : std::span(log.logs).subspan(first)) {
       const std::string path = log.PathOf(file.name);
       // Even an empty log file proves that all transactions before the zxid in its name existed.
       NoteGapBefore(file.zxid, path);
+      last_logged_zxid_ = std::max(last_logged_zxid_.value_or(0), file.zxid - 1);
       auto input = file_system_.open(path);
       if (!input.ok()) return input.status();
       const auto end = ReadLog(path, *std::move(input), [&](const Transaction& transaction) {
@@ -169,6 +174,7 @@ class Recovery {
       }
       if (!end.ok()) return end.status();
       if (!end->damage.ok()) WarnOfLostWrites(std::string(end->damage.message()));
+      if (end->has_unknown_version) Warn(path + ": the format version is unknown, so the file was read as version 2");
       if (end->torn_record_offset.has_value()) {
         Warn(absl::StrCat(path, ", offset ", *end->torn_record_offset,
                           ": the last record is incomplete, and is ignored. This is normal if ZooKeeper ",
@@ -205,11 +211,14 @@ class Recovery {
       WarnOfShortLog(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
                                   ", but the log ends at ", Hex(last)));
     }
+    // A snapshot that is named after the start of an epoch shows only by its content how far the log must reach.
+    const Zxid needed =
+        CounterOf(snapshot_zxid_) != 0 ? snapshot_zxid_ : std::min(snapshot_zxid_, newest_snapshot_zxid_);
     if (result_.snapshot_path.empty()) {
       Warn("there is no valid snapshot, so the whole log was replayed");
-    } else if (last_logged_zxid_ != 0 && last_logged_zxid_ < snapshot_zxid_ && CounterOf(snapshot_zxid_) != 0) {
-      Warn(absl::StrCat("the log ends at zxid ", Hex(last_logged_zxid_), ", before ", result_.snapshot_path,
-                        ". Unless this server had just received that snapshot from its leader, log files are missing"));
+    } else if (last_logged_zxid_.has_value() && *last_logged_zxid_ < needed && CounterOf(needed) != 0) {
+      WarnOfShortLog(absl::StrCat("the log ends at zxid ", Hex(*last_logged_zxid_), ", before ", result_.snapshot_path,
+                                  ". Log files may be missing, so check --zookeeper-data-log-dir"));
     }
     if (repeated_ > 0) Warn(absl::StrCat(repeated_, " transactions are in the log twice, and were applied once"));
     if (mismatch_since_.has_value()) {
@@ -288,7 +297,7 @@ class Recovery {
   void Replay(const Transaction& transaction, const std::string& path) {
     const Zxid zxid = transaction.zxid;
     const Zxid previous = result_.last_zxid;
-    last_logged_zxid_ = std::max(last_logged_zxid_, zxid);
+    last_logged_zxid_ = std::max(last_logged_zxid_.value_or(0), zxid);
     if (zxid <= snapshot_zxid_) return;
     // Some versions of ZooKeeper log the same transactions twice when a follower synchronizes with a new leader.
     if (WasReplayed(zxid) && !is_out_of_order_) {
@@ -336,7 +345,7 @@ class Recovery {
   std::vector<DamagedSnapshot> damaged_;  // The newest damaged snapshot comes first.
   Zxid snapshot_zxid_ = 0;
   Zxid newest_snapshot_zxid_ = 0;
-  Zxid last_logged_zxid_ = 0;
+  std::optional<Zxid> last_logged_zxid_;
   std::map<Zxid, Zxid> replayed_;  // Maps the first zxid of each consecutive run to its last.
   uint64_t repeated_ = 0;
   bool is_out_of_order_ = false;
@@ -356,7 +365,8 @@ bool IsDataDirectory(const FileSystem& file_system, const std::string& directory
   const auto listing = List(file_system, directory);
   // A directory that exists but cannot be listed counts as a data directory, so that RecoverDirectory reports the
   // error.
-  return listing.ok() ? !listing->snapshots.empty() || !listing->logs.empty() : !absl::IsNotFound(listing.status());
+  if (!listing.ok()) return !absl::IsNotFound(listing.status());
+  return listing->directory.ends_with("version-2") || !listing->snapshots.empty() || !listing->logs.empty();
 }
 
 absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const RecoveryOptions& options) {
@@ -366,13 +376,19 @@ absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const 
   if (!log.ok()) return log.status();
   if (absl::Status status = CheckListings(*data, *log, !options.data_log_dir.empty()); !status.ok()) return status;
   const auto current_epoch = ReadCurrentEpoch(file_system, *data);
-  if (!current_epoch.ok()) return current_epoch.status();
+  if (!current_epoch.ok() && !IsUnusable(current_epoch.status())) return current_epoch.status();
 
   Recovery recovery(file_system, options);
   if (absl::Status status = recovery.LoadNewestValidSnapshot(*data); !status.ok()) return status;
   if (absl::Status status = recovery.ReplayLogs(*log); !status.ok()) return status;
   auto result = std::move(recovery).Finish();
-  if (result.ok()) result->current_epoch = std::max(result->current_epoch, *current_epoch);
+  if (!result.ok()) return result;
+  result->current_epoch = std::max(result->current_epoch, current_epoch.value_or(0));
+  if (!current_epoch.ok()) {
+    result->warnings.push_back(absl::StrCat(
+        current_epoch.status().message(),
+        ". The file is ignored. If clients have seen a later epoch than new-zxid has, use --bump-revision"));
+  }
   return result;
 }
 

@@ -45,7 +45,7 @@ struct Recovered {
   bool lacks_writes = false;
 };
 
-// Returns true if `directory` or its subdirectory version-2 has a file with the name of a snapshot or a log.
+// Returns true if `directory` or a subdirectory is named version-2, or if it has a snapshot or a log.
 bool IsDataDirectory(const FileSystem& file_system, const std::string& directory);
 
 // Recovers a server's state from its newest valid snapshot and its transaction log.

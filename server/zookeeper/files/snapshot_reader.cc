@@ -12,7 +12,6 @@ namespace lockstep::zookeeper::files {
 namespace {
 
 constexpr std::string_view kSnapshotMagic = "ZKSN";
-constexpr int32_t kSnapshotVersion = 2;
 // A node with this ACL number is open to everyone.
 constexpr int64_t kOpenAclNumber = -1;
 constexpr size_t kStoredStatBytes = 60;
@@ -28,10 +27,9 @@ class SnapshotParser {
 
   absl::StatusOr<Snapshot> Parse() {
     if (Take(kSnapshotMagic.size()) != kSnapshotMagic) Fail("this is not a snapshot of ZooKeeper");
-    if (const int32_t version = Int(); version != kSnapshotVersion) {
-      Fail(absl::StrCat("format version ", version, " is unknown"));
-    }
-    Long();  // Skip the database id, which ZooKeeper does not use.
+    // ZooKeeper ignores the version and the database id. The checksum shows whether the file has been understood.
+    Int();
+    Long();
     for (size_t count = Count(); count > 0 && status_.ok(); --count) {
       const znodes::SessionId id = Long();
       snapshot_.tree.AddSession(id, Int());
