@@ -1,5 +1,6 @@
 #include "server/zookeeper/channel.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@ namespace lockstep::zookeeper {
 namespace {
 
 constexpr size_t kBackedUpBytes = 256 << 10;
+constexpr size_t kShortReadBytes = 2 << 10;
 
 }  // namespace
 
@@ -20,15 +22,22 @@ Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char
       read_space_(read_space),
       frame_bytes_max_(options.request_bytes_max),
       unsent_bytes_max_(kBackedUpBytes + options.response_bytes_max + budget.share_bytes()),
+      budget_(budget),
       handler_(handler),
       account_(budget.OpenAccount([this] {
         handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
       })),
-      charge_(account_) {
+      charge_(account_, [this] { handler_.OnTransfer(); }) {
   connection_->SetHandler(*this);
 }
 
 Channel::~Channel() { account_->Close(); }
+
+// Small requests take several times their size once they are queued, so few are read at a time if memory is short.
+std::span<char> Channel::SpaceForBytes() {
+  if (!is_memory_short()) return read_space_;
+  return read_space_.first(std::min(read_space_.size(), std::max(kShortReadBytes, partial_frame_.size())));
+}
 
 void Channel::OnBytes(size_t count) {
   if (ignores_input_) return;
@@ -75,6 +84,9 @@ void Channel::Flush() {
 }
 
 bool Channel::is_backed_up() const { return unsent_bytes() >= kBackedUpBytes || account_->is_congested(); }
+
+// The budget begins to evict connections at twice this size.
+bool Channel::is_memory_short() const { return budget_.statistics().bytes >= 2 * budget_.share_bytes(); }
 
 bool Channel::Charge(size_t request_bytes) {
   const size_t unsent = unsent_bytes();

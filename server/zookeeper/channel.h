@@ -48,6 +48,10 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   size_t unsent_bytes() const { return output_.size() + connection_->unsent_bytes(); }
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;
+  // Returns true if the server's buffers are filling up, so that every connection should hold as little as it can.
+  bool is_memory_short() const;
+  // Returns true if the server has room for a large response. Otherwise OnTransfer is called when it may have.
+  bool MayProduce() { return charge_.MayProduce(); }
 
   // Charges the channel's buffers and the owner's `request_bytes` to the server's buffer budget. It calls OnBroken
   // and returns false in two cases: the budget is exhausted, or the unsent output exceeds the maximum response size
@@ -59,7 +63,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
 
  private:
   void OnConnected() override {}
-  std::span<char> SpaceForBytes() override { return read_space_; }
+  std::span<char> SpaceForBytes() override;
   void OnBytes(size_t count) override;
   void OnProgress() override;
   void OnInputEnded() override { handler_.OnInputEnded(); }
@@ -72,6 +76,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   const std::span<char> read_space_;
   const size_t frame_bytes_max_;
   const size_t unsent_bytes_max_;
+  const runtime::BufferBudget& budget_;
   Handler& handler_;
   const std::shared_ptr<runtime::BufferAccount> account_;
   runtime::BufferCharge charge_;

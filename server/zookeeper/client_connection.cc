@@ -22,6 +22,10 @@ using znodes::OpCode;
 // A client has this long to open a session after it connects. When its connection is being closed, the client has this
 // long to read the remaining responses.
 constexpr int64_t kDeadlineMicros = 10'000'000;
+// The load of all connections (RequestQueue::load) stays near this limit, which bounds the queue in front of the log.
+constexpr size_t kLoadMax = 8 << 20;
+// A throttled connection still queues this many bytes of requests, so that the server sees its pings.
+constexpr size_t kThrottledQueueBytes = 8 << 10;
 
 // Returns a random session id. It is positive, because ZooKeeper's clients interpret a negative ephemeralOwner as the
 // mark of a container or TTL node.
@@ -46,6 +50,14 @@ bool HasSaslAcl(const znodes::Operation& operation) {
 
 bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
 
+// Estimates the variable part of the response to a read.
+size_t EstimateResponse(const znodes::State& state, const znodes::Operation& read) {
+  constexpr size_t kBytesPerChild = 64;
+  if (read.op != OpCode::kGetData && read.op != OpCode::kGetChildren && read.op != OpCode::kGetChildren2) return 0;
+  const znodes::Stat stat = state.Find(read.path).value_or(znodes::NodeInfo()).stat;
+  return read.op == OpCode::kGetData ? stat.data_length : stat.child_count * kBytesPerChild;
+}
+
 }  // namespace
 
 ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection)
@@ -57,7 +69,10 @@ ClientConnection::ClientConnection(Context& context, ConnectionId id, std::uniqu
       channel_(std::move(connection), context.read_space, context.options, context.buffers, *this),
       deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
 
-ClientConnection::~ClientConnection() { context_.watches.RemoveAll(id_); }
+ClientConnection::~ClientConnection() {
+  context_.watches.RemoveAll(id_);
+  context_.load -= queue_.load();
+}
 
 // ---- Opening the session.
 
@@ -74,6 +89,12 @@ void ClientConnection::OnFrame(std::string_view frame) {
   is_active_ = true;
   if (stage_ == Stage::kAccepted) return OnConnectRequest(frame);
   OnRequest(frame);
+}
+
+void ClientConnection::OnTransfer() {
+  // While no ping can arrive, a client shows that it is alive by reading.
+  if (is_read_paused_ || has_input_ended_) is_active_ = true;
+  Resume();
 }
 
 void ClientConnection::OnInputEnded() {
@@ -167,6 +188,12 @@ void ClientConnection::OnRequest(std::string_view frame) {
   if (queued.op == OpCode::kAuth && queued.refusal != Error::kOk) {
     return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
   }
+  const znodes::State* const state = context_.replica.state();
+  const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_memory_short();
+  if (may_wait && queued.refusal == Error::kOk && state != nullptr && !IsInTransaction()) {
+    queued.response_bytes = EstimateResponse(*state, request);
+    for (const znodes::Operation& step : request.steps) queued.response_bytes += EstimateResponse(*state, step);
+  }
   if (is_read_only() && queued.refusal == Error::kOk && NeedsMajority(queued.op)) queued.refusal = Error::kNotReadOnly;
   queued.has_sasl_acl = HasSaslAcl(request) || std::ranges::any_of(request.steps, HasSaslAcl);
   if (queued.op == OpCode::kPing) queued.xid = znodes::kPingXid;
@@ -192,6 +219,10 @@ void ClientConnection::AwaitFresh() {
 
 void ClientConnection::OnFresh(bool is_fresh) {
   if (!needs_session()) return;
+  if (!is_fresh && stage_ == Stage::kServing) {
+    last_awaited_sync_ = last_fresh_sync_;  // CheckDeadline tries again.
+    return;
+  }
   if (!is_fresh) return Close(absl::UnavailableError("this member could not reach a leader with a majority"));
   if (stage_ == Stage::kCatchingUp) {
     if (!IsBehindClient()) return SubmitOpen();
@@ -214,11 +245,26 @@ void ClientConnection::Advance() {
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
     Execute(queued, request);
-    queue_.Pop();
+    PopRequest();
   }
   if (stage_ != Stage::kServing) return;
   if (!queue_.empty() && LacksLogin(queue_.front())) return Execute(queue_.front(), {});
-  queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); });
+  SubmitWrites();
+}
+
+// A connection may take half of the load that the others leave, so busy connections converge on equal shares.
+void ClientConnection::SubmitWrites() {
+  const size_t limit = std::min(kLoadMax, context_.buffers.share_bytes() / 2);
+  const size_t others = context_.load - queue_.load();
+  queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
+                      {.load_max = (limit - std::min(limit, others)) / 2, .may_pass_reads = !channel_.is_backed_up()});
+  context_.load = others + queue_.load();
+}
+
+void ClientConnection::PopRequest() {
+  context_.load -= queue_.load();
+  queue_.Pop();
+  context_.load += queue_.load();
 }
 
 bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
@@ -228,6 +274,7 @@ bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
   if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
   if (channel_.is_backed_up()) return false;
+  if (request.response_bytes > runtime::BufferBudget::kAllowanceBytes && !channel_.MayProduce()) return false;
   if (request.op == OpCode::kPing || !IsInTransaction()) return true;
   context_.owner.ResumeAfterTransaction(id_);
   return false;
@@ -308,7 +355,7 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());
-  queue_.Pop();
+  PopRequest();
   if (write.op == OpCode::kCloseSession) {
     epoch_ = 0;
     return Drain(absl::OkStatus());
@@ -383,9 +430,10 @@ void ClientConnection::Resume() {
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Flush();
   if (stage_ == Stage::kDraining && channel_.unsent_bytes() == 0) return Close(drain_reason_);
-  channel_.SetReadPaused(queue_.size() >= context_.options.requests_in_flight_max ||
-                         queue_.bytes() >= context_.buffers.share_bytes() / 4 ||
-                         (!queue_.empty() && channel_.is_backed_up()));
+  const bool is_throttled = channel_.is_backed_up() || channel_.is_memory_short();
+  is_read_paused_ = queue_.size() >= context_.options.requests_in_flight_max ||
+                    queue_.bytes() >= (is_throttled ? kThrottledQueueBytes : context_.buffers.share_bytes() / 4);
+  channel_.SetReadPaused(is_read_paused_);
 }
 
 // Sends the buffered output. Once the session is open, output is held back while the server has no lease: a
@@ -415,6 +463,7 @@ void ClientConnection::Shutdown() {
 }
 
 void ClientConnection::CheckDeadline(int64_t now_micros) {
+  AwaitFresh();
   if (stage_ == Stage::kServing && is_read_only()) {
     if (is_active_) deadline_micros_ = now_micros + int64_t{session_.timeout_millis} * 1000;
     if (now_micros >= deadline_micros_) return Close(absl::OkStatus());

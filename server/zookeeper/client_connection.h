@@ -54,13 +54,14 @@ class ClientConnection final : private Channel::Handler {
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
   void OnBatchesLost(int64_t last_lost_batch);
   // Closes the connection if it has taken too long to open a session, or to read its final output while closing.
+  // Also repeats a read barrier that has failed.
   void CheckDeadline(int64_t now_micros);
   // Closes the connection once it has answered the requests that it has received.
   void Shutdown();
   // Closes the connection at once, and drops its output. Pass an error as `why` only if the operator should see it.
   void Close(const absl::Status& why);
 
-  // Returns true if a request has arrived or been answered since the last call.
+  // Returns true if the client has given a sign of life, or a request has been answered, since the last call.
   bool TakeActivity();
 
   // Returns true from the client's connect request until its session ends or the connection closes.
@@ -82,7 +83,7 @@ class ClientConnection final : private Channel::Handler {
 
   bool OnFirstBytes(std::string_view bytes) override;
   void OnFrame(std::string_view frame) override;
-  void OnTransfer() override { Resume(); }
+  void OnTransfer() override;
   void OnInputEnded() override;
   void OnBroken(const absl::Status& why) override { Close(why); }
 
@@ -96,6 +97,8 @@ class ClientConnection final : private Channel::Handler {
   // Answers requests from the front of the queue until one has to wait, and then submits the queued writes that are
   // allowed to go to the log.
   void Advance();
+  void SubmitWrites();
+  void PopRequest();
   // Returns false if `request`, which is not a write, has to wait. Resume is then called when it may be able to run.
   bool CanExecute(const QueuedRequest& request);
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
@@ -142,6 +145,7 @@ class ClientConnection final : private Channel::Handler {
   int64_t last_fresh_sync_ = 0;
 
   bool is_active_ = false;
+  bool is_read_paused_ = false;
   bool is_resume_scheduled_ = false;
   bool has_input_ended_ = false;
   bool is_shutting_down_ = false;

@@ -55,6 +55,7 @@ struct Context {
   WatchTable watches;
   std::vector<char> read_space;
   Traffic traffic;
+  size_t load = 0;  // Holds the sum of RequestQueue::load over the connections.
 };
 
 }  // namespace lockstep::zookeeper

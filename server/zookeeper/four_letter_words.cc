@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/path.h"
 #include "runtime/version.h"
 
 namespace lockstep::zookeeper {
@@ -97,7 +99,16 @@ class Report {
     StrAppend(&out_, "maxClientCnxns=", options.connections_per_address_max, "\n");
     StrAppend(&out_, "minSessionTimeout=", options.session_timeout_millis_min, "\n");
     StrAppend(&out_, "maxSessionTimeout=", options.session_timeout_millis_max, "\n");
-    StrAppend(&out_, "serverId=", context_.replica.status().server_id, "\n");
+    const ReplicaStatus status = context_.replica.status();
+    StrAppend(&out_, "serverId=", status.server_id, "\n");
+    if (status.mode == Mode::kStandalone) return;
+    StrAppend(&out_, "peerType=", status.mode == Mode::kObserver ? 1 : 0, "\n");
+    if (state_ == nullptr) return;
+    const znodes::Id super{"super", ""};
+    std::string config;
+    state_->Read({.op = znodes::OpCode::kGetData, .path = znodes::kConfigPath}, 0, {&super, 1},
+                 options.response_bytes_max, config);
+    StrAppend(&out_, "membership: \n", std::string(znodes::JuteReader(config).String()));
   }
 
   void Server() {
@@ -274,7 +285,7 @@ class Report {
 struct Command {
   std::string_view word;
   void (Report::*run)();
-  bool needs_service;  // If true, the command runs only while the server accepts sessions.
+  bool needs_service;  // If true, the command runs only while the server accepts sessions, even read-only ones.
 };
 
 constexpr std::array<Command, 18> kCommands = {{
@@ -313,7 +324,9 @@ std::string RunFourLetterWord(std::string_view word, Context& context, std::span
     return std::string(word) + " is not executed because it is not in the whitelist.\n";
   }
   const Command& command = *std::ranges::find(kCommands, word, &Command::word);
-  if (command.needs_service && !context.owner.WhyUnavailable().empty()) {
+  // Probes take an answer to these words as proof of a majority, because ZooKeeper has no read-only mode by default.
+  const bool is_probe = word == "srvr" || word == "stat" || word == "mntr";
+  if (command.needs_service && (is_probe || !context.owner.IsReadOnly()) && !context.owner.WhyUnavailable().empty()) {
     return "This ZooKeeper instance is not currently serving requests\n";
   }
   Report report(context, connections, uptime_millis);

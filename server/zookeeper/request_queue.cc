@@ -11,6 +11,9 @@ using znodes::OpCode;
 
 size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
+// The constant stands for the work that even the smallest request causes.
+size_t LoadOf(const QueuedRequest& request) { return 1024 + request.body.size() + request.response_bytes; }
+
 // Returns true if later writes must not be submitted ahead of `request`. That applies to a login, which changes
 // the identities that later writes carry, and to an unimplemented request, which closes the connection. It
 // also applies to a sync request that still waits for this member to catch up: the reads behind it wait too, and
@@ -32,20 +35,24 @@ void RequestQueue::Push(QueuedRequest request) {
 void RequestQueue::Pop() {
   if (submitted_ > 0) {
     --submitted_;
+    load_ -= LoadOf(front());
     if (!front().is_write()) --passed_reads_;
   }
   bytes_ -= BytesOf(front());
   requests_.pop_front();
 }
 
-void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
+void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit, Window window) {
+  size_t load = load_;
   for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
     QueuedRequest& request = requests_[next];
+    load += LoadOf(request);
+    if (next > 0 && load > window.load_max) return;
     if (!request.is_write()) {
       // A write may be submitted ahead of a queued read only if an earlier write is in flight. As soon as that earlier
       // write is applied, the connection answers it and runs the reads queued behind it. So the read still runs before
       // the later write is applied.
-      const bool is_passable = submitted_ > 0 && !BlocksLaterWrites(request, last_fresh_sync);
+      const bool is_passable = submitted_ > 0 && window.may_pass_reads && !BlocksLaterWrites(request, last_fresh_sync);
       if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
       continue;
     }
@@ -53,6 +60,7 @@ void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
     request.batch = submit(request);
     passed_reads_ += next - submitted_;
     submitted_ = next + 1;
+    load_ = load;
     is_closing_ = request.op == OpCode::kCloseSession;
   }
 }

@@ -28,6 +28,7 @@ struct QueuedRequest {
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
   bool has_sasl_acl = false;
+  size_t response_bytes = 0;  // For a read, this is an estimate from the time of its arrival.
 
   bool is_write() const;
 };
@@ -36,6 +37,12 @@ class RequestQueue {
  public:
   static constexpr size_t kPassedReadsMax = 32;
 
+  // A Window limits the writes that follow one in flight. The write at the front of the queue is always submitted.
+  struct Window {
+    size_t load_max;
+    bool may_pass_reads;
+  };
+
   bool empty() const { return requests_.empty(); }
   size_t size() const { return requests_.size(); }
   // Returns the memory that the queued requests use, in bytes.
@@ -43,6 +50,8 @@ class RequestQueue {
   const QueuedRequest& front() const { return requests_.front(); }
   // Returns true if the queue contains a write that has been submitted.
   bool has_submitted() const { return submitted_ > 0; }
+  // Returns the cost of the submitted writes and of the reads that they have passed, in bytes.
+  size_t load() const { return load_; }
 
   void Push(QueuedRequest request);
   void Pop();
@@ -51,13 +60,14 @@ class RequestQueue {
   using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
   // Gives a sequence number to each write that may go to the Raft log now, and submits it. The client's ZooKeeper
   // sync requests with numbers up to `last_fresh_sync` are complete, and so no longer hold back later writes.
-  void SubmitWrites(int64_t last_fresh_sync, Submit submit);
+  void SubmitWrites(int64_t last_fresh_sync, Submit submit, Window window = {SIZE_MAX, true});
   // Resubmits all unanswered writes if the oldest of them was in a batch numbered `last_lost_batch` or lower.
   void Resubmit(int64_t last_lost_batch, Submit submit);
 
  private:
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
+  size_t load_ = 0;
   // A write stays in `requests_` after it is submitted to the Raft log, until it is answered. This counts the
   // entries of `requests_` up to and including the last submitted write.
   size_t submitted_ = 0;

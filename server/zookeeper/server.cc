@@ -87,6 +87,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void Tick();
   void CloseReadOnlyConnections();
   void CheckLease(int64_t now);
+  void CloseCutOffConnections(int64_t now);
   void ExpireSilentSessions(int64_t now);
 
   Replica& replica_;
@@ -105,7 +106,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::vector<ConnectionId> removed_;
 
   // Holds the deadline at which the server stops waiting for the lease that keeps its sessions alive (batcher.h),
-  // and closes its client connections. It is set only while the server needs that lease but does not hold it.
+  // and begins to close connections. It is set only while the server needs that lease but does not hold it.
   std::optional<int64_t> cut_off_micros_;
   bool needed_lease_ = false;  // If true, the server needed its session lease at the previous timer tick.
   bool is_shut_down_ = false;
@@ -339,7 +340,19 @@ void Server::Parts::CheckLease(int64_t now) {
     // it gets one extra lease period to obtain it.
     cut_off_micros_ = now + ToMicros(options.cut_off_millis) + (needed_lease_ ? 0 : ToMicros(options.lease_millis));
   } else if (now >= *cut_off_micros_) {
-    CloseSessionConnections(absl::UnavailableError(WhyUnavailable()));
+    CloseCutOffConnections(now);
+  }
+}
+
+// A stalled disk looks like a partition, and many clients give up their locks when they are disconnected. A connection
+// therefore stays for a third of its session timeout after the last renewal, which leaves time to find another member.
+void Server::Parts::CloseCutOffConnections(int64_t now) {
+  const Options& options = context_.options;
+  const int64_t renewed = *cut_off_micros_ - ToMicros(options.cut_off_millis) - ToMicros(options.lease_millis);
+  const absl::Status why = absl::UnavailableError(WhyUnavailable());
+  for (const auto& [id, connection] : connections_) {
+    const bool is_due = now >= renewed + ToMicros(connection->timeout_millis()) / 3;
+    if (connection->session() != 0 ? is_due : connection->needs_session()) connection->Close(why);
   }
 }
 

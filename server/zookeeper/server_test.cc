@@ -207,7 +207,9 @@ TEST(ZooKeeperServerTest, SyncHoldsLaterRequestsUntilTheStateIsFresh) {
   std::exchange(test.awaiting_fresh, {}).at(0)(false);
   test.Run();
   EXPECT_THAT(Received(*client), IsEmpty());
-  EXPECT_EQ(client->handler, nullptr);
+  test.is_cut_off = false;
+  test.Run(500);
+  EXPECT_THAT(Received(*client), ElementsAre("3:0"));
 }
 
 TEST(ZooKeeperServerTest, AnyRequestKeepsASessionAliveAndSilenceEndsIt) {
@@ -266,6 +268,21 @@ TEST(ZooKeeperServerTest, CutOffMemberDropsItsConnectionsAndLaterGivesAFullTimeo
   EXPECT_TRUE(test.tree.FindSession(client->session.session).has_value());
   test.Run(1000);
   EXPECT_FALSE(test.tree.FindSession(client->session.session).has_value());
+}
+
+TEST(ZooKeeperServerTest, AConnectionOutlastsAStallOfUpToAThirdOfItsTimeout) {
+  TestServer test;
+  const auto client = test.Open({.timeout_millis = 30'000});
+  for (const int stall_millis : {9000, 10'500}) {
+    test.Run(1000);
+    test.is_cut_off = true;
+    client->Send(Make(OpCode::kSetData, "/"));
+    test.Run(stall_millis);
+    test.is_cut_off = false;
+    test.Run();
+  }
+  EXPECT_THAT(Received(*client), ElementsAre("1:0"));
+  EXPECT_EQ(client->handler, nullptr);
 }
 
 TEST(ZooKeeperServerTest, SnapshotClosesConnectionsAndTheirSessionsStillExpire) {
@@ -496,6 +513,77 @@ TEST(ZooKeeperServerTest, AClientThatDoesNotReadGetsBackpressure) {
   EXPECT_FALSE(client->is_read_paused);
 }
 
+TEST(ZooKeeperServerTest, AClientThatIsBehindKeepsItsSessionWhileItPingsOrReads) {
+  for (const bool pings : {true, false}) {
+    TestServer test;
+    const auto client = test.Open();
+    client->Send(Make(OpCode::kSetData, "/", std::string(900'000, 'x')));
+    client->reads = false;
+    for (int i = 0; i < (pings ? 2 : 2000); ++i) client->Send(Make(OpCode::kGetData, "/"));
+    for (int second = 0; second < 20; ++second) {
+      test.Run(1000);
+      ASSERT_NE(client->handler, nullptr);
+      ASSERT_EQ(client->is_read_paused, !pings);
+      if (pings) {
+        client->Send(Make(OpCode::kPing));
+      } else {
+        client->unread.erase(0, 1000);
+        client->handler->OnProgress();
+      }
+    }
+    test.Run(5000);
+    EXPECT_EQ(test.tree.statistics().sessions, 0);
+  }
+}
+
+// Each of many clients sends `requests` repeatedly, as fast as the server reads, and reads only now and then.
+void ExpectThrottling(const std::vector<Request>& requests, size_t repeats, size_t client_count) {
+  TestServer test({.response_bytes_max = 1 << 20, .buffer_bytes_max = 4 << 20});
+  test.Open()->Send(Make(OpCode::kCreate, "/large", std::string(100'000, 'x')));
+  std::string input;
+  const size_t count = requests.size() * repeats;
+  for (size_t i = 0; i < count; ++i) input += RequestFrame(1, requests[i % requests.size()]);
+  std::vector<std::pair<std::shared_ptr<TestClient>, std::string_view>> clients;
+  while (clients.size() < client_count) clients.emplace_back(test.Open(), input);
+  for (size_t round = 0, answered = 0; answered < count * client_count; ++round) {
+    ASSERT_LT(round, 1000u);
+    for (auto& [client, rest] : clients) {
+      client->reads = false;
+      while (client->handler != nullptr && !client->is_read_paused && !rest.empty()) {
+        const std::string_view piece = rest.substr(0, client->handler->SpaceForBytes().size());
+        client->Send(piece);
+        rest.remove_prefix(piece.size());
+      }
+    }
+    test.Run(10);
+    ASSERT_THAT(test.drops, IsEmpty());
+    for (auto& [client, rest] : clients) {
+      client->StartReading();
+      answered += client->TakeResponses().size();
+    }
+  }
+}
+
+TEST(ZooKeeperServerTest, FloodsAreThrottledAndNotDropped) {
+  const Request write = Make(OpCode::kSetData, "/"), read = Make(OpCode::kGetData, "/large");
+  ExpectThrottling({write, read}, 50, 3);
+  ExpectThrottling({read}, 2, 50);
+  ExpectThrottling({write}, 1000, 50);
+  ExpectThrottling({Make(OpCode::kSetData, "/", std::string(10'000, 'x'))}, 20, 80);
+}
+
+TEST(ZooKeeperServerTest, AQuietClientsWriteWaitsForOnlyAPartOfAFlood) {
+  TestServer test({.buffer_bytes_max = 4 << 20});
+  const std::vector floods = {test.Open(), test.Open(), test.Open()};
+  const auto quiet = test.Open();
+  const znodes::Zxid before = test.tree.zxid();
+  for (int i = 0; i < 900; ++i) floods[i / 300]->Send(Make(OpCode::kSetData, "/"));
+  quiet->Send(Make(OpCode::kSetData, "/"));
+  test.Run();
+  EXPECT_LT(quiet->TakeResponses().at(0).zxid, before + 130);
+  EXPECT_EQ(test.tree.zxid(), before + 901);
+}
+
 TEST(ZooKeeperServerTest, ClosesConnectionsThatExceedALimit) {
   TestServer test({.response_bytes_max = 100'000,
                    .buffer_bytes_max = 1 << 20,
@@ -555,6 +643,9 @@ TEST(ZooKeeperServerTest, FourLetterWordsFollowTheWhitelist) {
   EXPECT_THAT(Command(test, "cons"), ContainsRegex(",lop=EXIS,est=[0-9]+,to=4000,lcxid=0x2,lzxid=0x2,lresp="));
   test.replica_status.why_unavailable = "no leader";
   EXPECT_THAT(Command(test, "stat"), HasSubstr("not currently serving requests"));
+  test.replica_status.is_readable = true;
+  EXPECT_THAT(Command(test, "stat"), HasSubstr("not currently serving requests"));
+  EXPECT_THAT(Command(test, "dump"), HasSubstr(":\n\t/e\n"));
 }
 
 TEST(ZooKeeperServerTest, ChecksItsOptions) {

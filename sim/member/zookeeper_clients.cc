@@ -178,29 +178,34 @@ void ZooKeeperClients::Parts::Visit() {
 }
 
 // Checks that a member which applies no commands, and so cannot renew its lease, closes its sessions' connections. It
-// must do so within the lease period plus the grace period `cut_off_millis`. A quarter of a lease period is added,
-// because the member notices each of these two deadlines only at a timer's next tick.
+// must do so within the lease period plus the grace period `cut_off_millis`, or a third of the session timeout.
+// A quarter of a lease period is added, because the member notices each deadline only at a timer's next tick.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
   check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;
-  const int64_t cut_off_micros = int64_t{options.lease_millis * 5 / 4 + options.cut_off_millis} * 1000 * 1'000'000 /
-                                 (1'000'000 - zk_.drift_ppm_max);
   for (const Host* host : fleet_.Select(HasPort)) {
     Progress& progress = progress_[host->number()];
     if (progress.process != host->process()->id()) continue;
     const zk::Ledger& ledger = LedgerOf(*host->cluster());
     const auto& peers = host->process()->network().peers();
-    const auto client = std::ranges::find_if(peers, [&ledger](std::string_view peer) {
-      return ledger.FindStream(peer.substr(0, peer.find(':'))) != nullptr;
-    });
+    const zk::WriteStream* client = nullptr;
+    for (const std::string_view peer : peers) {
+      const zk::WriteStream* const stream = ledger.FindStream(peer.substr(0, peer.find(':')));
+      if (client == nullptr || (stream != nullptr && stream->timeout_millis < client->timeout_millis)) client = stream;
+    }
+    const int64_t millis =
+        std::max(options.lease_millis + options.cut_off_millis, client == nullptr ? 0 : client->timeout_millis / 3);
+    const int64_t cut_off_micros =
+        (millis + options.lease_millis / 4) * 1000 * 1'000'000 / (1'000'000 - zk_.drift_ppm_max);
     const int64_t idle_micros = world_.now - std::max(progress.applied_micros, host->process()->tasks().paused_until());
-    const bool has_stale_clients = client != peers.end() && idle_micros > cut_off_micros * 2 / 3;
+    const bool has_stale_clients = client != nullptr && idle_micros > cut_off_micros * 2 / 3;
     if (std::exchange(progress.had_stale_clients, has_stale_clients) && !has_stale_clients) {
       zk_.Reach(zk::Goal::kCutOffDropped);
     }
     if (!has_stale_clients || idle_micros <= cut_off_micros) continue;
-    world_.Fail("CutOffMemberDrops", {host->number(), 0},
-                absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", *client));
+    world_.Fail(
+        "CutOffMemberDrops", {host->number(), 0},
+        absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", client->address));
   }
 }
 

@@ -25,7 +25,8 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
   options.cut_off_millis = election_millis * 4;
   options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;
-  options.session_timeout_millis_max = 4 * options.lease_millis;
+  // Only the sessions of the longer limit stay connected beyond the cut-off time.
+  options.session_timeout_millis_max = (choices.Below(6) == 5 ? 14 : 4) * options.lease_millis;
   options.request_bytes_max = 32 << 10;
   options.response_bytes_max = 64 << 10;
   options.buffer_bytes_max = 1 << 20;

@@ -124,6 +124,7 @@ void Judge::OnConnectResponse(const Handshake& response) {
     return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(response.session), " survives its cluster"));
   }
   Begin(ledger_.Establish(address_, response.session));
+  stream_->timeout_millis = response.timeout_millis;
   // A member measures the timeout on its own clock, so a client must allow for the fastest clock of the run.
   timeout_micros_ = int64_t{response.timeout_millis} * 1000 * 1'000'000 / (1'000'000 + context_.drift_ppm_max);
   first_term_ = ledger_.term();

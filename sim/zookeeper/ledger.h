@@ -49,6 +49,7 @@ struct WriteStream {
   std::string address;
   std::vector<Sent> sent;
   std::vector<Applied> applied;  // Holds the outcomes of the writes applied so far, which are a prefix of `sent`.
+  int32_t timeout_millis = 0;
 };
 
 class Ledger final : private znodes::Observer {

@@ -173,7 +173,8 @@ def test_four_letter_word(systems, word):
         # Lockstep omits the lines about ZooKeeper's internals. A standalone ZooKeeper does not list global sessions.
         own = {"lockstep.version=N\n", "Global Sessions(N):\n", "HEX\tNms\n", "clientPortAddress=\n"}
         # Nor has it the lines about an ensemble, which migration_test.py compares.
-        names = "\n".join(("zk_lockstep_", "zk_followers", *ensemble.QUORUM_METRICS))
+        names = "\n".join(("zk_lockstep_", "zk_followers", "peerType", "membership", "server.", "version=",
+                           *ensemble.QUORUM_METRICS))
         prefixes = tuple(name.strip() for name in shapes(names))
         own |= {line for line in ours if line.startswith(prefixes)}
         assert ours & theirs and ours - theirs <= own

@@ -66,6 +66,8 @@ class OperationTest(unittest.TestCase):
             with ensemble.kazoo(cluster.hosts(last), read_only=True) as client:
                 self.assertEqual(client.client_state, "CONNECTED_RO")
                 self.assertIn("a", client.get_children("/"))
+                self.assertIn("peerType=0\nmembership: \n" + client.get("/zookeeper/config")[0].decode(),
+                              four_letter_word(cluster.address(last), "conf"))
                 self.assertRaises(NotReadOnlyCallError, client.create, "/b")
                 cluster.start_all()
                 wait_until("the client can write", lambda: client.client_state == "CONNECTED")
