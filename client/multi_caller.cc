@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/port_connection.h"
+#include "client/progress_clock.h"
 
 namespace lockstep::client {
 namespace {
@@ -29,13 +30,14 @@ struct MultiCaller::Process {
 };
 
 struct MultiCaller::Group {
-  Group(uint64_t group, uint64_t sent_calls, runtime::Scheduler& scheduler)
-      : id(group), call_id_offset(sent_calls), refusal_timer(scheduler) {}
+  Group(uint64_t group, uint64_t sent_calls, const Host& host)
+      : id(group), call_id_offset(sent_calls), clock(host.clock), refusal_timer(host.scheduler) {}
 
   const uint64_t id;
   // This offset is added to the ids of the requests sent for this group. The client can evict an idle group and
   // later use it again, and a late reply to an old request must then not match a new request.
   const uint64_t call_id_offset;
+  ProgressClock clock;
   std::unique_ptr<Caller> caller;
   // Both maps are keyed by process address. The Caller owns the connections.
   std::map<std::string, GroupConnection*> connections;
@@ -118,6 +120,17 @@ void MultiCaller::Call(uint64_t group_id, CallKind kind, std::string bytes, Done
   if (group.pending == 1) ScheduleRefusal(group);
 }
 
+void MultiCaller::Transfer(uint64_t group, CallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
+  if (ending_) return;
+  ProgressClock& clock = UseGroup(group).clock;
+  clock.Begin(calls_);
+  auto finish = [&clock, id = calls_, done = std::move(done)](Answer answer) {
+    clock.End(id, answer.done());
+    done(std::move(answer));
+  };
+  Call(group, kind, std::move(bytes), std::move(finish), timeout_micros);
+}
+
 void MultiCaller::Close(int64_t timeout_micros, std::function<void()> closed) {
   ending_ = true;
   closing_groups_ = groups_.size();
@@ -147,7 +160,10 @@ void MultiCaller::AddProcess(const std::string& address) {
   callbacks.lost = [this, &process](const absl::Status& why) { OnProcessLost(process, why); };
   process.connection = std::make_unique<PortConnection>(
       host_.scheduler, host_.entropy, host_.network, address, options_.caller.connection, std::move(callbacks),
-      [this, &process](const runtime::ClientGroupStatus& status) { OnGroupStatus(process, status); });
+      [this, &process](const runtime::ClientGroupStatus& status) { OnGroupStatus(process, status); },
+      [this, address](int64_t wait_micros) {
+        for (const auto& [id, group] : groups_) group->clock.OnBacklog(address, wait_micros);
+      });
 }
 
 void MultiCaller::OnProcessStatus(Process& process) {
@@ -208,14 +224,15 @@ void MultiCaller::ForgetDepartedProcesses() {
 MultiCaller::Group& MultiCaller::UseGroup(uint64_t id) {
   std::unique_ptr<Group>& entry = groups_[id];
   if (entry != nullptr) return *entry;
-  entry = std::make_unique<Group>(id, sent_calls_, host_.scheduler);
+  entry = std::make_unique<Group>(id, sent_calls_, host_);
   Group& group = *entry;
   const auto connect = [this, &group](const std::string& address, MemberConnection::Callbacks callbacks) {
     auto connection = std::make_unique<GroupConnection>(group, sent_calls_, address, std::move(callbacks));
     group.connections[address] = connection.get();
     return std::unique_ptr<MemberConnection>(std::move(connection));
   };
-  group.caller = std::make_unique<Caller>(host_, Caller::Connect(connect), options_.caller);
+  const Host host{group.clock, host_.scheduler, host_.entropy, host_.network};
+  group.caller = std::make_unique<Caller>(host, Caller::Connect(connect), options_.caller);
   for (const auto& [address, process] : processes_) {
     if (process->is_usable) process->connection->Send(runtime::ClientWatch{id});
   }

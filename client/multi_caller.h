@@ -53,6 +53,9 @@ class MultiCaller {
   // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`. The bytes
   // of a large command are not copied. The error is NotFound if all known processes respond and none hosts `group`.
   void Call(uint64_t group, CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
+  // Works like Call, but the timeout measures only the time without progress (progress_clock.h). While such a request
+  // is pending, that holds for the group's other requests too.
+  void Transfer(uint64_t group, CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
   // Cancels all pending requests and ends all sessions. `closed` runs later, once the leaders have confirmed the
   // end of the sessions or `timeout_micros` have passed. Requests submitted after Close are dropped.
   void Close(int64_t timeout_micros, std::function<void()> closed);

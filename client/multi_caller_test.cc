@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -49,6 +50,7 @@ class GroupsAndClient final : private runtime::LinkFaults {
   runtime::FakeGroups groups{clock};
   std::optional<MultiCaller> caller;
   uint64_t cut_ppm = 0;
+  int64_t micros_per_byte = 0;  // Each host sends at this rate.
 
  private:
   std::optional<int64_t> DelayMicros(const std::string&, const std::string&) override {
@@ -56,6 +58,13 @@ class GroupsAndClient final : private runtime::LinkFaults {
     return 300;
   }
   int64_t BreakMicros(const std::string&) override { return 30'000; }
+  int64_t TransferMicros(const std::string& from, const std::string&, size_t bytes) override {
+    int64_t& end = busy_until_[from];
+    end = std::max(end, clock.now_micros()) + micros_per_byte * static_cast<int64_t>(bytes);
+    return end - clock.now_micros();
+  }
+
+  std::map<std::string, int64_t> busy_until_;
 };
 
 testing::AssertionResult IsRefusal(const Answer& answer, absl::StatusCode code, const std::string& text) {
@@ -89,6 +98,35 @@ TEST(MultiCallerTest, FollowsAGroupThatMovesToANewProcess) {
   EXPECT_EQ(test.Await(7, Kind::kReadStale, "").reply, "2");
   EXPECT_LT(test.clock.now_micros() - start, 50'000);
   EXPECT_EQ(test.groups.session_count(7), 1U);
+}
+
+TEST(MultiCallerTest, OnASlowLinkOnlyAStuckTransferTimesOut) {
+  constexpr int64_t kTimeoutMicros = 2'000'000;
+  GroupsAndClient test;
+  test.groups.Place(7, {1});
+  test.groups.Place(8, {1});
+  test.groups.Place(9, {1}, /*has_leader=*/false);
+  ASSERT_TRUE(test.Await(7, Kind::kPropose, "a").done());
+  test.micros_per_byte = 10;
+  // Group 7 keeps five seconds of data on the link.
+  std::function<void()> send = [&] {
+    const auto done = [&](const Answer& answer) {
+      if (answer.done()) return send();
+      EXPECT_TRUE(absl::IsCancelled(answer.why)) << answer.why;
+    };
+    test.caller->Transfer(7, Kind::kPropose, std::string(10'000, 'x'), done, kTimeoutMicros);
+  };
+  for (int i = 0; i < 50; ++i) send();
+  test.clock.Advance(kTimeoutMicros);
+  std::map<uint64_t, absl::Status> results;
+  for (const uint64_t group : {8, 9}) {
+    test.caller->Transfer(
+        group, Kind::kPropose, "b", [&, group](const Answer& answer) { results[group] = answer.why; }, kTimeoutMicros);
+  }
+  EXPECT_TRUE(test.clock.RunUntil([&] { return results.size() == 2; }));
+  EXPECT_EQ(results[8], absl::OkStatus());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(results[9])) << results[9];
+  test.caller.reset();
 }
 
 TEST(MultiCallerTest, StaleReadsRotateOverTheReplicas) {

@@ -16,13 +16,14 @@ using runtime::FrameKind;
 
 PortConnection::PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
                                std::string address, const MemberConnectionOptions& options, Callbacks callbacks,
-                               OnGroupStatus on_group_status)
+                               OnGroupStatus on_group_status, OnBacklog on_backlog)
     : entropy_(entropy),
       network_(network),
       address_(std::move(address)),
       options_(options),
       callbacks_(std::move(callbacks)),
       on_group_status_(std::move(on_group_status)),
+      on_backlog_(std::move(on_backlog)),
       reader_(runtime::FrameLimits{}),
       reconnect_micros_(options.reconnect_min_micros),
       timer_(scheduler) {
@@ -48,6 +49,7 @@ void PortConnection::Connect() {
   stage_ = Stage::kConnecting;
   reader_ = runtime::FrameReader(runtime::FrameLimits{});
   silent_micros_ = 0;
+  unanswered_pings_ = 0;
   connection_ = network_.Connect(address_, *this);
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
@@ -66,11 +68,24 @@ void PortConnection::Ping() {
   if (silent_micros_ > allowed) {
     return End(absl::DeadlineExceededError(absl::StrCat("no response for ", silent_micros_ / 1000, " ms")));
   }
-  if (stage_ == Stage::kUp) connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
+  if (std::exchange(has_moved_data_, false) && unanswered_pings_ > 0 && on_backlog_ != nullptr) {
+    on_backlog_(unanswered_pings_ * options_.ping_micros);
+  }
+  if (stage_ == Stage::kUp) {
+    ++unanswered_pings_;
+    connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
+  }
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
+void PortConnection::OnProgress() {
+  silent_micros_ = 0;
+  // A socket that takes all bytes at once may only have buffered them.
+  if (connection_ != nullptr && connection_->unsent_bytes() > 0) has_moved_data_ = true;
+}
+
 void PortConnection::OnBytes(size_t count) {
+  has_moved_data_ = true;
   reader_.Filled(count);
   silent_micros_ = 0;
   while (connection_ != nullptr) {
@@ -82,7 +97,10 @@ void PortConnection::OnBytes(size_t count) {
 }
 
 void PortConnection::HandleFrame(const runtime::Frame& frame) {
-  if (frame.kind == FrameKind::kPing) return;
+  if (frame.kind == FrameKind::kPing) {
+    if (unanswered_pings_ > 0) --unanswered_pings_;
+    return;
+  }
   const auto message = runtime::DecodeClientMessage(frame);
   if (!message.ok()) return End(message.status());
   const auto* welcome = std::get_if<ClientWelcome>(&*message);

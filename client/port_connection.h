@@ -23,10 +23,12 @@ namespace lockstep::client {
 class PortConnection final : public MemberConnection, private runtime::ConnectionHandler {
  public:
   using OnGroupStatus = std::function<void(const runtime::ClientGroupStatus&)>;
+  // This callback runs every `ping_micros` while a ping waits behind data that is moving.
+  using OnBacklog = std::function<void(int64_t wait_micros)>;
   // If `on_group_status` is set, the server must host many groups. Otherwise it must host a single group.
   PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
                  std::string address, const MemberConnectionOptions& options, Callbacks callbacks,
-                 OnGroupStatus on_group_status = nullptr);
+                 OnGroupStatus on_group_status = nullptr, OnBacklog on_backlog = nullptr);
   ~PortConnection() override;
 
   bool is_up() const override { return stage_ == Stage::kUp; }
@@ -43,7 +45,7 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
   void OnConnected() override;
   std::span<char> SpaceForBytes() override { return reader_.Space(); }
   void OnBytes(size_t count) override;
-  void OnProgress() override { silent_micros_ = 0; }
+  void OnProgress() override;
   void OnClosed(const absl::Status& why) override { End(why); }
 
   runtime::ClientHello Hello() const;
@@ -59,6 +61,7 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
   const MemberConnectionOptions options_;
   const Callbacks callbacks_;
   const OnGroupStatus on_group_status_;
+  const OnBacklog on_backlog_;
 
   Stage stage_ = Stage::kIdle;
   std::unique_ptr<runtime::Connection> connection_;
@@ -68,7 +71,9 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
   runtime::ClientMemberStatus member_status_;
   int64_t reconnect_micros_;
   int64_t silent_micros_ = 0;
-  runtime::Timer timer_;  // Schedules the next ping or the next connection attempt.
+  int64_t unanswered_pings_ = 0;
+  bool has_moved_data_ = false;  // Data has arrived or left since the last ping.
+  runtime::Timer timer_;         // Schedules the next ping or the next connection attempt.
 };
 
 }  // namespace lockstep::client

@@ -17,7 +17,7 @@ void MultiCallerChannel::Call(uint64_t group, Route route, std::string request, 
     if (absl::IsNotFound(answer.why)) answer.why = absl::UnavailableError(answer.why.message());
     done(std::move(answer));
   };
-  caller_.Call(group, kind, std::move(request), std::move(translate), timeout_micros);
+  caller_.Transfer(group, kind, std::move(request), std::move(translate), timeout_micros);
 }
 
 void MultiCallerChannel::SwitchReplica(uint64_t group) { caller_.RotateStaleMember(group); }

@@ -24,6 +24,8 @@ class KindGuard final : public GroupTransport {
  public:
   KindGuard(std::unique_ptr<GroupTransport> inner, const std::string& kind, StateMachine& machine);
 
+  GroupTransport& inner() { return *inner_; }
+
   void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) override;
   void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) override;
   absl::Status trouble(NodeId peer) const override;

@@ -13,6 +13,8 @@ namespace {
 constexpr std::string_view kNoteMagic = "on\x01";
 // A peer's request gets kTryAgain if this many requests are already being served.
 constexpr size_t kServingMax = 24;
+// A peer with pending requests is probed this many times per `fetch_timeout_micros`.
+constexpr int64_t kProbesPerTimeout = 4;
 
 // For each requested log entry, a response holds one Presence value, which says whether the entry's data follows.
 enum class Presence : uint8_t { kFollows = 1, kAbsent = 2, kTryAgain = 3 };
@@ -41,10 +43,12 @@ void ChunkExchange::Request(std::vector<DataReference> entries, Index snapshot, 
   std::erase_if(silent_, [&](NodeId peer) { return std::ranges::count(pending.peers, peer) == 0; });
   std::stable_partition(pending.peers.begin(), pending.peers.end(),
                         [this](NodeId peer) { return !silent_.contains(peer); });
-  AskNext(std::move(pending));
+  pending_.emplace(next_id_, std::move(pending));
+  AskNext(next_id_++);
 }
 
-void ChunkExchange::AskNext(Pending pending) {
+void ChunkExchange::AskNext(uint64_t id) {
+  Pending& pending = pending_.at(id);
   if (pending.lacking.empty() || pending.asked == pending.peers.size()) {
     absl::Status status;
     if (!pending.lacking.empty()) {
@@ -55,32 +59,58 @@ void ChunkExchange::AskNext(Pending pending) {
     }
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([status, done = std::move(pending.done),
                                                       found = std::move(pending.found)] { done(status, found); }));
+    pending_.erase(id);
     return;
   }
-  const uint64_t id = next_id_++;
   std::string note = BeginNote(NoteKind::kRequest);
   AppendVarint(note, id);
   AppendVarint(note, pending.snapshot);
   for (const DataReference& entry : pending.lacking) AppendReference(note, entry);
-  const NodeId peer = pending.peers[pending.asked++];
+  ++pending.asked;
+  pending.next_probe = next_probe_;
   pending.deadline_micros = host_.NowMicros() + host_.options.fetch_timeout_micros;
-  pending_.emplace(id, std::move(pending));
-  AwaitDeadline(id, host_.options.fetch_timeout_micros);
-  callbacks_.send(peer, note);
+  ScheduleProbes();
+  callbacks_.send(pending.peer(), note);
 }
 
-void ChunkExchange::AwaitDeadline(uint64_t id, int64_t delay_micros) {
-  const auto check = [this, id] {
-    const auto at = pending_.find(id);
-    if (at == pending_.end()) return;
-    const int64_t remaining_micros = at->second.deadline_micros - host_.NowMicros();
-    if (remaining_micros > 0) return AwaitDeadline(id, remaining_micros);
-    Pending pending = std::move(pending_.extract(at).mapped());
-    silent_.insert(pending.peers[pending.asked - 1]);
+// Passes the selected requests on to their next peers.
+void ChunkExchange::GiveUpOnPeers(const std::function<bool(const Pending&)>& which) {
+  for (auto at = pending_.begin(); at != pending_.end();) {
+    auto& [id, pending] = *at++;
+    if (!which(pending)) continue;
+    silent_.insert(pending.peer());
     pending.is_certain = false;
-    AskNext(std::move(pending));
-  };
-  host_.scheduler.RunAfter(delay_micros, host_.lifetime.Guard(check));
+    AskNext(id);
+  }
+}
+
+void ChunkExchange::ScheduleProbes() {
+  if (pending_.empty() || std::exchange(is_probe_scheduled_, true)) return;
+  host_.scheduler.RunAfter(1 + host_.options.fetch_timeout_micros / kProbesPerTimeout,
+                           host_.lifetime.Guard([this] { Probe(); }));
+}
+
+void ChunkExchange::Probe() {
+  is_probe_scheduled_ = false;
+  GiveUpOnPeers([now = host_.NowMicros()](const Pending& pending) { return pending.deadline_micros <= now; });
+  std::map<NodeId, Index> snapshots;
+  for (const auto& [id, pending] : pending_) {
+    Index& snapshot = snapshots[pending.peer()];
+    snapshot = std::max(snapshot, pending.snapshot);
+  }
+  for (const auto& [peer, snapshot] : snapshots) {
+    std::string note = BeginNote(NoteKind::kProbe);
+    AppendVarint(note, next_probe_++);
+    AppendVarint(note, snapshot);
+    callbacks_.send(peer, note);
+  }
+  ScheduleProbes();
+}
+
+void ChunkExchange::RestartTimeouts(NodeId peer, uint64_t first_id) {
+  for (auto at = pending_.lower_bound(first_id); at != pending_.end(); ++at) {
+    if (at->second.peer() == peer) at->second.deadline_micros = host_.NowMicros() + host_.options.fetch_timeout_micros;
+  }
 }
 
 void ChunkExchange::Signal(NodeId dest, NoteKind signal) { callbacks_.send(dest, BeginNote(signal)); }
@@ -93,39 +123,67 @@ void ChunkExchange::Receive(NodeId source, std::string_view note) {
   const auto kind = static_cast<NoteKind>(head.back());
   if (kind == NoteKind::kRequest) return OnRequest(source, reader);
   if (kind == NoteKind::kResponse) return OnResponse(source, reader);
-  if (reader.done()) callbacks_.signal(source, kind);
+  if (kind == NoteKind::kProbe) return OnProbe(source, reader);
+  if (kind == NoteKind::kDrained) return OnDrained(source, reader);
+  if (!reader.done()) return;
+  if (kind == NoteKind::kAlive) return RestartTimeouts(source, 0);
+  callbacks_.signal(source, kind);
 }
 
+// The answers pass through the queue of reads, so that they follow all earlier responses and a hung disk sends none.
+void ChunkExchange::OnProbe(NodeId source, FieldReader& reader) {
+  std::string drained = BeginNote(NoteKind::kDrained);
+  AppendVarint(drained, reader.Number());
+  const Index snapshot = reader.Number();
+  if (!reader.done() || !callbacks_.can_serve() || waiting_probes_ >= kServingMax) return;
+  if (snapshot != 0) callbacks_.snapshot_in_use(snapshot);
+  ++waiting_probes_;
+  const auto answer = [this, source, drained](const absl::Status&) {
+    --waiting_probes_;
+    if (callbacks_.can_reach(source)) Signal(source, NoteKind::kAlive);
+    callbacks_.send_bulk(source, drained);
+  };
+  host_.reader.RunInBackground([] { return absl::OkStatus(); }, host_.lifetime.Guard(answer));
+}
+
+void ChunkExchange::OnDrained(NodeId source, FieldReader& reader) {
+  const uint64_t probe = reader.Number();
+  if (!reader.done() || probe >= next_probe_) return;
+  GiveUpOnPeers([&](const Pending& pending) { return pending.peer() == source && pending.next_probe <= probe; });
+}
+
+// The data of a response is used even if the request has moved on to another peer.
 void ChunkExchange::OnResponse(NodeId source, FieldReader& reader) {
-  const auto at = pending_.find(reader.Number());
-  if (at == pending_.end() || at->second.peers[at->second.asked - 1] != source) return;
+  const uint64_t id = reader.Number();
+  const auto at = pending_.find(id);
+  if (at == pending_.end()) return;
+  Pending& pending = at->second;
   std::vector<DataReference> lacking;
   std::vector<Datum> found;
   bool is_certain = true;
-  for (const DataReference& entry : at->second.lacking) {
-    // Request ids are reused after a restart, so this response may belong to a request from before the restart.
-    if (reader.Reference() != entry) return;
+  auto wanted = pending.lacking.begin();
+  while (reader.ok() && !reader.done()) {
+    const DataReference entry = reader.Reference();
     const uint64_t presence = reader.Number();
-    if (presence == static_cast<uint64_t>(Presence::kFollows)) {
-      found.push_back({entry, SharedBytes(std::string(reader.Bytes(entry.bytes)))});
+    const bool follows = presence == static_cast<uint64_t>(Presence::kFollows);
+    const std::string_view data = reader.Bytes(follows ? entry.bytes : 0);
+    if (wanted == pending.lacking.end() || entry != *wanted) continue;  // Another peer has supplied this entry.
+    ++wanted;
+    if (follows) {
+      found.push_back({entry, SharedBytes(std::string(data))});
     } else {
       lacking.push_back(entry);
       is_certain = is_certain && presence == static_cast<uint64_t>(Presence::kAbsent);
     }
   }
-  if (!reader.done()) return;
-  // Restart the timeouts of later requests to the same peer. They were queued behind this request, and on a slow
-  // link that wait could make them time out.
-  for (auto later = std::next(at); later != pending_.end(); ++later) {
-    Pending& other = later->second;
-    if (other.peers[other.asked - 1] != source) continue;
-    other.deadline_micros = host_.NowMicros() + host_.options.fetch_timeout_micros;
-  }
-  Pending pending = std::move(pending_.extract(at).mapped());
+  // Request ids are reused after a restart, so this response may belong to a request from before the restart.
+  if (!reader.done() || wanted != pending.lacking.end()) return;
+  // Later requests have waited behind this one, for the peer's disk and for the link.
+  RestartTimeouts(source, id);
   pending.lacking = std::move(lacking);
   pending.found.insert(pending.found.end(), found.begin(), found.end());
   pending.is_certain = pending.is_certain && is_certain;
-  AskNext(std::move(pending));
+  if (pending.lacking.empty() || pending.peer() == source) AskNext(id);
 }
 
 void ChunkExchange::OnRequest(NodeId source, FieldReader& reader) {
@@ -139,7 +197,7 @@ void ChunkExchange::OnRequest(NodeId source, FieldReader& reader) {
   }
   if (!reader.done() || bytes > kEntryBytesMax) return;
   if (!callbacks_.can_serve() || serving_ >= kServingMax) {
-    return callbacks_.send(source, MakeResponse(id, entries, nullptr));
+    return callbacks_.send_bulk(source, MakeResponse(id, entries, nullptr));
   }
   if (snapshot != 0) callbacks_.snapshot_in_use(snapshot);
   ++serving_;
@@ -151,7 +209,7 @@ void ChunkExchange::OnRequest(NodeId source, FieldReader& reader) {
       },
       host_.lifetime.Guard([this, source, response](const absl::Status&) {
         --serving_;
-        callbacks_.send(source, *response);
+        callbacks_.send_bulk(source, *response);
       }));
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/group/group.h"
+#include "runtime/multi/transport_of.h"
 #include "runtime/objects/chunk_exchange.h"
 #include "runtime/objects/chunk_fetcher.h"
 #include "runtime/objects/chunk_pins.h"
@@ -39,6 +40,8 @@ class AssembledReplica final : public ObjectReplica {
         packs_(context.data_files, MakePackOptions(options.packs, context.entropy)),
         host_{options_, context.clock, context.scheduler, packs_, context.data_files, context.files, lifetime_},
         exchange_(host_, {.send = [this](NodeId dest, std::string_view note) { Send(dest, note); },
+                          .send_bulk = [this](NodeId dest, std::string_view note) { SendBulk(dest, note); },
+                          .can_reach = [this](NodeId peer) { return group_->transport().trouble(peer).ok(); },
                           .peers = [this] { return ListPeers(); },
                           .can_serve = [this] { return store_.is_open(); },
                           .snapshot_in_use = [this](Index index) { snapshots_->KeepForPeer(index); },
@@ -161,17 +164,30 @@ class AssembledReplica final : public ObjectReplica {
     // The scrubber pauses during a snapshot installation, because the PackStore would report the chunks that are
     // still being fetched as missing.
     if (!snapshots_->is_installing()) scrubber_->Tick();
+    ReportCopyProgress();
+  }
+
+  // Only stored chunks are reported, so that an installation that fails again and again shows no progress.
+  void ReportCopyProgress() {
+    const State& state = group_->state();
+    if (!state.incoming.has_value() || state.leader == kNoNode) return;
+    if (std::exchange(reported_chunks_, fetcher_.fetched_chunks()) == fetcher_.fetched_chunks()) return;
+    exchange_.Signal(state.leader, NoteKind::kCopied);
   }
 
   void Send(NodeId dest, std::string_view note) {
     group_->transport().SendNote(context_.group, Topic::kMachine, dest, note);
   }
 
+  void SendBulk(NodeId dest, std::string_view note) { TransportOf(*group_).SendBulkNote(Topic::kMachine, dest, note); }
+
   void OnSignal(NodeId source, NoteKind signal) {
     if (signal == NoteKind::kDiskFull || signal == NoteKind::kDiskHasRoom) {
       guard_.OnPeerDisk(source, signal == NoteKind::kDiskFull);
     } else if (signal == NoteKind::kAdvanceLog && StartMaintenance()) {
       reclaimer_->ProposeExpire();
+    } else if (signal == NoteKind::kCopied) {
+      TransportOf(*group_).RecordCopyProgress(source);
     }
   }
 
@@ -217,6 +233,7 @@ class AssembledReplica final : public ObjectReplica {
   std::optional<Reclaimer> reclaimer_;
   std::optional<Scrubber> scrubber_;
   Group* group_ = nullptr;
+  uint64_t reported_chunks_ = 0;
   Timer timer_;
 };
 

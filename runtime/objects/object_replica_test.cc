@@ -236,6 +236,26 @@ TEST_F(ObjectReplicaTest, AReadRepairsItsChunkOrSaysThatItIsLost) {
   EXPECT_EQ(StatusAt(1).repair, absl::OkStatus());
 }
 
+TEST_F(ObjectReplicaTest, AResponseIsUsedAfterItsTimeout) {
+  Begin();
+  MustPut("key", 100);
+  Settle();
+  ASSERT_TRUE(Damage(3, "key"));
+  LosePower(2);
+  ProcessAt(1).faults.delay_micros = objects_.fetch_timeout_micros * 3 / 2;
+  EXPECT_EQ(Get(3, "key").status(), absl::OkStatus());
+}
+
+TEST_F(ObjectReplicaTest, ALostRequestMovesOnAlthoughItsPeerAnswersProbes) {
+  Begin();
+  MustPut("key", 100);
+  Settle();
+  ASSERT_TRUE(Damage(3, "key"));
+  links_.isolated.insert("1");
+  clock_.RunAfter(kSecond / 5, [this] { links_.isolated.clear(); });
+  EXPECT_EQ(Get(3, "key").status(), absl::OkStatus());
+}
+
 TEST_F(ObjectReplicaTest, ALostChunkHoldsUpAReturningReplicaOnlyUntilItsObjectIsDeleted) {
   Begin();
   LeaveBehind(40);

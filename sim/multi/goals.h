@@ -58,6 +58,7 @@ enum class Goal : uint8_t {
   kDamagedReplicaReplaced,
   kPackRemoved,
   kPackRewritten,
+  kSlowLinksServed,
 };
 
 inline constexpr auto kGoalNames = std::to_array<const char*>({
@@ -109,8 +110,9 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "damaged replica replaced",
     "pack removed",
     "thin pack rewritten",
+    "large objects crossed slow links",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kPackRewritten) + 1);
+static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kSlowLinksServed) + 1);
 
 }  // namespace lockstep::sim::multi
 

@@ -165,8 +165,13 @@ void Procedure::Move(NodeId from, const FutureId& to) {
   BeginToRemove(from);
   RetryOnLeader("move the replica " + ToString(from), [this, from, to](Host& host, runtime::Completion done) {
     if (host.FindWorking(group_.id)->state().id == from) context_.Reach(Goal::kLeaderMoved);
-    host.placement()->MoveReplica({group_.id, from, *to, StackWires::Address(to->number)},
-                                  StatusOfAnswer(std::move(done)));
+    const auto check = [this, from, done = std::move(done)](const runtime::Answer& answer) {
+      if (context_.is_calm && absl::IsDeadlineExceeded(answer.status) && context_.world.checks.liveness) {
+        context_.Fail("SlowLinksProgress", group_, from, "without faults, " + answer.status.ToString());
+      }
+      done(answer.status);
+    };
+    host.placement()->MoveReplica({group_.id, from, *to, StackWires::Address(to->number)}, check);
   });
   const auto is_moved = [from, to](const Configuration& now) { return now.IsVoter(*to) && !now.IsMember(from); };
   Reconfigure("verify the move", is_moved, [this, from](runtime::Group& leader, const runtime::AnswerDone&) {

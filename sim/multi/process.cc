@@ -67,6 +67,7 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
     : SimulatedProcess(context, server, std::move(disk), DriftPpmMax(context.world.scenario)),
       context_(context),
       handle_(network().Open()),
+      sockets_(context, tasks_, *handle_),
       files_(OpenView(DiskRole::kLog, "")) {
   runtime::DiskFaults no_faults;
   runtime::MemoryFiles mounts(*disk_, tasks_, no_faults);

@@ -12,6 +12,7 @@
 #include "runtime/memory/memory_files.h"
 #include "runtime/multi/environment.h"
 #include "sim/multi/context.h"
+#include "sim/multi/slow_network.h"
 #include "sim/process/simulated_process.h"
 
 namespace lockstep::sim::multi {
@@ -37,7 +38,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
   Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
   ~Process() override;
 
-  runtime::Network& sockets() { return *handle_; }
+  runtime::Network& sockets() { return sockets_; }
   runtime::Files& files() { return *files_; }
   Cleanups& cleanups() { return cleanups_; }
 
@@ -68,6 +69,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
   std::optional<runtime::DiskRole> full_disk_;
   std::map<std::pair<runtime::DiskRole, GroupId>, std::unique_ptr<ViewFaults>> view_faults_;
   const std::unique_ptr<runtime::Network> handle_;
+  SlowNetwork sockets_;
   const std::unique_ptr<runtime::Files> files_;
 };
 

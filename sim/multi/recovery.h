@@ -47,6 +47,7 @@ class Recovery {
   bool RepairRottenPacks();
   bool ReadObjectsOnAllReplicas();
   bool ReturnSpace();
+  bool TransferOverSlowLinks();
   bool ServeBesideStalledGroup();
   bool RefuseOlderCopy(const OlderCopy& copy);
   void RecreateReplicas(Host& host);

@@ -86,6 +86,16 @@ client::MultiCallerOptions MakeCallerOptions(const Scenario& scenario) {
   return options;
 }
 
+// Slow links matter only for large objects, so the limits must admit those.
+void DrawSlowLinks(Choices& choices, Tuning& tuning) {
+  tuning.link_bytes = DrawOneOf<size_t>(choices, {128 << 10, 160 << 10});
+  tuning.objects.fetch_batch_bytes = tuning.link_bytes << choices.Below(3);
+  tuning.objects.free_bytes_min = 0;
+  tuning.process.send_bytes_max = 256 << 20;
+  tuning.process.replica.driver.requests.command_bytes_max = tuning.link_bytes;
+  tuning.process.replica.driver.core.uncommitted_bytes_max = 256 << 20;
+}
+
 }  // namespace
 
 Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
@@ -108,6 +118,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.has_data_disk = choices.Below(2) != 0;
   tuning.rotting_server = 1 + static_cast<uint32_t>(choices.Below(scenario.servers));
   if (choices.Below(3) != 0) tuning.completions = Completions::kDelayed;
+  if (choices.Below(8) == 7) DrawSlowLinks(choices, tuning);
   return tuning;
 }
 

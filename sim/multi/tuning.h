@@ -32,6 +32,8 @@ struct Tuning {
   // If true, bulk data has a separate disk, which can fill up independently of the log's disk.
   bool has_data_disk = false;
   uint32_t rotting_server = 1;  // Only this server's files are damaged, so that every chunk keeps an intact copy.
+  // Each connection sends at most this many bytes per election timeout. 0 means no limit.
+  size_t link_bytes = 0;
   Completions completions = Completions::kImmediate;
 };
 

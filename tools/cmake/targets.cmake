@@ -583,7 +583,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   OUTPUT sim/recording/build_fingerprint.h
   INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/member_connection.h
     client/multi_caller.cc client/multi_caller.h client/port_connection.cc client/port_connection.h
-    client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
+    client/progress_clock.h client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
     client/objects/object_channel.cc client/objects/object_channel.h client/objects/object_client.cc
     client/objects/object_client.h client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc
     core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h core/configuration.cc
@@ -677,7 +677,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
     runtime/multi/replica_records.h runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
     runtime/multi/replica_table.h runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h
-    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/multi/transport_of.h runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
     runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
     runtime/multi/placement/replica_mover.h runtime/multi/transport/catch_up_limiter.cc
     runtime/multi/transport/catch_up_limiter.h runtime/multi/transport/multi_transport.cc
@@ -880,53 +880,54 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
     sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
     sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
-    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
-    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
-    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
-    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
-    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
-    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
-    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
-    sim/process/field_count.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
-    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
-    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
-    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
-    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
-    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
-    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
-    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
-    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
-    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc
-    sim/service/client_calls.h sim/service/client_generated.cc sim/service/client_generated.h
-    sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h
-    sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h
-    sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h
-    sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h
-    sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
-    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
-    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
-    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
-    sim/service/ledger.h sim/service/not_built.cc sim/service/plain_history.cc sim/service/plain_history.h
-    sim/service/request_generator.cc sim/service/request_generator.h sim/service/service_application.cc
-    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
-    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
-    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc
-    sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc
-    sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc sim/zookeeper/random_client.h
-    sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h sim/zookeeper/session.cc
-    sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h
-    sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc
-    sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h sim/zookeeper/wire.cc
-    sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
-    spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
-    spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
-    spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
-    spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc spec/properties/lone_node.cc
-    spec/properties/lone_node.h spec/properties/membership.cc spec/properties/membership.h spec/properties/monitor.cc
-    spec/properties/monitor.h spec/properties/paper.cc spec/properties/paper.h spec/properties/reads.cc
-    spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
-    spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
-    spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
+    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
+    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
+    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
+    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
+    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
+    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
+    sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
+    sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
+    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
+    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
+    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
+    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
+    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
+    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
+    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
+    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc sim/service/client_calls.h
+    sim/service/client_generated.cc sim/service/client_generated.h sim/service/client_keys.cc
+    sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc
+    sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc
+    sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc
+    sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h sim/service/connections.cc
+    sim/service/connections.h sim/service/disk_application.cc sim/service/disk_application.h sim/service/goals.cc
+    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
+    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
+    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/not_built.cc
+    sim/service/plain_history.cc sim/service/plain_history.h sim/service/request_generator.cc
+    sim/service/request_generator.h sim/service/service_application.cc sim/service/service_application.h
+    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
+    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
+    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h
+    sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h
+    sim/zookeeper/random_client.cc sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc
+    sim/zookeeper/request_generator.h sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h
+    sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc
+    sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc
+    sim/zookeeper/watch_table.h sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc
+    spec/properties/cluster_facts.h spec/properties/determinism.cc spec/properties/determinism.h
+    spec/properties/disk_model.cc spec/properties/disk_model.h spec/properties/durability.cc
+    spec/properties/durability.h spec/properties/followed_node.cc spec/properties/followed_node.h
+    spec/properties/goals.h spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc
+    spec/properties/lone_node.cc spec/properties/lone_node.h spec/properties/membership.cc
+    spec/properties/membership.h spec/properties/monitor.cc spec/properties/monitor.h spec/properties/paper.cc
+    spec/properties/paper.h spec/properties/reads.cc spec/properties/reads.h spec/properties/registry.h
+    spec/properties/requests.cc spec/properties/requests.h spec/properties/step_laws.cc spec/properties/step_laws.h
+    spec/properties/term_runs.cc spec/properties/term_runs.h spec/properties/timer_laws.cc
+    spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
 lockstep_library(lockstep.traces.readers
   DIRECTORY traces
   SOURCES diff.cc groups.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
@@ -1224,8 +1225,8 @@ lockstep_library(lockstep.sim.disk_runner
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES client_process.cc context.cc file_mistakes.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc
-    procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc space_checks.cc tuning.cc
-    workload.cc
+    procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc slow_network.cc
+    slow_transfers.cc space_checks.cc tuning.cc workload.cc
   PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.caller lockstep.client.objects.objects
     lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine

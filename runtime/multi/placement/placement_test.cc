@@ -251,6 +251,42 @@ TEST_F(PlacementTest, KeepsTheOldReplicaUntilTheNewOneHasCaughtUp) {
   ExpectMoved(move);
 }
 
+// The new replicas store a few entries per second, one group at a time.
+class SlowMoveTest : public PlacementTest {
+ protected:
+  SlowMoveTest() {
+    placement_options_.move_stall_micros = 3 * kSecond;
+    options_.catch_up = {.groups_max = 1, .lag_bytes = 1};
+    options_.replica.driver.core.append_entries_max = 1;
+    options_.replica.driver.core.inflight_messages_max = 1;
+    move_ = PrepareMove(3);
+    ProcessAt(4).faults.delay_micros = kSecond / 10;
+  }
+  void Fill(GroupId group, int entries) {
+    for (int i = 0; i < entries; ++i) ASSERT_EQ(Propose(group, "k=v").status, absl::OkStatus());
+  }
+
+  ReplicaMove move_;
+};
+
+TEST_F(SlowMoveTest, WaitingBehindAnotherGroupIsNoStall) {
+  CreateGroups(2, 2);
+  MakeLeader(2, 1);
+  Fill(2, 300);
+  BeginMove({2, Id(3), AddReplica(4, 2).value(), AddressOf(4)});
+  clock_.Advance(2 * kSecond);
+  EXPECT_EQ(Move(1, move_).status, absl::OkStatus());
+  EXPECT_EQ(AwaitMove(), absl::OkStatus());
+}
+
+TEST_F(SlowMoveTest, CopyingWhatWasWrittenDuringTheMoveIsProgress) {
+  BeginMove(move_);
+  ASSERT_TRUE(clock_.RunUntil([&] { return At(4).Find(1)->state().log.last_index() > 3; }));
+  Fill(1, 1500);
+  clock_.RunUntil([this] { return answer_.has_value(); }, 300 * kSecond);
+  EXPECT_EQ(AwaitMove(), absl::OkStatus());
+}
+
 TEST_F(PlacementTest, RemovingTheNewReplicaAbandonsTheMove) {
   const ReplicaMove move = PrepareMove(3);
   BeginMoveAndIsolateLearner(move);

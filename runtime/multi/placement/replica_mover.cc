@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/driver/driver.h"
+#include "runtime/multi/transport_of.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -93,11 +94,18 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
       move.progress = progress;
       move.stalled_micros = 0;
     }
+    const uint64_t copied = TransportOf(group).CountCopyProgress(to);
+    if (std::exchange(move.copy_progress, copied) != copied) move.stalled_micros = 0;
+    const bool responds = group.driver()->peer_activity().IsResponsive(to);
     if (has < move.catch_up_index) {
+      // The time that the new replica waits for its turn behind other groups does not count.
+      if (responds && group.transport().DefersCatchUp(to)) {
+        move.stalled_micros = std::max<int64_t>(0, move.stalled_micros - options_.move_poll_micros);
+      }
       move.obstacle = absl::StrCat("the new replica has ", has, " of ", move.catch_up_index, " entries");
       return;
     }
-    if (!group.driver()->peer_activity().IsResponsive(to)) {
+    if (!responds) {
       move.obstacle = "the new replica does not respond";
       return;
     }
@@ -136,6 +144,12 @@ void ReplicaMover::OnAnswer(uint64_t id, Step step, const Answer& answer) {
   const bool is_unreachable = step == Step::kAdd && answer.reason == effect::Reason::kNone;
   if (is_unreachable || answer.reason == effect::Reason::kInvalidChange) return Finish(id, answer);
   move.obstacle = std::string(answer.status.message());
+  // If the group has moved on during the copy, the new replica has more to catch up with, and that is progress too.
+  const bool lags =
+      step == Step::kPromote && answer.reason == effect::Reason::kNone && absl::IsUnavailable(answer.status);
+  if (const Group* const group = groups_.Find(move.request.group); lags && group != nullptr) {
+    move.catch_up_index = group->state().commit_index;
+  }
 }
 
 void ReplicaMover::Finish(uint64_t id, const Answer& answer) {

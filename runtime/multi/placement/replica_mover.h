@@ -48,6 +48,7 @@ class ReplicaMover {
     // Records the last observed progress: the configuration's index, the new replica's log index, and the snapshot
     // bytes that the new replica has received.
     std::tuple<Index, Index, uint64_t> progress;
+    uint64_t copy_progress = 0;  // Holds the last result of ReplicaTransport::CountCopyProgress.
     int64_t stalled_micros = 0;
     std::string obstacle;  // Describes why the move is waiting.
   };

@@ -33,19 +33,28 @@ SendQueues::Purpose ReplicaTransport::PurposeOf(const Message& message) const {
 
 // ---- The leader's side ---------------------------------------------------------------------------------
 
-// Returns true if `message` should be queued. It holds a snapshot chunk, or log entries for a follower that is
-// far behind the commit index.
-bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
+// Returns true if a snapshot chunk, or log entries for a follower that is far behind the commit index, may be queued.
+bool ReplicaTransport::AdmitCatchUp(Route& route) {
   if (DefersCatchUp(route.peer)) return false;
   if (route.permission == Permission::kNone) {
     SetPermission(route, Permission::kRequested);
     RequestSlot(route);
   }
-  const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
-  if (chunk == nullptr) return true;
-  // The Raft core resends a snapshot chunk even if it is only delayed, so drop the chunk if a copy is still queued.
-  const std::pair<LogPosition, uint64_t> id{chunk->last_included, chunk->offset};
-  return std::exchange(route.last_chunk, id) != id || !route.bulk.Contains(SendQueues::Purpose::kSnapshotChunk);
+  return true;
+}
+
+// Returns true if `message` repeats the last data for the peer, and the queue has not drained since. The Raft core
+// resends an unanswered snapshot chunk or probe with its heartbeats, which is faster than a slow link carries them.
+bool ReplicaTransport::IsStillQueued(Route& route, const Message& message, SendQueues::Purpose purpose) {
+  decltype(route.last_data) data;
+  if (const auto* chunk = std::get_if<InstallSnapshot>(&message.body)) {
+    data = {message.term, chunk->last_included, chunk->offset};
+  } else if (const auto* append = std::get_if<AppendEntries>(&message.body); append && !append->entries.empty()) {
+    data = {message.term, append->previous, append->entries.size()};
+  } else {
+    return false;
+  }
+  return std::exchange(route.last_data, data) == data && route.bulk.Contains(purpose);
 }
 
 bool ReplicaTransport::DefersCatchUp(NodeId peer) {

@@ -75,7 +75,8 @@ void ReplicaTransport::Send(Envelope envelope) {
   if (ProcessOf(message.dest) == ProcessOf(self_)) return LoseContact(RouteTo(message.dest));
   Route& route = PrepareRoute(message.dest);
   const SendQueues::Purpose purpose = PurposeOf(message);
-  if (purpose != SendQueues::Purpose::kOther && !AdmitCatchUp(route, message)) return;
+  if (purpose != SendQueues::Purpose::kOther && !AdmitCatchUp(route)) return;
+  if (IsStillQueued(route, message, purpose)) return;
   (IsBulk(message) ? route.bulk : route.control)
       .Push(EncodeMessageRecord(envelope, application_version_, shared_.options_.peers.frames), purpose);
   if (slot_.has_value()) TrackProgress(message);
@@ -83,6 +84,14 @@ void ReplicaTransport::Send(Envelope envelope) {
 
 void ReplicaTransport::SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) {
   LOCKSTEP_CHECK(group == group_);
+  QueueNote(topic, dest, bytes, bytes.size() > kControlNoteBytesMax);
+}
+
+void ReplicaTransport::SendBulkNote(Topic topic, NodeId dest, std::string_view bytes) {
+  QueueNote(topic, dest, bytes, /*is_bulk=*/true);
+}
+
+void ReplicaTransport::QueueNote(Topic topic, NodeId dest, std::string_view bytes, bool is_bulk) {
   if (bytes.size() > kNoteBytesMax) {
     return shared_.ReportTrouble(
         ProcessOf(dest),
@@ -91,7 +100,7 @@ void ReplicaTransport::SendNote(uint64_t group, Topic topic, NodeId dest, std::s
   }
   if (ProcessOf(dest) == ProcessOf(self_)) return;
   Route& route = PrepareRoute(dest);
-  (bytes.size() > kControlNoteBytesMax ? route.bulk : route.control)
+  (is_bulk ? route.bulk : route.control)
       .Push(EncodeNoteRecord({group_, self_, dest, application_version_}, topic, bytes, shared_.options_.peers.frames));
 }
 

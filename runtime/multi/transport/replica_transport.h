@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
@@ -56,6 +57,14 @@ class ReplicaTransport final : public GroupTransport {
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const override;
   void RequireApplicationVersion(uint32_t minimum) override;
 
+  // Sends a note of any size on the bulk connection. Such notes may be lost, but do not overtake each other.
+  void SendBulkNote(Topic topic, NodeId dest, std::string_view bytes);
+
+  // Raft sees no progress while a peer copies the bulk data of a snapshot, so the state machine records it here. The
+  // count changes with each call of RecordCopyProgress.
+  void RecordCopyProgress(NodeId peer) { ++RouteTo(peer).copy_progress; }
+  uint64_t CountCopyProgress(NodeId peer) { return RouteTo(peer).copy_progress; }
+
   // Handles a record of this group. Errors: InvalidArgument if it is malformed.
   absl::Status Deliver(const TransportRecord& record);
   // Prefetches into the CPU cache the state that a record from `peer` is going to use.
@@ -82,8 +91,10 @@ class ReplicaTransport final : public GroupTransport {
     uint64_t version_connection = 0;
     Permission permission = Permission::kNone;
     int64_t requested_micros = 0;
-    // Identifies the last snapshot chunk that was queued, by the snapshot's log position and the chunk's offset.
-    std::pair<LogPosition, uint64_t> last_chunk;
+    // Identifies the data that was queued last: the leader's term, then the snapshot's position and the chunk's offset,
+    // or the position before the entries and their number.
+    std::tuple<Term, LogPosition, uint64_t> last_data;
+    uint64_t copy_progress = 0;
   };
 
   // A Slot tracks this follower's progress while it holds a catch-up permit from the CatchUpLimiter.
@@ -100,6 +111,7 @@ class ReplicaTransport final : public GroupTransport {
   Route& PrepareRoute(NodeId peer);
   void OfferAddress(const Route& route);
   void LoseContact(Route& route);
+  void QueueNote(Topic topic, NodeId dest, std::string_view bytes, bool is_bulk);
   void SendControl(Route& route, TransportRecordKind kind);
   absl::Status CheckVersion(const Route& route) const;
   void RecordVersion(Route& route, uint32_t version);
@@ -108,7 +120,8 @@ class ReplicaTransport final : public GroupTransport {
 
   // The following methods are defined in replica_catch_up.cc.
   SendQueues::Purpose PurposeOf(const Message& message) const;
-  bool AdmitCatchUp(Route& route, const Message& message);
+  bool AdmitCatchUp(Route& route);
+  static bool IsStillQueued(Route& route, const Message& message, SendQueues::Purpose purpose);
   void RequestSlot(Route& route);
   void RenewRequest(Route& route);
   void SetPermission(Route& route, Permission permission);
