@@ -7,6 +7,7 @@
 #define LOCKSTEP_CLI_ARGUMENTS_H_
 
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -32,10 +33,14 @@ inline void RefuseNegativeNumbers(CLI::App& app) {
 // Parses `argv` into `app`'s options.
 // Ensures: without a value the verb goes on; otherwise help or an error has
 // been printed and the verb must return the value (0 after --help, 2 after an
-// error).
-inline std::optional<int> ParseArguments(CLI::App& app, int argc, char** argv) {
+// error). An argument with a newline could forge a line of the output, so it is refused unless `escapes_newlines`.
+inline std::optional<int> ParseArguments(CLI::App& app, int argc, char** argv, bool escapes_newlines = false) {
   RefuseNegativeNumbers(app);
   try {
+    for (int i = 1; i < argc && !escapes_newlines; ++i) {
+      if (std::strchr(argv[i], '\n') == nullptr) continue;
+      throw CLI::ValidationError("argument " + std::to_string(i) + " contains a newline; use a name without one");
+    }
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;

@@ -28,7 +28,9 @@ std::vector<std::string> ResultFilesAt(const std::string& path, Problems& proble
   for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
     if (entry->path().extension() == kResultExtension) files.push_back(entry->path());
   }
-  if (error) {
+  if (std::erase_if(files, [](const std::string& file) { return file.find('\n') != std::string::npos; }) != 0) {
+    problems.push_back(path + " has a file with a newline in its name; rename that file");
+  } else if (error) {
     problems.push_back(absl::StrCat("cannot list ", path, ": ", error.message()));
   } else if (files.empty()) {
     problems.push_back(absl::StrCat(path, " contains no *", kResultExtension, " file; `fuzz --shard=I/N` writes them"));

@@ -25,11 +25,13 @@
 #include "cli/verbs.h"
 #include "spec/linearizability/format/output.h"
 #include "spec/linearizability/format/source.h"
+#include "spec/linearizability/one_line.h"
 #include "traces/recording_reader.h"
 
 namespace lockstep::cli {
 namespace {
 
+using linearizability::OneLine;
 using linearizability::Semantics;
 using linearizability::format::ReadOptions;
 using linearizability::format::Source;
@@ -102,7 +104,7 @@ class Reporter {
     if (!arguments_.quiet && !arguments_.json && verdicts_.size() > 1) Summarize();
     if (!arguments_.junit.empty()) {
       const absl::Status status = linearizability::format::WriteFile(arguments_.junit, AsJunit(verdicts_));
-      if (!status.ok()) Complain(std::string(status.message()));
+      if (!status.ok()) Complain(OneLine(std::string(status.message())));
     }
     return static_cast<int>(status_);
   }
@@ -236,6 +238,10 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
              "What it means if a record ends at the file's greatest time with an empty output");
   add_choice("--key-types", &read->key_types_differ, "distinct", "merged",
              "Whether keys that differ only in their type, such as 1 and \"1\", are two keys or one");
+  add_choice(
+      "--value-types", &read->value_types_differ, "distinct", "merged",
+      "Whether values that differ only in their type or EDN tag, such as true and \"true\", are two values or one");
+  app.add_option("--missing-key", read->missing_key, "The key of the operations that name none")->type_name("KEY");
   add_choice("--drain", &read->drain_is_ordered, "ordered", "unordered",
              "Whether a queue's drain removes its elements in order just before it ends, or in any order while it runs");
   app.add_option_function<std::vector<std::string>>(
@@ -326,7 +332,7 @@ int RunCheck(int argc, char** argv) {
           ->type_name("NAME");
   CLI::Option* copy =
       app.add_option("--write", arguments.copy, "Write the history as .edn, .ndjson or .pb")->type_name("NAME");
-  if (const std::optional<int> status = ParseArguments(app, argc, argv)) return *status;
+  if (const std::optional<int> status = ParseArguments(app, argc, argv, /*escapes_newlines=*/true)) return *status;
   arguments.files = WithWholeReports(arguments.files);
   const bool one_only = page->count() + certificate->count() + copy->count() > 0;
   const auto recordings = std::count_if(arguments.files.begin(), arguments.files.end(), IsOfMember);
@@ -370,8 +376,9 @@ int RunCheck(int argc, char** argv) {
     auto parsed = source.ok() ? linearizability::declared::DeclaredModel::Parse(*model_source)
                               : absl::StatusOr<linearizability::declared::DeclaredModel>(source.status());
     if (!parsed.ok()) {
-      reporter.Add(
-          {.file = arguments.model_file, .verdict = "error", .reason = std::string(parsed.status().message())});
+      reporter.Add({.file = arguments.model_file,
+                    .verdict = "error",
+                    .reason = OneLine(std::string(parsed.status().message()))});
       return reporter.Finish();
     }
     model = *std::move(parsed);
@@ -380,7 +387,7 @@ int RunCheck(int argc, char** argv) {
   for (const std::string& name : arguments.files) {
     std::string write_error;
     reporter.Add(CheckFile(name, arguments, &write_error));
-    if (!write_error.empty()) reporter.Complain(write_error);
+    if (!write_error.empty()) reporter.Complain(OneLine(write_error));
   }
   return reporter.Finish();
 }

@@ -15,10 +15,10 @@
 #include "spec/linearizability/declared/declared_history.h"
 #include "spec/linearizability/etcd/etcd_check.h"
 #include "spec/linearizability/etcd/etcd_model.h"
-#include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/output.h"
 #include "spec/linearizability/format/read.h"
 #include "spec/linearizability/format/write.h"
+#include "spec/linearizability/one_line.h"
 #include "spec/linearizability/report/certificate_file.h"
 #include "spec/linearizability/report/page.h"
 #include "spec/linearizability/report/statistics.h"
@@ -32,12 +32,12 @@ namespace fs = std::filesystem;
 namespace report = linearizability::report;
 namespace transactions = linearizability::transactions;
 using format::HistoryFile;
-using format::OneLine;
 using format::Reading;
 using format::Source;
 using linearizability::CheckOptions;
 using linearizability::CheckResult;
 using linearizability::LogOrder;
+using linearizability::OneLine;
 using linearizability::Stage;
 using linearizability::Verdict;
 using transactions::Consistency;
@@ -335,7 +335,8 @@ class FileCheck {
     const bool is_in_doubt =
         out_.status == CheckStatus::kUnknown && !(out_.deciding_options.empty() && file.caveats.empty());
     if (!options_.copy.empty() && is_in_doubt) {
-      absl::StrAppend(&out_.reason, "\n  ", options_.copy, " was not written, because it would hide what is unclear");
+      absl::StrAppend(&out_.reason, "\n  ", OneLine(options_.copy),
+                      " was not written, because it would hide what is unclear");
       if (out_.deciding_options.empty()) absl::StrAppend(&out_.reason, ": ", OneLine(file.caveats.front().words));
     } else if (!options_.copy.empty()) {
       status = WriteHistoryFile(file, options_.copy);

@@ -300,6 +300,91 @@ TEST(CheckFileTest, KeysOfTwoTypesAndPathsWithoutAFieldWithholdTheVerdict) {
   EXPECT_EQ(CheckText(mixed, {.read = {.key_types_differ = true}}).status, CheckStatus::kViolated);
 }
 
+constexpr char kCellModel[] = "state cell = nil\nwrite v -> ok\n  cell = v\nread -> ok v\n  v == cell\n";
+std::string WriteAndRead(const std::string& written, const std::string& read) {
+  return Json(Edn("write", written, ":ok") + Edn("read", "nil", ":ok :value " + read));
+}
+
+TEST(CheckFileTest, ValuesOfTwoTypesAreNotSilentlyEqual) {
+  for (const auto& [a, b] : {std::pair{"true", "'true'"},
+                             {"[1.5]", "['1.5']"},
+                             {":a", "':a'"},
+                             {"#{1 2}", "[1 2]"},
+                             {"{1 2}", "#{1 2}"},
+                             {"#a{:id 1}", "#b{:id 1}"},
+                             {"[#a #b 1]", "[#a 1]"}}) {
+    const std::string text = WriteAndRead(a, b);
+    Expect({{text, 3, "--value-types=distinct"},
+            {text, 1, "", kCellModel},
+            {WriteAndRead(a, a) + WriteAndRead(b, b), 0},
+            {WriteAndRead(a, a), 0, "", kCellModel}});
+    EXPECT_EQ(CheckText(text, {.read = {.value_types_differ = false}}).status, CheckStatus::kHolds);
+    EXPECT_EQ(CheckText(text, {.read = {.value_types_differ = true}}).status, CheckStatus::kViolated);
+  }
+  Expect({{WriteAndRead("['a b']", "['a' 'b']"), 1, "", kCellModel},
+          {WriteAndRead("{1 #{2 3} 4 5}", "{4 5 1 #{3 2}}"), 0, "", kCellModel},
+          {WriteAndRead("1", "1.0"), 3, "--value-types"},
+          {WriteAndRead("[1 2]", "[1 2]"), 0, "--independent"}});
+  EXPECT_EQ(AsText(CheckText(WriteAndRead("{1 2}", "{1 2}")), {}).find("--independent"), std::string::npos);
+}
+
+TEST(CheckFileTest, NumbersAreComparedExactlyByValue) {
+  const std::pair<std::string, std::string> numbers[] = {{"1", "1.0"},
+                                                         {"1.5", "1.50"},
+                                                         {"-1.5", "-15e-1"},
+                                                         {"150", "1.5E+2"},
+                                                         {"0.015", "15e-3"},
+                                                         {"0", "-0.0"},
+                                                         {"1e99", "10e98"},
+                                                         {"9007199254740992", "9007199254740992.0"},
+                                                         {"9007199254740993", "9007199254740993.0"}};
+  for (const auto& a : numbers) {
+    for (const auto& b : numbers) {
+      const std::string text = Flat({"'op':'write','value':" + a.first, "'op':'read','value':" + b.second});
+      Expect({{text, a == b ? 0 : 1},
+              {WriteAndRead(a.first, b.second), a == b ? 0 : 1, "", kCellModel},
+              {Flat({"'op':'put','value':1,'key':" + a.first, "'op':'get','value':1,'key':" + b.second}),
+               a == b ? 0 : 1}});
+    }
+  }
+}
+
+TEST(CheckFileTest, AnOperationWithoutAKeyAmongOthersWithholdsTheVerdict) {
+  const std::string text = Flat({"'op':'put','value':1,'key':0", "'op':'get','value':null"});
+  Expect({{text, 3, "line 2: this operation has no key"}});
+  EXPECT_EQ(CheckText(text, {.read = {.missing_key = "0"}}).status, CheckStatus::kViolated);
+  EXPECT_EQ(CheckText(text, {.read = {.missing_key = "1"}}).status, CheckStatus::kHolds);
+}
+
+TEST(CheckFileTest, AFailureThatSaysEmptyMayBeAResult) {
+  const std::string enqueue = Edn("enqueue", "1", ":ok"), dequeue = Edn("dequeue", "nil", ":ok :value 1");
+  for (const char* why : {":error :empty", ":value :exhausted", ":error [:queue-empty 7]"}) {
+    const std::string empty = Edn("dequeue", "nil", absl::StrCat(":fail ", why));
+    Expect({{absl::StrCat(enqueue, empty, dequeue), 3, "--missing-result=nil"},
+            {absl::StrCat(enqueue, dequeue, empty), 0}});
+  }
+  Expect({{"0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :fail :read nil :not-found\n", 3,
+           "--missing-result"}});
+}
+
+TEST(CheckFileTest, NoOperationHidesInAMessageOrAComment) {
+  const auto log = [](const std::string& last) {
+    return absl::StrReplaceAll("@0 :invoke :read nil\n@0 :ok :read nil\n@0 :invoke :read nil\n@" + last,
+                               {{"@", "INFO jepsen.util - "}});
+  };
+  for (const char* last : {"0 :OK :read 2", "0 ok read 2", "\033[32m0 :ok\033[0m :read 2",
+                           "{:process 0 :type :ok :f :read :value 2}", ":nemesis :info :start nil@0 :ok :read 2"}) {
+    Expect({{log(last), 3, "line 4: this text is unused"}});
+    EXPECT_EQ(CheckText(log(last), {.read = {.ignored_fields = {"log.text"}}}).status, CheckStatus::kHolds);
+  }
+  Expect({{log("{:count 2 :ok 1 :op {:process 0 :type :ok}\n :last-op {:type :ok}}"), 0},
+          {log("Waiting\r@0 :ok :read 2"), 1},
+          {WriteAndRead("1", "1") + "; A comment.\r" + Edn("read", "nil", ":ok :value 2"), 1}});
+  EXPECT_FALSE(
+      lin::declared::DeclaredModel::Parse(format::Source::FromText("model", absl::StrCat(kCellModel, "#\r  false")))
+          .ok());
+}
+
 TEST(CheckFileTest, AmountsNeitherVanishNorWrap) {
   const auto read = [](const std::string& value) { return Edn("read", "nil", ":ok :value " + value); };
   const std::string bank = read("{0 2 1 5}") + Edn("transfer", "{:from 0 :to 1 :amount 2}", ":ok");

@@ -8,13 +8,13 @@
 #include "cli/escape.h"
 #include "cli/safe_output.h"
 #include "nlohmann/json.hpp"
-#include "spec/linearizability/format/ignored_input.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using linearizability::format::OneLine;
+using linearizability::OneLine;
 
 std::string Dump(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "spec/linearizability/access.h"
 #include "spec/linearizability/check.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::linearizability {
 namespace {
@@ -99,7 +99,6 @@ std::string ExplainConflict(const History& history, const Semantics& semantics, 
   std::string text = absl::StrCat("These ", result.conflict.size(), " operations are impossible together:\n");
   if (result.conflict.size() == 1) text = "This operation is impossible:\n";
   std::vector<std::string> reasons;
-  const auto one_line = [](const std::string& line) { return absl::StrReplaceAll(line, {{"\n", "\\n"}}); };
   // A long conflict is told by its beginning and its end.
   constexpr size_t kShownAtEachEnd = 10;
   const size_t size = result.conflict.size();
@@ -110,7 +109,7 @@ std::string ExplainConflict(const History& history, const Semantics& semantics, 
     }
     const ConflictItem& item = result.conflict[i];
     const Operation& op = history.operation(item.id);
-    absl::StrAppend(&text, "  ", one_line(history.Describe(item.id)), " (", Times(op), Lines(history, item.id), ")",
+    absl::StrAppend(&text, "  ", OneLine(history.Describe(item.id)), " (", Times(op), Lines(history, item.id), ")",
                     Part(item.part), "\n");
     if (!RegisterLike(semantics.model, op.kind) || item.part != ConflictItem::Part::kWhole) continue;
     const auto access = AccessOf(semantics, op, item.id);
@@ -121,7 +120,7 @@ std::string ExplainConflict(const History& history, const Semantics& semantics, 
   if (semantics.model == ModelKind::kBank && !HasTransfer(history, result.conflict)) {
     reasons.push_back("Transfers keep the sum of the balances, and none of them may be negative.");
   }
-  for (const std::string& reason : reasons) absl::StrAppend(&text, one_line(reason), "\n");
+  for (const std::string& reason : reasons) absl::StrAppend(&text, OneLine(reason), "\n");
   if (reasons.empty()) {
     absl::StrAppend(&text, "No order of them that keeps those apart which did not overlap explains every answer.\n");
   }

@@ -47,5 +47,13 @@ TEST(Verbs, NegativeCountsAreRefused) {
   }
 }
 
+TEST(Verbs, AFileNameCannotAddALine) {
+  for (const char* verb : {"replay", "view", "shrink", "merge", "check", "fuzz", "recording"}) {
+    const ProgramOutcome outcome = RunProgram({verb, "a\nPASS"});
+    EXPECT_EQ(outcome.status, 2);
+    EXPECT_THAT(outcome.out + outcome.err, testing::Not(HasSubstr("\nPASS"))) << verb;
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::tests

@@ -73,6 +73,12 @@ class ExamplesTest(unittest.TestCase):
         listed = {span.text.split()[1] for span in read_page("cli").spans if span.text.startswith("./run ")}
         self.assertEqual(verbs, listed - {"VERB"})
 
+    def test_script_verbs_refuse_control_characters(self):
+        for name in ["a\nb", "a\x1bb", "a\x9bb", "a\u202eb"]:
+            result = subprocess.run(["bash", ROOT / "run", "help", name.encode()], capture_output=True, check=False)
+            self.assertEqual(2, result.returncode)
+            self.assertRegex(result.stderr, rb"\A[ -~]* contains a control character[ -~]*\n\Z")
+
     def test_scenario_reference_lists_every_directive(self):
         spans = [span.text + " " for span in read_page("scenarios").spans]
         # The error for an unknown scenario keyword lists the known keywords.

@@ -1108,9 +1108,9 @@ lockstep_library(lockstep.spec.linearizability.format.format
   DIRECTORY spec/linearizability/format
   SOURCES assembler.cc assembler_drains.cc assembler_fields.cc assembler_transactions.cc edn.cc etcd_report.cc
     event.cc event_order.cc event_time.cc field_map.cc history_file.cc ignored_input.cc infer.cc initial_value.cc
-    interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc outcome_words.cc output.cc packed_text.cc
-    possible_keys.cc protobuf.cc read.cc record_conventions.cc settings.cc source.cc unused_fields.cc utf8.cc
-    value_reader.cc write.cc
+    interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_words.cc output.cc
+    packed_text.cc possible_keys.cc protobuf.cc read.cc record_conventions.cc settings.cc source.cc unused_fields.cc
+    utf8.cc value_reader.cc write.cc
   PARTS 4
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
     absl::strings absl::time lockstep.spec.linearizability.format.history_proto

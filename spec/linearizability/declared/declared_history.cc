@@ -218,6 +218,8 @@ absl::StatusOr<DeclaredVerdict> CheckDeclared(const Source& source, const format
     if (call.is_answered && std::ranges::any_of(call.fitting, is_checked)) ++result.basis.results;
   }
   const bool per_key = file->is_independent || !model.Uses(kKeyLocal);
+  // A model that mentions `key` decides itself what an operation without a key means.
+  if (!per_key) std::erase_if(result.caveats, [](const auto& one) { return one.option == format::kMissingKeyOption; });
   if (per_key && !file->is_independent && history.key_count() > 1) {
     result.assumed.emplace_back("each key has its own state (the model does not mention `key`)");
   }

@@ -3,8 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "spec/linearizability/declared/parser.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/numbers.h"
 
 namespace lockstep::linearizability::declared {
 namespace {
@@ -13,29 +17,26 @@ using format::Data;
 using format::Datum;
 using format::Event;
 
-// Returns the text of a value. A user-defined model uses this text to represent a collection as a scalar.
+// Returns the canonical text of a value. A user-defined model represents a collection or a tagged value by this text.
 std::string DatumText(const Data& data, uint32_t index) {
+  using Kind = Datum::Kind;
   const Datum& datum = data[index];
-  switch (datum.kind) {
-    case Datum::Kind::kNil:
-      return "nil";
-    case Datum::Kind::kBoolean:
-      return datum.integer != 0 ? "true" : "false";
-    case Datum::Kind::kInteger:
-      return std::to_string(datum.integer);
-    case Datum::Kind::kVector:
-    case Datum::Kind::kSet:
-    case Datum::Kind::kMap: {
-      std::string text = datum.kind == Datum::Kind::kVector ? "[" : "{";
-      for (uint32_t child : data.ChildrenOf(index)) {
-        if (child != index + 1) text += ' ';
-        text += DatumText(data, child);
-      }
-      return text + (datum.kind == Datum::Kind::kVector ? "]" : "}");
-    }
-    default:
-      return std::string(datum.text);
+  const std::string tag = datum.tag.empty() ? "" : std::string(datum.tag) + " ";
+  if (datum.kind == Kind::kNil) return tag + "nil";
+  if (datum.kind == Kind::kBoolean) return tag + (datum.integer != 0 ? "true" : "false");
+  if (datum.kind == Kind::kInteger) return tag + std::to_string(datum.integer);
+  if (datum.kind == Kind::kNumber) return tag + format::CanonicalNumber(datum.text);
+  if (datum.kind < Kind::kVector) return absl::StrCat(tag, "\"", absl::CEscape(std::string(datum.text)), "\"");
+  std::vector<std::string> items;
+  for (uint32_t child = index + 1; child < datum.next; child = data[child].next) {
+    items.push_back(DatumText(data, child));
+    if (datum.kind != Kind::kMap) continue;
+    child = data[child].next;
+    items.back() += " " + DatumText(data, child);
   }
+  if (datum.kind == Kind::kVector) return absl::StrCat(tag, "[", absl::StrJoin(items, " "), "]");
+  std::ranges::sort(items);
+  return absl::StrCat(tag, datum.kind == Kind::kSet ? "#{" : "{", absl::StrJoin(items, " "), "}");
 }
 
 bool Match(const Pattern& pattern, const Data& data, uint32_t index, std::vector<Scalar>& locals) {
@@ -71,12 +72,20 @@ bool Match(const Pattern& pattern, const Data& data, uint32_t index, std::vector
 
 Scalar ValueOf(const Data& data, uint32_t index) {
   if (index == Event::kAbsent || data[index].kind == Datum::Kind::kNil) return Nil();
+  if (!data[index].tag.empty() || data[index].kind >= Datum::Kind::kVector) return DatumText(data, index);
   if (data[index].kind == Datum::Kind::kInteger) return data[index].integer;
   if (data[index].kind == Datum::Kind::kBoolean) return data[index].integer != 0;
-  return DatumText(data, index);
+  if (data[index].kind != Datum::Kind::kNumber) return std::string(data[index].text);
+  const std::string number = DatumText(data, index);
+  const std::optional<int64_t> integer = format::IntegerIn(number);
+  return integer ? Scalar(*integer) : Scalar(number);
 }
 
 absl::StatusOr<DeclaredModel> DeclaredModel::Parse(const format::Source& source) {
+  const std::string_view text = source.text();
+  for (size_t at = 0; at + 1 < text.size(); ++at) {
+    if (text[at] == '\r' && text[at + 1] != '\n') return source.Expected(at + 1, "a newline after the carriage return");
+  }
   DeclaredModel model(source);
   if (absl::Status status = Parser(model).Parse(); !status.ok()) return status;
   return model;

@@ -11,6 +11,7 @@
 #include "spec/linearizability/etcd/etcd_model.h"
 #include "spec/linearizability/format/event_time.h"
 #include "spec/linearizability/model_check.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::linearizability::etcd {
 namespace {
@@ -80,7 +81,7 @@ std::string Describe(const EtcdOperation& op) {
   constexpr const char* kKinds[] = {"range", "transaction", "lease grant", "lease revocation"};
   std::string text = absl::StrCat("the ", kKinds[static_cast<int>(op.kind)]);
   if (!op.on_success.empty()) absl::StrAppend(&text, " on ", format::Quoted(op.on_success.front().key));
-  absl::StrAppend(&text, " at ", format::OneLine(op.place), " (revision ", op.revision);
+  absl::StrAppend(&text, " at ", OneLine(op.place), " (revision ", op.revision);
   if (op.kind == EtcdOperation::Kind::kRange && !op.results.empty()) {
     absl::StrAppend(&text, ", count ", op.results.front().count);
   }

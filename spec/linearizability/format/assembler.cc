@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/custom_functions.h"
 #include "spec/linearizability/format/event_order.h"
-#include "spec/linearizability/format/outcome_words.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -46,7 +45,8 @@ Assembler::Assembler(const Source& source, Format format, const ReadOptions& opt
       builder_(AfterUnknownIn(format)),
       reader_(source, builder_, format == Format::kJson || format == Format::kNdjson || format == Format::kIntervals) {
   builder_.Reserve(source.text().size() / kOperationBytes);
-  reader_.set_key_types_differ(options.key_types_differ.value_or(false));
+  reader_.key_types().differ = options.key_types_differ.value_or(false);
+  reader_.value_types().differ = options.value_types_differ.value_or(false);
 }
 
 std::string Assembler::ProcessName(const Event& event) {
@@ -160,7 +160,7 @@ absl::Status Assembler::AddCustom(const Data& data, Event event, uint32_t client
   }
   if (event.type == Event::Type::kInvoke) {
     if (KindOf(event.f) == K::kRead) NotePairs(data, event.value);
-    const absl::StatusOr<Key> key = IsNil(data, event.key) ? reader_.SoleKey() : reader_.ToKey(data, event.key);
+    const absl::StatusOr<Key> key = IsNil(data, event.key) ? MissingKey(event) : reader_.ToKey(data, event.key);
     if (!key.ok()) return key.status();
     if (open != nullptr) {
       return source_.ErrorAt(event.offset, absl::StrCat("process ", ProcessName(event), " begins ", Text(event.f),
@@ -238,7 +238,7 @@ absl::Status Assembler::Invoke(const Data& data, const Event& event) {
     if (!IsNil(data, parts->key)) Ignore("key of a range");
   } else {
     if (parts->key == Event::kAbsent) {
-      invocation.key = reader_.SoleKey();
+      invocation.key = MissingKey(event);
     } else {
       absl::StatusOr<Key> key = reader_.ToKey(data, parts->key);
       if (!key.ok()) return key.status();
@@ -306,6 +306,7 @@ absl::Status Assembler::ReadArgument(const Data& data, const Event& event, uint3
       break;
     case K::kWrite:
       if (absent) return needed("what is written");
+      writes_pairs_ = writes_pairs_.value_or(true) && data[value].kind == Kind::kVector && data[value].integer == 2;
       break;
     case K::kEnqueue:
       if (absent) return needed("the element");
@@ -355,10 +356,8 @@ absl::Status Assembler::Complete(const Data& data, const Event& event) {
   const bool lacks_result =
       open != nullptr && event.type == Event::Type::kOk && event.value == Event::kAbsent && HasResult(open->kind);
   if (absl::Status status = AccountForFields(data, event, lacks_result); !status.ok()) return status;
-  // A read that failed with "not found" may have read nil.
-  const bool found_nothing = open != nullptr && event.type == Event::Type::kFail && event.error != Event::kAbsent &&
-                             ErrorWord(options_.map.OutcomeOf(data[event.error])) == OutcomeWord::kAbsent;
-  if ((lacks_result || found_nothing) && (open->kind == K::kRead || open->kind == K::kDequeue)) {
+  if (open != nullptr && (open->kind == K::kRead || open->kind == K::kDequeue) &&
+      (lacks_result || FailedToFind(data, event))) {
     result_missing_ = true;
     if (options_.missing_result == MissingResult::kNull) {
       completion.outcome = Outcome::kOk;
@@ -499,7 +498,7 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   // A fraction is one of a second.
   file.time_unit_ns = format_ == Format::kNdjson || times_have_fractions_ ? 1000 : 1;
   // An operation without a key still carries key 0, which must exist.
-  if (events_ != 0 && !reader_.has_key()) reader_.SoleKey();
+  if (events_ != 0 && !reader_.has_key() && keyless_line_ == 0) reader_.SoleKey();
   file.history = std::move(builder_).Finish();
   FinishFields(&file);
   file.has_invocations = has_invocations_;

@@ -65,6 +65,10 @@ class Assembler final : public EventTaker {
   absl::Status InferFunction(const Data& data, Event* event) const;
   // Reports the event's unknown fields, or refuses them if one of them may hold a missing result.
   absl::Status AccountForFields(const Data& data, const Event& event, bool lacks_result);
+  // Returns true if the event is a failure whose error or value says "not found" or "empty", which may mean nil.
+  bool FailedToFind(const Data& data, const Event& event) const;
+  // Returns the key for an invocation that names none.
+  Key MissingKey(const Event& event);
   void MatchPaths(const Data& data);
   // Adds the caveats and the other readings that the fields give rise to.
   void FinishFields(HistoryFile* file);
@@ -114,6 +118,8 @@ class Assembler final : public EventTaker {
   PossibleKeys possible_keys_{options_};
   FieldMap::Entries unmatched_paths_ = options_.map.paths;  // No event so far has these fields of --map.
   absl::flat_hash_map<uint32_t, Value> read_arguments_;     // This maps a process to the argument of its open read.
+  uint32_t keyless_line_ = 0;                               // The first invocation without a key is on this line.
+  std::optional<bool> writes_pairs_;                        // This is true if each write so far has written a pair.
   bool has_invocations_ = true;
   bool drain_overlaps_ = false;
   uint32_t unfinished_drains_ = 0;

@@ -41,11 +41,48 @@ void Assembler::FinishFields(HistoryFile* file) {
         {absl::StrCat("--map ", role, "=", path, " applies to nothing in this file; correct it, or pass ", option),
          option});
   }
-  if (!reader_.mixes_key_types() || options_.key_types_differ.has_value()) return;
-  ReadOptions other = options_;
-  other.key_types_differ = true;
-  file->doubts.push_back({"if keys such as 1 and \"1\" are the same key", "--key-types=merged", "if they differ",
-                          "--key-types=distinct", other});
+  const bool has_named_keys = !reader_.key_types().first.empty() && file->history.key_count() > 1;
+  // Lockstep's own files, which have a header, omit a key whose name is empty.
+  if (keyless_line_ != 0 && has_named_keys && !options_.missing_key && !has_header_) {
+    file->caveats.push_back(
+        {absl::StrCat("line ", keyless_line_, ": this operation has no key, unlike others; add it, or pass ",
+                      kMissingKeyOption),
+         kMissingKeyOption});
+  }
+  const bool is_own_format = format_ == Format::kNdjson || format_ == Format::kProtobuf;
+  if (writes_pairs_ == true && !is_own_format && !options_.independent && file->history.key_count() == 1) {
+    file->assumed.emplace_back("a written pair is one value (for [key value], pass --independent)");
+  }
+  const auto doubt_types = [&](std::optional<bool> ReadOptions::*differ, const std::string& option, const char* words) {
+    if ((options_.*differ).has_value()) return;
+    file->doubts.push_back({words, option + "=merged", "if they differ", option + "=distinct", options_});
+    file->doubts.back().other.*differ = true;
+  };
+  if (reader_.key_types().are_mixed) {
+    doubt_types(&ReadOptions::key_types_differ, "--key-types", "if keys such as 1 and \"1\" are the same key");
+  }
+  if (reader_.value_types().are_mixed) {
+    doubt_types(&ReadOptions::value_types_differ, "--value-types",
+                "if values that differ only in type or tag are equal");
+  }
+}
+
+Key Assembler::MissingKey(const Event& event) {
+  if (keyless_line_ == 0) keyless_line_ = LineOf(event);
+  return options_.missing_key ? builder_.InternKey(*options_.missing_key) : reader_.SoleKey();
+}
+
+bool Assembler::FailedToFind(const Data& data, const Event& event) const {
+  if (event.type != Event::Type::kFail) return false;
+  for (const uint32_t field : {event.error, event.value}) {
+    for (uint32_t part = field; field != Event::kAbsent && part < data[field].next; ++part) {
+      const std::string words = Normalized(options_.map.OutcomeOf(data[part]));
+      if (ErrorWord(words) == OutcomeWord::kAbsent || words.ends_with("empty") ||
+          IsOneOf(words, {"emptyqueue", "exhausted"}))
+        return true;
+    }
+  }
+  return false;
 }
 
 void Assembler::AccountForReadArgument(const Data& data, const Event& event) {

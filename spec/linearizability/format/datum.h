@@ -35,6 +35,7 @@ struct Datum {
   size_t offset = 0;      // in the file
   int64_t integer = 0;    // kInteger; kBoolean as 0 or 1; a collection's number of direct children
   std::string_view text;  // kText decoded, kKeyword, kSymbol, kNumber
+  std::string_view tag;   // This holds EDN's tags, such as "#uuid", or is empty.
 };
 
 class Data {
@@ -49,7 +50,11 @@ class Data {
   uint32_t size() const { return static_cast<uint32_t>(data_.size()); }
 
   void Add(Datum::Kind kind, size_t offset, std::string_view text = {}, int64_t integer = 0) {
-    data_.push_back({kind, size() + 1, offset, integer, text});
+    data_.push_back({kind, size() + 1, offset, integer, text, {}});
+  }
+  void AddTag(uint32_t index, std::string_view tag) {
+    std::string_view& inner = data_[index].tag;
+    inner = inner.empty() ? tag : Keep(std::string(tag) + " " + std::string(inner));
   }
   // A copy of another Data's datum whose index there is `shift` lower than here.
   void AddShifted(Datum datum, uint32_t shift) {

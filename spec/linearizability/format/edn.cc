@@ -39,7 +39,7 @@ void EdnScanner::SkipBlanks() {
     const char c = text_[at_];
     if (ClassOf(c) == kBlank) continue;
     if (c != ';') return;
-    at_ = text_.find('\n', at_);
+    at_ = text_.find_first_of("\r\n", at_);
     if (at_ == std::string_view::npos) {
       at_ = text_.size();
       return;
@@ -150,7 +150,10 @@ bool EdnScanner::ReadDispatch(Data& data, int depth) {
     return true;
   }
   if (!SkipTag()) return Fail(begin, "a tag, a set or #_ behind '#'");
-  return ReadNested(data, depth + 1);
+  const uint32_t tagged = data.size();
+  if (!ReadNested(data, depth + 1)) return false;
+  data.AddTag(tagged, EdnScanner(text_, begin).Token());
+  return true;
 }
 
 bool EdnScanner::ReadString(Data& data) {

@@ -2,7 +2,7 @@
 //
 // Idea: a scanner over the whole text that appends each value to a Data; nothing is copied but strings with escapes.
 // It reads what Jepsen writes: vectors, lists, sets, maps, keywords, strings, numbers, `nil`, characters, tags
-// (dropped, the value stays), `#_` discards, `^` metadata (dropped), commas as blanks and `;` comments. Contract: a
+// (kept beside the value), `#_` discards, `^` metadata (dropped), commas as blanks and `;` comments. Contract: a
 // datum's offset lies in the given text. After an error the scanner stands where it occurred. Left to others: which
 // values are events (event.h). [edn-format: github.com/edn-format/edn]
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_EDN_H_

@@ -9,6 +9,7 @@
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/value_reader.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::linearizability::format {
 namespace {

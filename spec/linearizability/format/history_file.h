@@ -57,6 +57,8 @@ struct ReadOptions {
   std::optional<bool> last_return_is_timeout;  // If true, an empty output at the file's greatest time is no response.
   std::optional<bool> drain_is_ordered;        // If true, a drain removed its elements in order, just before it ended.
   std::optional<bool> key_types_differ;        // If true, the keys 1 and "1" differ, and so do :x and "x".
+  std::optional<bool> value_types_differ;      // If true, the values true and "true" differ, and so do #a 1 and #b 1.
+  std::optional<std::string> missing_key;      // This is the key of the operations that name none.
 };
 
 // What somebody who is no client did: the nemesis, or whoever wrote a note. `position`: the client's event before which
@@ -86,6 +88,9 @@ struct Caveat {
   std::string option;  // This option removes the caveat. It is empty if none does.
   Reading::Overturns overturns = Reading::Overturns::kEither;
 };
+
+// This option removes the caveat about operations without a key.
+inline constexpr char kMissingKeyOption[] = "--missing-key=KEY";
 
 struct HistoryFile {
   std::string name;

@@ -1,7 +1,5 @@
 #include "spec/linearizability/format/ignored_input.h"
 
-#include "absl/strings/str_replace.h"
-
 namespace lockstep::linearizability::format {
 
 void IgnoredInput::Add(std::string_view what) {
@@ -19,8 +17,6 @@ std::vector<std::string> IgnoredInput::Phrases() const {
   }
   return phrases;
 }
-
-std::string OneLine(const std::string& text) { return absl::StrReplaceAll(text, {{"\n", "\\n"}}); }
 
 std::string Quoted(std::string_view text) {
   constexpr size_t kBytesMax = 60;

@@ -27,9 +27,6 @@ class IgnoredInput {
 // Returns `text` in quotes, shortened and with control characters replaced, for use in a one-line message.
 std::string Quoted(std::string_view text);
 
-// Returns `text` with its newlines escaped, so that a name or a value cannot add a line to the output.
-std::string OneLine(const std::string& text);
-
 }  // namespace lockstep::linearizability::format
 
 #endif  // LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_IGNORED_INPUT_H_

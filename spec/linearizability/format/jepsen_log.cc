@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "spec/linearizability/format/datum.h"
 #include "spec/linearizability/format/edn.h"
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/value_reader.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -44,6 +46,38 @@ bool HasTypeColumn(std::string_view line) {
   });
 }
 
+size_t LineEnd(std::string_view text, size_t at) {
+  while (at < text.size() && text[at] != '\n' && text[at] != '\r') ++at;
+  return at;
+}
+
+// Returns true if free text has a process, a type and a function in a row, in any case and with any colour codes, or
+// if the logger of operations has written an event as a map. Other loggers only quote events.
+bool MayHoldOperation(std::string_view text) {
+  std::string last, before_last, word;
+  const auto mentions = [text](std::string_view name) { return text.find(name) != std::string_view::npos; };
+  const bool logs_operations = mentions("jepsen.util") || mentions("jepsen.print");
+  int maps = 0;
+  for (size_t at = 0; at <= text.size(); ++at) {
+    const char c = at < text.size() ? text[at] : ' ';
+    if (c == '\033') {
+      at = std::min(text.find('m', at), text.size() - 1);
+    } else if (std::string_view(" \t,:\"{}").find(c) == std::string_view::npos) {
+      word += c;
+    } else if (!word.empty()) {
+      const auto is_type = [](const std::string& name) { return IsOneOf(name, {"invoke", "ok", "fail"}); };
+      const bool is_keyword = at > word.size() && text[at - word.size() - 1] == ':';
+      word = InSmallLetters(word);
+      if (maps == 1 && last == "type" && is_type(word) && logs_operations) return true;
+      if (is_type(last) && !before_last.empty() && IsDigit(before_last.back()) && (is_keyword || KindOf(word)))
+        return true;
+      before_last = std::exchange(last, std::exchange(word, ""));
+    }
+    maps += (c == '{') - (c == '}');
+  }
+  return false;
+}
+
 // Where the columns of an operation begin in the line; nothing if it is another logger's, or a remark.
 std::optional<size_t> ColumnsOf(std::string_view line) {
   if (!IsLogLine(line)) return IsOperation(line) ? std::optional<size_t>(0) : std::nullopt;
@@ -64,9 +98,9 @@ bool IsLineOf2014(std::string_view line) {
   return logger != std::string_view::npos && line.substr(logger, kBeginning.size()) == kBeginning;
 }
 
-// Reads the four values from `begin` to `end`, the line's end, into `data`. Sets *has_text if free text follows them:
+// Reads the four values from `begin` to `end`, the line's end, into `data`. Sets *free_text to what follows them:
 // an error, or whatever the nemesis says.
-absl::Status ReadColumns(const Source& source, size_t begin, size_t end, Data& data, bool* has_text) {
+absl::Status ReadColumns(const Source& source, size_t begin, size_t end, Data& data, std::string_view* free_text) {
   constexpr std::string_view kColumns[] = {"a process", "a type such as :invoke", "a function such as :read",
                                            "a value"};
   data.Clear();
@@ -75,7 +109,7 @@ absl::Status ReadColumns(const Source& source, size_t begin, size_t end, Data& d
     scanner.SkipBlanks();
     if (column == kColumns[3] && data[0].text == "nemesis") {
       data.Add(Kind::kNil, scanner.offset());
-      *has_text = true;
+      *free_text = source.text().substr(data[2].offset, end - data[2].offset);
       return absl::OkStatus();
     }
     const bool told = !scanner.AtEnd() && scanner.Read(data);
@@ -83,19 +117,20 @@ absl::Status ReadColumns(const Source& source, size_t begin, size_t end, Data& d
   }
   const std::string_view rest = source.text().substr(scanner.offset(), end - scanner.offset());
   const size_t text = rest.find_first_not_of(" \t\r");
-  *has_text = text != std::string_view::npos;
+  *free_text = rest.substr(std::min(text, rest.size()));
   // Without a tab, text behind the value of an invocation or a success may be the rest of that value.
   const bool is_error = data[1].text == "info" || data[1].text == "fail" || rest.find('\t') < text;
-  if (!*has_text || is_error) return absl::OkStatus();
+  if (free_text->empty() || is_error) return absl::OkStatus();
   return source.Expected(scanner.offset() + text, "the end of the line behind the value");
 }
 
 // The same data as the map of fields that event.h reads.
-absl::Status AddColumns(const Source& source, const Data& columns, size_t offset, bool has_error, Data& fields,
-                        EventTaker& taker) {
+absl::Status AddColumns(const Source& source, const Data& columns, size_t offset, std::string_view free_text,
+                        Data& fields, EventTaker& taker) {
   constexpr std::string_view kNames[] = {"process", "type", "f", "value"};
   fields.Clear();
   const uint32_t map = fields.Begin(Kind::kMap, offset);
+  bool has_error = !free_text.empty();
   uint32_t column = 0;
   for (std::string_view name : kNames) {
     const uint32_t next = columns[column].next;
@@ -107,6 +142,10 @@ absl::Status AddColumns(const Source& source, const Data& columns, size_t offset
       for (uint32_t i = column; i < next; ++i) fields.AddShifted(columns[i], shift);
     }
     column = next;
+  }
+  if (!free_text.empty() && columns[1].text == "fail") {
+    fields.Add(Kind::kKeyword, offset, "error");
+    fields.Add(Kind::kText, offset, free_text.substr(free_text.starts_with(':') ? 1 : 0));
   }
   fields.End(map, 0);
   Event event;
@@ -121,7 +160,7 @@ std::optional<Format> JepsenLinesOf(std::string_view text) {
   // The first lines of a log may be other loggers'.
   bool is_log = false;
   while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size());
+    const size_t end = LineEnd(text, 0);
     const std::string_view line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
     is_log = is_log || IsLogLine(line);
@@ -135,20 +174,23 @@ absl::Status ReadJepsenLog(const Source& source, size_t begin, EventTaker& taker
   const std::string_view text = source.text();
   Data columns;
   Data fields;
+  LineCounter lines(text);
   bool may_continue = false;  // The previous line ended in free text, which may span lines.
   bool has_logged_operation = false;
   for (size_t at = begin; at < text.size();) {
-    const size_t end = std::min(text.find('\n', at), text.size());
+    const size_t end = LineEnd(text, at);
     const std::string_view line = text.substr(at, end - at);
     const std::optional<size_t> first = ColumnsOf(line);
     if (first == 0 && has_logged_operation) {
       return source.ErrorAt(at,
                             "this operation has no log prefix, unlike those before it: it may be quoted in a message");
     }
+    std::string_view free_text = line;
     if (first.has_value()) {
       has_logged_operation = *first != 0;
-      if (absl::Status s = ReadColumns(source, at + *first, end, columns, &may_continue); !s.ok()) return s;
-      if (absl::Status s = AddColumns(source, columns, at, may_continue, fields, taker); !s.ok()) return s;
+      if (absl::Status s = ReadColumns(source, at + *first, end, columns, &free_text); !s.ok()) return s;
+      if (absl::Status s = AddColumns(source, columns, at, free_text, fields, taker); !s.ok()) return s;
+      may_continue = !free_text.empty();
     } else if (line.find_first_not_of(" \t\r") != std::string_view::npos) {
       may_continue = may_continue || IsLogLine(line);
       if (!may_continue || HasTypeColumn(line)) {
@@ -156,6 +198,7 @@ absl::Status ReadJepsenLog(const Source& source, size_t begin, EventTaker& taker
       }
       taker.Ignore("line of a log message or of an error");
     }
+    if (MayHoldOperation(free_text)) taker.Unused({UnusedField::Place::kLogText, "log", "text", {}}, lines.LineOf(at));
     at = end + 1;
   }
   return absl::OkStatus();

@@ -84,20 +84,6 @@ void AddStricterReadings(const ReadOptions& options, HistoryFile* file) {
   }
 }
 
-// Names --independent if a single register is only ever written with pairs.
-void NoteWrittenPairs(HistoryFile* file) {
-  const bool is_own_format = file->format == Format::kNdjson || file->format == Format::kProtobuf;
-  if (is_own_format || file->is_independent || file->history.key_count() != 1) return;
-  const ValuePool& values = file->history.values();
-  bool has_pair = false;
-  for (const Operation& op : file->history.operations()) {
-    if (op.kind != OperationKind::kWrite) continue;
-    if (values.TypeOf(op.argument) != ValuePool::Type::kList || values.AsList(op.argument).size() != 2) return;
-    has_pair = true;
-  }
-  if (has_pair) file->assumed.emplace_back("a written pair is one value (for [key value], pass --independent)");
-}
-
 void SettleOrder(const ReadOptions& options, HistoryFile* file) {
   if (file->format == Format::kIntervals) return;  // Its reader delivers the events in order.
   const Times times = TimesOf(*file);
@@ -181,7 +167,6 @@ absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions&
   if (file.ok()) {
     SettleInitialValue(options, &*file);
     AddStricterReadings(options, &*file);
-    NoteWrittenPairs(&*file);
     SettleOrder(options, &*file);
   }
   return file;

@@ -12,8 +12,8 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/packed_text.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::linearizability::format {
 namespace {

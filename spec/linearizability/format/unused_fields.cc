@@ -31,6 +31,9 @@ std::string Advice(const UnusedField& field) {
     return absl::StrCat("the argument of this ", function,
                         " is unused, but may be a key; move it to the field \"key\"");
   }
+  if (field.place == UnusedField::Place::kLogText) {
+    return "this text is unused, but may be an operation; put it on its own line as `process :type :function value`";
+  }
   if (field.place == UnusedField::Place::kError) {
     return absl::StrCat("the error ", Quoted(Spelling(field.value)), " of ", function,
                         " may be a result; pass --map unknown=ERROR, fail=ERROR or absent=ERROR");
@@ -64,8 +67,8 @@ Bookkeeping BookkeepingOf(std::string_view name) {
 void UnusedFields::Add(const UnusedField& field, uint32_t line) {
   using Place = UnusedField::Place;
   constexpr size_t kNamesMax = 64;
-  const bool is_known =
-      field.place == Place::kResult || field.place == Place::kError || field.place == Place::kArgument;
+  const bool is_known = field.place == Place::kResult || field.place == Place::kError ||
+                        field.place == Place::kArgument || field.place == Place::kLogText;
   if (!is_known && IsBookkeeping(field.name)) return;
   // A field "id" numbers the operations if they have keys of their own, or if no number repeats.
   if (!is_known && Normalized(field.name) == "id") {
@@ -90,7 +93,8 @@ void UnusedFields::Add(const UnusedField& field, uint32_t line) {
   // One more result cannot explain a violation, but a key or an outcome can. Jepsen repeats an invocation's fields in
   // its completion, where they are not outcomes.
   const bool is_request = field.place == Place::kRequest || (field.place == Place::kResponse && seen.operations != 0);
-  if (!is_known && !(is_request && field.has_key)) seen.caveat.overturns = Reading::Overturns::kEither;
+  if (field.place == Place::kLogText || (!is_known && !(is_request && field.has_key)))
+    seen.caveat.overturns = Reading::Overturns::kEither;
   if (field.place != Place::kResponse) ++seen.operations;
 }
 

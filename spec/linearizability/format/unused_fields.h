@@ -26,6 +26,7 @@ struct UnusedField {
     kResult,    // The field is known to be a result, which the model cannot check.
     kArgument,  // The field is the argument of a function that takes none.
     kError,     // The field is an error whose meaning is unknown.
+    kLogText,   // The field is free text in a log, and resembles an operation.
   };
   Place place = Place::kRecord;
   std::string_view function;

@@ -1,10 +1,10 @@
 #include "spec/linearizability/format/value_reader.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "spec/linearizability/format/event.h"
+#include "spec/linearizability/format/numbers.h"
 
 namespace lockstep::linearizability::format {
 namespace {
@@ -18,12 +18,11 @@ bool IsWord(const Datum& datum) {
   return datum.kind == Kind::kText || datum.kind == Kind::kKeyword || datum.kind == Kind::kSymbol;
 }
 
-// The integer that a text spells in the one usual way.
-std::optional<int64_t> IntegerIn(std::string_view text) {
-  int64_t integer = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), integer);
-  if (error != std::errc() || end != text.data() + text.size() || std::to_string(integer) != text) return std::nullopt;
-  return integer;
+// Returns a suffix that keeps `datum` apart from an equal key or value of another type.
+std::string TypeSuffix(const Datum& datum) {
+  constexpr const char* kNames[] = {"nil",     "boolean", "integer", "decimal", "string",
+                                    "keyword", "symbol",  "list",    "set",     "map"};
+  return " (" + std::string(datum.tag) + (datum.tag.empty() ? "" : " ") + kNames[static_cast<int>(datum.kind)] + ")";
 }
 
 }  // namespace
@@ -49,10 +48,41 @@ std::optional<OperationKind> KindOf(std::string_view spelled) {
 
 Value ValueReader::Spelled(const Datum& datum) {
   ValuePool& values = builder_.values();
+  if (datum.kind == Kind::kNumber) {
+    const std::string number = CanonicalNumber(datum.text);
+    const std::optional<int64_t> integer = IntegerIn(number);
+    return integer ? values.Integer(*integer) : values.String(number);
+  }
   return datum.kind == Kind::kKeyword ? values.String(":" + std::string(datum.text)) : values.String(datum.text);
 }
 
+bool ValueReader::IsOfAnotherType(const Datum& datum, uint32_t handle, Types& types) {
+  // JSON has only one type of number.
+  uint32_t type = 1 + static_cast<uint32_t>(json_ && datum.kind == Kind::kNumber ? Kind::kInteger : datum.kind);
+  if (!datum.tag.empty()) type = tagged_types_.try_emplace(TypeSuffix(datum), 256 + tagged_types_.size()).first->second;
+  if (handle >= types.first.size()) types.first.resize(handle + 1);
+  if (types.first[handle] == 0) types.first[handle] = type;
+  if (types.first[handle] == type) return false;
+  types.are_mixed = true;
+  return types.differ;
+}
+
 Value ValueReader::ToValue(const Data& data, uint32_t index) {
+  const Value value = ToUntypedValue(data, index);
+  const Datum& datum = data[index];
+  if (builder_.values().TypeOf(value) == ValuePool::Type::kInteger) {
+    // Integers are too many to track, so the plain integer always counts as the first type.
+    if (datum.tag.empty() && (json_ || datum.kind == Kind::kInteger)) return value;
+    value_types_.are_mixed = true;
+    if (!value_types_.differ) return value;
+  } else if (!IsOfAnotherType(datum, value.bits, value_types_)) {
+    return value;
+  }
+  const Value typed[] = {value, builder_.values().String(TypeSuffix(datum).substr(1))};
+  return builder_.values().List(typed);
+}
+
+Value ValueReader::ToUntypedValue(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
   ValuePool& values = builder_.values();
   switch (datum.kind) {
@@ -110,18 +140,12 @@ absl::StatusOr<Key> ValueReader::ToKey(const Data& data, uint32_t index) {
   if (datum.kind == Kind::kNil || IsCollection(datum)) {
     return source_.Expected(datum.offset, "a key: a text, a keyword or a number");
   }
-  const std::string digits = datum.kind == Kind::kInteger ? std::to_string(datum.integer) : "";
+  const std::string digits = datum.kind == Kind::kInteger ? std::to_string(datum.integer)
+                             : datum.kind == Kind::kNumber ? CanonicalNumber(datum.text)
+                                                           : "";
   const std::string_view name = digits.empty() ? datum.text : digits;
   if (!last_key_ || last_name_ != name) last_key_ = builder_.InternKey(last_name_.assign(name));
-  if (*last_key_ >= key_types_.size()) key_types_.resize(*last_key_ + 1, Kind::kNil);
-  Kind& first = key_types_[*last_key_];
-  if (first == Kind::kNil) first = datum.kind;
-  if (first == datum.kind) return *last_key_;
-  mixes_key_types_ = true;
-  if (key_types_differ_) {
-    last_name_ += datum.kind == Kind::kText ? " (string)" : datum.kind == Kind::kKeyword ? " (keyword)" : " (unquoted)";
-    last_key_ = builder_.InternKey(last_name_);
-  }
+  if (IsOfAnotherType(datum, *last_key_, key_types_)) last_key_ = builder_.InternKey(last_name_ += TypeSuffix(datum));
   return *last_key_;
 }
 

@@ -9,6 +9,7 @@
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_VALUE_READER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,10 +43,15 @@ class ValueReader {
   Key SoleKey();
   // Returns true once any key has been read.
   bool has_key() const { return last_key_.has_value() || has_range_key_; }
-  // Returns true if two keys differed only in their type, like 1 and "1".
-  bool mixes_key_types() const { return mixes_key_types_; }
-  // If `differ` is true, ToKey keeps such keys apart.
-  void set_key_types_differ(bool differ) { key_types_differ_ = differ; }
+
+  // Types tracks the keys, or the values, that differ only in their type, like true and "true".
+  struct Types {
+    bool differ = false;          // If true, the reader keeps them apart.
+    bool are_mixed = false;       // The reader has seen two of them.
+    std::vector<uint32_t> first;  // This holds the type with which each handle first appeared, or 0.
+  };
+  Types& key_types() { return key_types_; }
+  Types& value_types() { return value_types_; }
 
   // [first end]: two key names, the end excluded; an end of nil means "to the last key".
   absl::StatusOr<Value> ToRange(const Data& data, uint32_t index);
@@ -74,6 +80,9 @@ class ValueReader {
 
  private:
   absl::StatusOr<TransactionStep> ToStep(const Data& data, uint32_t index, bool answers);
+  // Notes the type of `datum`. Returns true if it must be kept apart from the first datum with this handle.
+  bool IsOfAnotherType(const Datum& datum, uint32_t handle, Types& types);
+  Value ToUntypedValue(const Data& data, uint32_t index);
   Value Spelled(const Datum& datum);
   Value SortedPairs(const Data& data, uint32_t map);
 
@@ -83,9 +92,8 @@ class ValueReader {
   std::string last_name_;  // events name the same key again and again
   std::optional<Key> last_key_;
   bool has_range_key_ = false;
-  std::vector<Datum::Kind> key_types_;  // This holds the type with which each key first appeared, or kNil.
-  bool mixes_key_types_ = false;
-  bool key_types_differ_ = false;
+  Types key_types_, value_types_;
+  std::map<std::string, uint32_t> tagged_types_;
   std::string step_prefix_;
 };
 
