@@ -106,7 +106,7 @@ std::optional<sim::ShrunkLines> LinesOf(const sim::FailingRun& run, const sim::S
   sim::Transcriber transcriber(run.scenario);
   sim::Choices choices = sim::Choices::Replay(run.draws);
   (void)options.run(run.scenario, choices, &transcriber, {});
-  return sim::ShrinkLines(transcriber.TakeScript(), run.violation.property, options);
+  return sim::ShrinkLines(transcriber.TakeScript(), run.violation, options);
 }
 
 absl::Status WriteScenario(sim::ShrunkLines& lines, const std::string& source, const std::string& path) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/invariant.h"
 #include "sim/script/expectation.h"
 #include "sim/script/stage.h"
 
@@ -54,16 +55,30 @@ bool PlayLine(Stage& stage, const Setup& setup, const Script& script, size_t at,
 PlayResult PlayFrom(const Setup& setup, const Script& script, Observer* observer,
                     const std::function<void(const Directive&)>& before) {
   PlayResult result;
-  Stage stage(setup, observer);
-  for (size_t at = 0; at < script.directives.size() && !stage.violation().has_value(); ++at) {
-    result.line = script.directives[at].line;
-    if (before) before(script.directives[at]);
-    if (!PlayLine(stage, setup, script, at, result)) break;
+  std::optional<Stage> stage;
+  std::string assertion;
+  size_t at = 0;
+  try {
+    const InvariantScope scope;
+    stage.emplace(setup, observer);
+    for (; at < script.directives.size() && !stage->violation().has_value(); ++at) {
+      result.line = script.directives[at].line;
+      if (before) before(script.directives[at]);
+      if (!PlayLine(*stage, setup, script, at, result)) break;
+    }
+    if (result.status.ok() && !stage->violation().has_value()) result.history = stage->CheckHistory();
+  } catch (const InvariantError& error) {
+    assertion = error.what();
+    if (stage && at < script.directives.size()) result.taken.push_back(script.directives[at]);
   }
-  if (result.status.ok() && !stage.violation().has_value()) result.history = stage.CheckHistory();
-  result.violation = stage.violation();
-  result.steps = stage.steps();
-  result.simulated_micros = stage.now();
+  if (stage) {
+    result.violation = stage->violation();
+    result.steps = stage->steps();
+    result.simulated_micros = stage->now();
+  }
+  if (!assertion.empty() && !result.violation) {
+    result.violation = Violation{"InternalInvariant", result.steps, result.simulated_micros, kNoNode, assertion};
+  }
   return result;
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 
 namespace lockstep::sim {
 namespace {
@@ -70,7 +71,8 @@ absl::StatusOr<Script> ParseScript(std::string_view text, const std::string& nam
   int number = 0;
   while (!text.empty()) {
     ++number;
-    const size_t end = text.find('\n');
+    size_t end = text.find_first_of("\r\n");
+    if (end != std::string_view::npos && text.substr(end, 2) == "\r\n") ++end;
     const std::string_view line = Trimmed(text.substr(0, end));
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
     if (line.starts_with('#') && script.setup.empty()) script.comment.emplace_back(Trimmed(line.substr(1)));
@@ -107,7 +109,9 @@ absl::StatusOr<Script> ReadScript(const std::string& path) {
 
 std::string ToString(const Script& script) {
   std::string text;
-  for (const std::string& line : script.comment) absl::StrAppend(&text, line.empty() ? "#" : "# ", line, "\n");
+  for (const std::string& line : script.comment) {
+    absl::StrAppend(&text, line.empty() ? "#" : "# ", absl::StrReplaceAll(line, {{"\n", "\n# "}, {"\r", " "}}), "\n");
+  }
   for (const Directive& directive : script.setup) absl::StrAppend(&text, ToString(directive), "\n");
   if (!script.directives.empty()) text += "\n";
   for (const Directive& directive : script.directives) absl::StrAppend(&text, ToString(directive), "\n");

@@ -118,12 +118,13 @@ class LineShrinker {
     });
     if (script.directives.size() == before) return false;
     if (node == 0) return true;
+    if (script.directives.empty() || script.directives.front().verb != Verb::kDisk) return false;
     Directive disk;
     disk.verb = Verb::kDisk;
     disk.word = "auto";
     disk.nodes = {node};
     script.directives.insert(script.directives.begin() + 1, disk);
-    return script.directives.front().verb == Verb::kDisk;
+    return true;
   }
 
   void TryOptions() {
@@ -261,9 +262,13 @@ class LineShrinker {
 
 std::optional<ShrunkLines> ShrinkLines(const Script& script, const std::string& property,
                                        const ShrinkOptions& options) {
-  const PlayWanted play = [&property](const Setup& setup, const Script& file) -> std::optional<PlayResult> {
+  return ShrinkLines(script, Violation{property, 0, 0, kNoNode, ""}, options);
+}
+
+std::optional<ShrunkLines> ShrinkLines(const Script& script, const Violation& wanted, const ShrinkOptions& options) {
+  const PlayWanted play = [&wanted](const Setup& setup, const Script& file) -> std::optional<PlayResult> {
     PlayResult result = PlayFrom(setup, file, nullptr);
-    if (!result.violation.has_value() || result.violation->property != property) return std::nullopt;
+    if (!result.violation.has_value() || !IsSameFailure(*result.violation, wanted)) return std::nullopt;
     return result;
   };
   return LineShrinker(play, false, options).Shrink(script);

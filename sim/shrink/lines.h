@@ -28,6 +28,8 @@ struct ShrunkLines {
 
 // The shortest file found that breaks `property`. Nothing if `script` itself does not.
 std::optional<ShrunkLines> ShrinkLines(const Script& script, const std::string& property, const ShrinkOptions& options);
+// This overload also tells one failed assertion from another.
+std::optional<ShrunkLines> ShrinkLines(const Script& script, const Violation& wanted, const ShrinkOptions& options);
 
 // Plays a file, and returns what came of it if that is what is wanted. Called from several threads at once.
 using PlayWanted = std::function<std::optional<PlayResult>(const Setup& setup, const Script& script)>;

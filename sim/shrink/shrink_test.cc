@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/check.h"
 #include "gtest/gtest.h"
 #include "sim/run.h"
 #include "sim/script/player.h"
@@ -165,6 +166,19 @@ TEST(ShrinkDrawsTest, PartsAndDrawsGo) {
   const RunResult result = sim::Run(shrunk.scenario, again);
   ASSERT_TRUE(result.violation.has_value());
   EXPECT_EQ(result.steps, shrunk.steps);
+}
+
+TEST(ShrinkLinesTest, AFailedAssertionEndsOnlyItsAttempt) {
+  const PlayWanted play = [](const sim::Setup& setup, const Script& script) -> std::optional<PlayResult> {
+    PlayResult result =
+        PlayFrom(setup, script, nullptr, [](const Directive& line) { LOCKSTEP_CHECK(line.verb != Verb::kCrash); });
+    if (!result.violation.has_value()) return std::nullopt;
+    return result;
+  };
+  const std::optional<ShrunkLines> shrunk = ShrinkLines(*ParseScript(kVotesTwice, "long"), play, {});
+  ASSERT_TRUE(shrunk.has_value());
+  EXPECT_EQ(shrunk->violation.property, "InternalInvariant");
+  EXPECT_EQ(shrunk->script.directives.size(), 1u);
 }
 
 }  // namespace
