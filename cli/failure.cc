@@ -68,7 +68,8 @@ std::string DescribeFailure(const RecordedFailure& failure, const std::string& c
   if (!failure.is_repeatable) {
     absl::StrAppend(
         &report, "\n", palette.red, "The run was not the same when run again to record it", palette.reset,
-        ": it depends on something else than its\nchoices, a defect of its own. The trace is of the second run.\n");
+        ": it depends on something else than its\nchoices, such as a static variable or a real clock. "
+        "The trace is of the second run.\n");
   }
   return absl::StrCat(report, "\nTrace:  ", failure.trace, " (", SizeOf(failure.trace), ")\nReplay: ", command,
                       " replay ", ShellWord(failure.trace), "\n");

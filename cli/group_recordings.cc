@@ -62,6 +62,7 @@ absl::Status GroupRecordings::Extract(const std::vector<std::string>& paths, uin
     const auto extracted = traces::ExtractGroup(paths[i], group, out);
     if (!extracted.ok()) return extracted.status();
     for (const std::string& damage : extracted->damage) std::fprintf(stderr, "Note: %s\n", damage.c_str());
+    is_corrupt_ = is_corrupt_ || extracted->is_corrupt;
     groups.insert(extracted->groups.begin(), extracted->groups.end());
     if (extracted->groups.contains(group)) {
       paths_.push_back(file);

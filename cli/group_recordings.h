@@ -25,10 +25,13 @@ class GroupRecordings {
   absl::Status Extract(const std::vector<std::string>& paths, uint64_t group);
 
   const std::vector<std::string>& paths() const { return paths_; }
+  // Returns true if a shared recording has damage that a crash does not explain.
+  bool is_corrupt() const { return is_corrupt_; }
 
  private:
   std::string directory_;
   std::vector<std::string> paths_;
+  bool is_corrupt_ = false;
 };
 
 }  // namespace lockstep::cli

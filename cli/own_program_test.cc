@@ -89,6 +89,7 @@ TEST(OwnProgramTest, AFailureIsReplayedShrunkAndDrawn) {
   EXPECT_EQ(replay.status, 1);
   EXPECT_THAT(replay.out, AllOf(HasSubstr("done: count: 19"), HasSubstr("Reproduced")));
   EXPECT_EQ(RunMain(kRight, {"replay", trace}).status, 3) << "another machine takes another way";
+  EXPECT_THAT(RunMain(kRight, {"replay", trace}).out, AllOf(HasSubstr("static variable"), Not(HasSubstr("defect"))));
   const Outcome shrink = RunMain(kWrong, {"shrink", trace, "--seconds=2", "--jobs=1"});
   EXPECT_EQ(shrink.status, 0);
   EXPECT_THAT(shrink.out, AllOf(HasSubstr("Trace: "), HasSubstr("Replay:   ./counter replay")));

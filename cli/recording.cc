@@ -7,6 +7,7 @@
 #include <fstream>
 #include <functional>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,7 @@
 #include "sim/incident/story.h"
 #include "traces/recording_index.h"
 #include "traces/recording_reader.h"
+#include "traces/shared_recording.h"
 
 namespace lockstep::cli {
 namespace {
@@ -121,6 +123,22 @@ void WarnIfShort(const std::string& output, int64_t since_micros) {
                                    : "Older parts were overwritten: raise the member's --recording-bytes.");
 }
 
+// Returns true if the saved recording has an unreadable part that a crash does not explain.
+bool IsDamaged(const std::string& output) {
+  if (traces::IsSharedRecording(output)) {
+    std::ostringstream no_group;
+    const auto extracted = traces::ExtractGroup(output, 0, no_group);
+    return !extracted.ok() || extracted->is_corrupt;
+  }
+  const auto members = traces::MergeRecordings({output});
+  if (!members.ok()) return true;
+  auto reader = traces::RecordingReader::OfPieces(members->front().pieces);
+  for (traces::proto::Record record;;) {
+    const absl::StatusOr<bool> more = reader.Next(&record);
+    if (!absl::IsOutOfRange(more.status()) && !more.value_or(false)) return !more.ok();
+  }
+}
+
 int Fail(const absl::Status& status) {
   std::fprintf(stderr, "recording: %s\n", std::string(status.message()).c_str());
   return 2;
@@ -150,6 +168,8 @@ int RunRecording(int argc, char** argv) {
       Save(from.starts_with("http://") ? UrlSource(from) : DirectorySource(from), *micros / 1'000'000, output);
   if (!saved.ok()) return Fail(saved.status());
   std::printf("%s: %llu bytes\n", output.c_str(), static_cast<unsigned long long>(*saved));
+  if (!std::filesystem::is_regular_file(output)) return 0;  // A pipe cannot be read again.
+  if (IsDamaged(output)) std::fprintf(stderr, "recording: warning: the recording is damaged; `replay` shows where\n");
   if (!since.empty()) WarnIfShort(output, *micros);
   return 0;
 }

@@ -13,9 +13,12 @@
 #include "server/etcd/history/response_summary.h"
 #include "sim/incident/answers.h"
 #include "sim/incident/story.h"
+#include "spec/linearizability/one_line.h"
 
 namespace lockstep::cli {
 namespace {
+
+using linearizability::OneLine;
 
 // At most this many linearizability violations (pairs of contradictory responses) are printed, but all are counted.
 constexpr uint64_t kShownMax = 10;
@@ -60,7 +63,7 @@ std::string Describe(const sim::AnswersReport& report, const linearizability::Co
 FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const RecordingCheckOptions& options) {
   FileVerdict verdict{.file = absl::StrJoin(paths, " "), .verdict = "error", .format = "recording"};
   if (!options.keys_file.empty() && !std::ifstream(options.keys_file).is_open()) {
-    verdict.reason = absl::StrCat("--keys: ", options.keys_file, " cannot be read");
+    verdict.reason = absl::StrCat("--keys: ", OneLine(options.keys_file), " cannot be read");
     return verdict;
   }
   KeyNames names(options);
@@ -71,18 +74,27 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
     if (shown++ < kShownMax) verdict.explanation += Describe(so_far, found, names);
   });
   if (!report.ok()) {
-    verdict.reason = std::string(report.status().message());
+    verdict.reason = OneLine(std::string(report.status().message()));
     return verdict;
   }
-  for (const std::string& lost : report->lost) std::fprintf(stderr, "Not known: %s\n", TerminalText(lost).c_str());
   const linearizability::RevisionTotals& totals = report->totals;
   verdict.ignored = report->lost;
+  for (const std::string& path : paths) {
+    if (totals.answers == 0 || sim::HasAnswers(path)) continue;
+    verdict.ignored.push_back(path + " has no responses: its member served no client, or ran without --record-answers");
+  }
+  for (const std::string& lost : verdict.ignored)
+    std::fprintf(stderr, "Not known: %s\n", TerminalText(OneLine(lost)).c_str());
   // The revision that a write returned is a result too.
   verdict.basis = {.succeeded = totals.answers, .results = totals.facts + totals.changes};
-  if (totals.answers == 0) {
+  if (totals.answers == 0 || (report->is_damaged && totals.contradictions == 0)) {
     verdict.status = CheckStatus::kUnknown;
-    verdict.verdict = "empty";
-    verdict.reason = "the recordings contain no responses: start the members with --record-answers";
+    verdict.verdict = report->is_damaged ? "unknown" : "empty";
+    verdict.reason =
+        report->is_damaged
+            ? absl::StrCat("a recording is damaged, so the verdict is unknown (readable responses: ", totals.answers,
+                           ", none of them wrong); save it again, or leave it out")
+            : "the recordings contain no responses: start the members with --record-answers";
     std::fprintf(stderr, "lockstep check: %s\n", verdict.reason.c_str());
     return verdict;
   }

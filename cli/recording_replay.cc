@@ -94,7 +94,7 @@ void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, co
     std::printf(" The send time of %llu messages was not recorded.",
                 static_cast<unsigned long long>(totals.unexplained_messages));
   }
-  if (totals.differences == 0 && totals.findings == 0) {
+  if (totals.differences == 0 && totals.findings == 0 && !totals.is_damaged) {
     std::printf(" %sAll match the recording, and every property holds.%s\n", palette.green, palette.reset);
     return;
   }
@@ -114,6 +114,7 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
   Json summary{{"steps", totals.steps},
                {"differences", totals.differences},
                {"violations", totals.findings},
+               {"isDamaged", totals.is_damaged},
                {"unknownRequests", story.unknown_requests()},
                {"unexplainedMessages", totals.unexplained_messages},
                {"leaders", std::move(reigns)}};
@@ -147,7 +148,7 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
 }  // namespace
 
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
-                     const TimeWindow& window, const Palette& palette) {
+                     const TimeWindow& window, const Palette& palette, bool is_damaged) {
   const auto fail = [](const absl::Status& status) {
     std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
     return kUnusable;
@@ -166,7 +167,8 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
   Printer printer(json, palette);
   sim::Story story([&printer](const sim::StoryLine& line) { printer.Print(line); });
   sim::Finder finder(story);
-  const sim::IncidentTotals totals = incident->Run(finder);
+  sim::IncidentTotals totals = incident->Run(finder);
+  totals.is_damaged = totals.is_damaged || is_damaged;
   if (const absl::Status status = totals.RequireSteps(); !status.ok()) return fail(status);
   if (json) {
     Printer::Print(SummaryJson(story, totals));
@@ -180,7 +182,10 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
     std::fprintf(json ? stderr : stdout, "Scenario: %s\n", scenario.c_str());
   }
   if (totals.findings > 0) return kViolation;
-  return totals.differences > 0 ? kDiffers : kClean;
+  if (totals.differences > 0) return kDiffers;
+  if (!totals.is_damaged) return kClean;
+  return fail(
+      absl::DataLossError("a recording is damaged, so only a part was checked; save it again, or leave it out"));
 }
 
 }  // namespace lockstep::cli

@@ -13,9 +13,10 @@ namespace lockstep::cli {
 
 // Replays the recordings at `paths`, one for each member, and returns the subcommand's exit status. With `json`, prints
 // one object per line, the last of which is the summary. If `scenario` is not empty, writes the events of the time
-// `window` to a simulator scenario file of that name.
+// `window` to a simulator scenario file of that name. `is_damaged` says that the recordings were extracted from
+// damaged ones.
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
-                     const TimeWindow& window, const Palette& palette);
+                     const TimeWindow& window, const Palette& palette, bool is_damaged = false);
 
 }  // namespace lockstep::cli
 

@@ -168,10 +168,14 @@ int PrintVerdict(const sim::Replayable& replayable, const sim::ReplayReport& rep
         "%sDIVERGED%s from the recording after step %llu, at happening %llu (first: the trace, second: now):\n%s\n",
         palette.red, palette.reset, static_cast<unsigned long long>(report.divergence->step),
         static_cast<unsigned long long>(report.divergence->happening), report.divergence->description.c_str());
-    std::fprintf(out, "%s\n",
-                 replayable.trace.header.build() == program.recorder.build
-                     ? "The trace is of this very build: a run depends on something else than its choices, a defect."
-                     : "The trace is of another build, which decided differently.");
+    std::fprintf(
+        out, "%s\n",
+        replayable.trace.header.build() != program.recorder.build
+            ? "The trace is of another build, which decided differently."
+        : program.is_own
+            ? "The trace is of this very build, so the program depends on something that the trace does not hold.\n"
+              "Look for a changed environment variable, flag or file, a static variable, or a real clock."
+            : "The trace is of this very build: a run depends on something else than its choices, a defect.");
     if (report.divergence->step < std::max(replayable.trace.end.steps(), end.steps())) {
       std::fprintf(out, "The runs differ from step %llu on.\n",
                    static_cast<unsigned long long>(report.divergence->step + 1));
@@ -315,6 +319,16 @@ int RunReplay(const Program& program, int argc, char** argv) {
     const std::string why = reruns ? WhyNotOutput(arguments.tla, arguments.paths) : "it needs a trace that is run again";
     if (!why.empty()) return Fail(absl::InvalidArgumentError("--tla: " + why));
   }
+  if (arguments.recorded && (is_recording || IsScenarioFile(arguments.path) || arguments.model)) {
+    return Fail(
+        absl::InvalidArgumentError("--recorded needs a trace from `fuzz`; leave it out to run " + arguments.path));
+  }
+  if (arguments.model && !arguments.compare.empty())
+    return Fail(absl::InvalidArgumentError("give --model or --compare"));
+  if ((is_recording || arguments.model || !arguments.compare.empty()) &&
+      app.count("--from") + app.count("--to") + app.count("--verbose") != 0) {
+    std::fprintf(stderr, "replay: no steps are printed, so --from, --to and --verbose have no effect\n");
+  }
   if (arguments.model) return CheckModelTrace(arguments.path);
   if (!arguments.compare.empty()) return CompareTraces(arguments);
   if (arguments.recorded && arguments.verbose) {
@@ -328,7 +342,8 @@ int RunReplay(const Program& program, int argc, char** argv) {
       std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
       return kUnusable;
     }
-    return ReplayRecordings(recordings.paths(), arguments.ndjson, arguments.scenario, arguments.stretch, palette);
+    return ReplayRecordings(recordings.paths(), arguments.ndjson, arguments.scenario, arguments.stretch, palette,
+                            recordings.is_corrupt());
   }
   if (IsScenarioFile(arguments.path)) {
     return ReplayScenario(arguments.path, PrintOptionsOf(arguments), arguments.verbose, palette);

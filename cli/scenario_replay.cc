@@ -18,6 +18,14 @@ int Fail(const absl::Status& status) {
 
 }  // namespace
 
+std::string UncheckedPart(const sim::Script& script) {
+  for (const sim::Directive& directive : script.directives) {
+    if (directive.verb != sim::Verb::kLoseDisk || !directive.Has("unsafe")) continue;
+    return "Raft's properties were not checked after `unsafe` on line " + std::to_string(directive.line);
+  }
+  return "";
+}
+
 int ReplayScenario(const std::string& path, const PrintOptions& options, bool whole_states, const Palette& palette) {
   const absl::StatusOr<sim::Script> script = sim::ReadScript(path);
   if (!script.ok()) return Fail(script.status());
@@ -49,8 +57,10 @@ int ReplayScenario(const std::string& path, const PrintOptions& options, bool wh
     std::fprintf(words, "%sNOT SO%s %s\n", palette.red, palette.reset, std::string(result->status.message()).c_str());
     return 1;
   }
-  std::fprintf(words, "%sAs expected%s: %llu steps, no property broken.\n", palette.green, palette.reset,
-               static_cast<unsigned long long>(result->steps));
+  const std::string unchecked = UncheckedPart(*script);
+  std::fprintf(words, "%sAs expected%s: %llu steps, %s.\n", palette.green, palette.reset,
+               static_cast<unsigned long long>(result->steps),
+               unchecked.empty() ? "no property broken" : ("but " + unchecked).c_str());
   return 0;
 }
 

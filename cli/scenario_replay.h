@@ -6,6 +6,7 @@
 
 #include "cli/terminal.h"
 #include "cli/trace_printer.h"
+#include "sim/script/script.h"
 
 namespace lockstep::cli {
 
@@ -15,6 +16,9 @@ inline bool IsScenarioFile(const std::string& path) { return path.ends_with(".sc
 // The exit status: 0 all is as the file expects; 1 a property or an expectation is broken, or a line cannot happen; 2
 // the file cannot be used. `whole_states`: print a node's state after each of its steps.
 int ReplayScenario(const std::string& path, const PrintOptions& options, bool whole_states, const Palette& palette);
+
+// Returns a phrase that names the line at which `script` turns the properties off, or an empty string if it does not.
+std::string UncheckedPart(const sim::Script& script);
 
 }  // namespace lockstep::cli
 

@@ -60,6 +60,7 @@ absl::Status ShowScenario(const std::string& path, traces::view::TracePage& page
   const absl::StatusOr<sim::Script> script = sim::ReadScript(path);
   if (!script.ok()) return script.status();
   page.SetStory(absl::StrJoin(script->comment, "\n"));
+  if (const std::string unchecked = UncheckedPart(*script); !unchecked.empty()) page.AddFact(unchecked);
   sim::PlayView view;
   view.record = [&page](const traces::proto::Record& record) { page.Take(record); };
   const absl::StatusOr<sim::PlayResult> result = sim::PlayAndRecord(*script, view);

@@ -130,6 +130,9 @@ absl::StatusOr<Summary> ReadSummary(Reader& reader, const TakeChoices& take) {
     const absl::StatusOr<bool> more = reader.Next(&record);
     if (!more.ok()) return more.status();
     if (!*more) return summary;
+    if (record.header().has_recording()) {
+      return reader.ErrorHere("expected a trace from `fuzz`, found the recording of a cluster member");
+    }
     if (record.has_header()) {
       summary.header = std::move(*record.mutable_header());
     } else if (record.has_end()) {

@@ -37,6 +37,10 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
   for (const char* below : {"recording", "member/recording"}) {
     if (files.empty()) files = FilesIn(std::filesystem::path(path) / below);
   }
+  for (const std::string& file : files) {
+    if (file.find('\n', path.size()) == std::string::npos) continue;
+    return absl::InvalidArgumentError(path + " has a file with a newline in its name; rename that file");
+  }
   if (!files.empty()) return files;
   return absl::NotFoundError(absl::StrCat(path, " holds no recording: expected files *", std::string(kRecordingSuffix),
                                           " in it or in its subdirectory `recording`"));
@@ -54,6 +58,15 @@ bool IsRecording(const std::string& path) {
   proto::Record record;
   const auto read = reader.Next(&record);
   return read.ok() && *read && record.header().has_recording();
+}
+
+bool HasWrongLength(std::string_view rest, uint32_t checksum) {
+  uint32_t crc = 0;
+  for (const char& byte : rest) {
+    crc = runtime::ExtendCrc32c(crc, {&byte, 1});
+    if (crc == checksum) return true;
+  }
+  return false;
 }
 
 RecordingReader::RecordingReader(std::vector<std::string> files) {
@@ -77,7 +90,8 @@ absl::StatusOr<bool> RecordingReader::Next(proto::Record* record) {
   if (more && offset_ < end) {
     return absl::OutOfRangeError(absl::StrCat(std::string(read.status().message()), ", or truncated"));
   }
-  return read;
+  return absl::Status(read.status().code(),
+                      absl::StrCat(read.status().message(), " (", offset_ - record_offset_, " bytes skipped)"));
 }
 
 absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
@@ -98,6 +112,9 @@ absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
   const uint32_t size = runtime::LoadLittle<uint32_t>(&head[0]);
   if (size > kRecordBytesMax) return Damage(absl::StrCat("a record of ", size, " bytes"));
   const std::string body = Read(size);
+  if (body.size() < size && HasWrongLength(body, runtime::LoadLittle<uint32_t>(&head[4]))) {
+    return Damage("the record's length is wrong");
+  }
   if (body.size() < size) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
   if (runtime::Crc32c(body) != runtime::LoadLittle<uint32_t>(&head[4])) return Damage("the checksum does not match");
   if (!record->ParseFromString(body)) return Damage("expected a Record of trace.proto, found other bytes");

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <fstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -22,11 +23,15 @@ inline constexpr const char* kRecordingSuffix = ".recording";
 
 // Returns the files of a recording in order. If `path` is a file, that is the result. For a directory, the files are
 // looked up in the directory itself, in `recording` (a node's data directory) and in `member/recording` (lockstepd's).
-// Errors: NotFound, with a message that names what is missing.
+// Errors: NotFound, with a message that names what is missing; InvalidArgument for a listed name with a newline.
 absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path);
 
 // Returns true if `path` is a node's recording, rather than a trace of a simulated run or some other file.
 bool IsRecording(const std::string& path);
+
+// Tells damage from truncation, for a frame whose length exceeds the `rest` of its file. Returns true if a part of
+// `rest` has the frame's checksum, so that the frame is complete and its length is wrong.
+bool HasWrongLength(std::string_view rest, uint32_t checksum);
 
 // A RecordingPiece is a range of bytes in a file. The range holds one or more of a recording's rotating files.
 struct RecordingPiece {

@@ -114,10 +114,17 @@ class Extractor {
         offset += head.size() + size;
         continue;
       }
+      // In a saved recording, the next rotating file may begin inside a truncated frame.
+      const bool is_truncated =
+          !is_intact &&
+          ((!is_whole && size <= kSharedFrameBytesMax) ||
+           FindRingFile(in, offset).value_or(UINT64_MAX) < offset + head.size() + entries.size()) &&
+          !HasWrongLength(entries, runtime::LoadLittle<uint32_t>(head.data() + 4));
       Damage(path, offset,
-             is_intact  ? "a frame has an entry that is not valid"
-             : is_whole ? "the checksum does not match"
-                        : "the file is truncated, as after a crash");
+             is_intact      ? "a frame has an entry that is not valid"
+             : is_truncated ? "the file is truncated, as after a crash"
+                            : "the checksum does not match",
+             is_truncated);
       return FindRingFile(in, offset);
     }
   }
@@ -208,7 +215,8 @@ class Extractor {
     out_ << frame;
   }
 
-  void Damage(const std::string& path, uint64_t offset, const std::string& what) {
+  void Damage(const std::string& path, uint64_t offset, const std::string& what, bool is_truncated = false) {
+    result_.is_corrupt = result_.is_corrupt || !is_truncated;
     is_replayable_ = false;
     if (result_.damage.size() < kDamageReportsMax) {
       result_.damage.push_back(absl::StrCat(path, ": byte ", offset, ": ", what));

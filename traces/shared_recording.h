@@ -23,6 +23,7 @@ bool IsSharedRecording(const std::string& path);
 struct ExtractedGroup {
   std::set<uint64_t> groups;        // Lists all groups that can be replayed from the recording.
   std::vector<std::string> damage;  // Describes each part of the recording that could not be read.
+  bool is_corrupt = false;          // This is true if a crash does not explain all of `damage`.
 };
 
 // Writes the recording of `group` to `out`. Nothing is written if the group is not in the result's `groups`.

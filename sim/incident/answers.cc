@@ -47,15 +47,16 @@ class Stream {
   const proto::Recording& header() const { return header_; }
   int64_t WallMicros(int64_t now_micros) const { return now_micros + wall_offset_; }
 
-  // Advances to the next response. Appends a description of any unreadable part to `lost`.
-  void Advance(std::vector<std::string>& lost) {
+  // Advances to the next response. Adds any unreadable part to `report`.
+  void Advance(AnswersReport& report) {
     response_ = nullptr;
     while (at_ == record_.answers().told_size()) {
       at_ = 0;
       const auto more = reader_.Next(&record_);
       if (!more.ok()) {
         record_.Clear();
-        lost.emplace_back(more.status().message());
+        report.lost.emplace_back(more.status().message());
+        report.is_damaged = report.is_damaged || !absl::IsOutOfRange(more.status());
       } else if (!*more) {
         record_.Clear();
         return;
@@ -115,7 +116,7 @@ absl::StatusOr<AnswersReport> CheckAnswers(
   if (!recordings.ok()) return recordings.status();
   for (traces::MemberRecording& recording : *recordings) {
     streams.push_back(std::make_unique<Stream>(std::move(recording.pieces)));
-    streams.back()->Advance(report.lost);
+    streams.back()->Advance(report);
   }
   // A cluster created by --force-new-cluster may have lost revisions, so each cluster is checked separately.
   std::map<uint64_t, linearizability::RevisionCheck> checks;
@@ -142,7 +143,7 @@ absl::StatusOr<AnswersReport> CheckAnswers(
     if (report.first_micros == 0) report.first_micros = first_micros;
     report.last_micros = std::max(report.last_micros, first_micros);
     check.Add(AnswerOf(*first, server));
-    first->Advance(report.lost);
+    first->Advance(report);
   }
   report.clusters = checks.size();
   for (auto& [cluster, check] : checks) {
@@ -151,6 +152,14 @@ absl::StatusOr<AnswersReport> CheckAnswers(
     report.totals += check.totals();
   }
   return report;
+}
+
+bool HasAnswers(const std::string& path) {
+  traces::RecordingReader reader(traces::RecordingFiles(path).value_or(std::vector<std::string>()));
+  for (proto::Record record; reader.Next(&record).value_or(true);) {
+    if (record.answers().told_size() != 0) return true;
+  }
+  return false;
 }
 
 std::string InWords(const AnswersReport& report, const linearizability::AnswerName& name, const std::string& key) {

@@ -24,6 +24,7 @@ struct AnswersReport {
   std::vector<std::string> lost;  // Describes each unreadable part of the recordings.
   int64_t first_micros = 0;       // Holds the Unix time of the first response.
   int64_t last_micros = 0;        // Holds the Unix time of the last response.
+  bool is_damaged = false;        // A recording has an unreadable part that a crash does not explain.
 };
 
 // Calls `on_contradiction` for each contradiction. The `report` that it receives is up to date, except for the totals.
@@ -32,6 +33,9 @@ absl::StatusOr<AnswersReport> CheckAnswers(
     const std::vector<std::string>& paths, const linearizability::RevisionOptions& options,
     const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>&
         on_contradiction);
+
+// Returns true if the recording at `path` has a readable response.
+bool HasAnswers(const std::string& path);
 
 // Returns text like "a put of KEY at member 2, asked 2026-12-19 03:12:04.123456, answered 03:12:04.125000".
 std::string InWords(const AnswersReport& report, const linearizability::AnswerName& name, const std::string& key);

@@ -71,6 +71,8 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
       ++totals_.steps;
       order.Sent(*at);
       Check(*at, recorded);
+    } else if (recorded.kind == RecordedEventKind::kLost && recorded.is_damage) {
+      totals_.is_damaged = true;
     }
     happened.next = &member.next();
     happened.pause_micros = PauseAfter(recorded, state, member.next());

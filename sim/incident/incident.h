@@ -66,6 +66,7 @@ struct IncidentTotals {
   uint64_t differences = 0;
   uint64_t findings = 0;
   uint64_t unexplained_messages = 0;
+  bool is_damaged = false;  // A recording has an unreadable part that a crash does not explain.
 
   // Returns an error if nothing was checked, so that no report may say that the properties hold.
   absl::Status RequireSteps() const {

@@ -12,6 +12,7 @@
 #include "sim/swarm.h"
 #include "tests/cli/program.h"
 #include "traces/reader.h"
+#include "traces/shared_recording_format.h"
 #include "traces/writer.h"
 
 namespace lockstep::tests {
@@ -299,6 +300,52 @@ TEST(Replay, WhatWasNotRecordedIsNotCalledCorrect) {
   for (const char* verb : {"replay", "view"}) {
     EXPECT_THAT(RunProgram({verb, cut}).err, HasSubstr("nothing was checked"));
   }
+}
+
+TEST(Replay, ADamagedRecordingDoesNotPass) {
+  const std::string folder = FreshFolder("damage"), path = folder + "/1.recording";
+  const std::string intact = ReadFile(kRecording).substr(0, 20'000);
+  std::ofstream(path) << intact;
+  EXPECT_EQ(RunProgram({"replay", path}).status, 0) << "A crash truncates a recording too.";
+  size_t frame = intact.find('\n') + 1;
+  while (frame < 5'000)
+    frame += 8 + static_cast<uint8_t>(intact[frame]) + 256 * static_cast<uint8_t>(intact[frame + 1]);
+  for (size_t at = frame; at < frame + 10; ++at) {
+    std::string damaged = intact;
+    damaged[at] ^= 1;
+    std::ofstream(path) << damaged;
+    const ProgramOutcome replay = RunProgram({"replay", path});
+    EXPECT_EQ(replay.status, 2) << at - frame;
+    EXPECT_THAT(replay.out, AllOf(HasSubstr("bytes skipped"), testing::Not(HasSubstr("property holds"))));
+    EXPECT_THAT(RunProgram({"check", path}).err, HasSubstr("the verdict is unknown"));
+    EXPECT_THAT(RunProgram({"recording", "save", folder, "--output=" + folder + "/copy"}).err, HasSubstr("damaged"));
+  }
+}
+
+TEST(Replay, ASharedRecordingThatWasCutShortIsNotDamaged) {
+  const std::string folder = FreshFolder("shared");
+  const std::string frame = std::string(traces::kSharedRecordingLine) + std::string("\4\0\0\0crc!body", 12);
+  for (const size_t length : {frame.size() - 6, frame.size() - 1, frame.size()}) {
+    for (const char* name : {"/1.recording", "/2.recording"}) std::ofstream(folder + name) << frame.substr(0, length);
+    EXPECT_EQ(RunProgram({"recording", "save", folder, "--output=" + folder + "/copy"}).err.empty(),
+              length < frame.size());
+  }
+}
+
+TEST(Replay, WhatNeedsATraceSaysSo) {
+  EXPECT_THAT(RunProgram({"replay", kRecording, "--compare", kRecording}).err, HasSubstr("expected a trace"));
+  EXPECT_THAT(RunProgram({"shrink", kRecording}).err, HasSubstr("expected a trace"));
+  for (const char* path : {kRecording, "a.scenario"}) {
+    EXPECT_THAT(RunProgram({"replay", path, "--recorded"}).err, HasSubstr("needs a trace"));
+  }
+}
+
+TEST(Replay, AScenarioClaimsOnlyWhatItChecked) {
+  const std::string path = FreshFolder("claims") + "/a.scenario";
+  std::ofstream(path) << "nodes 3\r\ncrash 2\r\nlose-disk 2 unsafe\r\n";
+  EXPECT_THAT(RunProgram({"replay", path}).out, HasSubstr("not checked after `unsafe` on line 3"));
+  std::ofstream(path) << "nodes 3\n# A comment.\rexpect leader 1\r";
+  EXPECT_EQ(RunProgram({"replay", path}).status, 1);
 }
 
 }  // namespace

@@ -60,6 +60,12 @@ stop_member 1 KILL
 mv "$folder/one/m1" "$folder/one/before"
 mv "$folder/one/older" "$folder/one/m1"
 lockstep check "$folder/one/before" || fail 'it was right until then'
+lockstep recording save "$folder/one/before" --output=damaged.recording
+head -c 100 damaged.recording >silent.recording
+[[ $(lockstep check damaged.recording silent.recording 2>&1) == *'silent.recording has no responses'* ]] ||
+  fail 'a recording without responses is not named'
+printf damage | dd of=damaged.recording bs=1 seek=50 conv=notrunc status=none
+if lockstep check damaged.recording; then fail 'a damaged recording passes'; fi
 start_member 1
 await_ready 1
 client get secret       # The member now runs on an older copy of its data, so this returns an outdated value.

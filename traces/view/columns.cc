@@ -124,6 +124,8 @@ void Columns::TakeStep(const proto::Record& record) {
   const proto::Step& step = record.step();
   steps = step.step();
   const uint32_t node = narrator_.ServerOf(record.group(), step.node());
+  // A window of a recording may begin after a node's start. The earlier state is then unknown, so no change is shown.
+  if (!states.contains(node)) narrator_.Story(record);
   const auto kind = static_cast<EventKind>(std::max(0, step.input().event_case() - 3));
   const int event = AddEvent(record, kind, node);
   SetConcern(step.state().term(), 1, 0);

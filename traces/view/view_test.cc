@@ -260,5 +260,13 @@ TEST(CampaignPageTest, RowsAndPaceAreThere) {
   EXPECT_EQ(data["pace"].size(), 2u);
 }
 
+TEST(ColumnsTest, AStepWithoutAnEarlierStateShowsNoChange) {
+  Columns columns;
+  columns.Take(Timeout(1, 1, proto::ROLE_CANDIDATE, 10));
+  columns.Take(Timeout(2, 1, proto::ROLE_LEADER, 20));
+  EXPECT_EQ(columns.events.text[0].find(" -> "), std::string::npos) << columns.events.text[0];
+  EXPECT_NE(columns.events.text[1].find("candidate -> leader"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace lockstep::traces::view
