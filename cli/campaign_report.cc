@@ -61,7 +61,14 @@ std::vector<CoverageSection> FaultsAndGoals(const sim::Counters& times, const si
 
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack) {
-  if (stack == sim::Stack::kApplication) return FaultsAndGoals(times, seeds, faults, std::array{"CallSucceeded"});
+  if (stack == sim::Stack::kApplication) {
+    // Disasters strike only a deployment that allows them.
+    std::vector<sim::Fault> allowed = faults;
+    std::erase_if(allowed, [&times](sim::Fault fault) {
+      return (fault == sim::Fault::kRestore || fault == sim::Fault::kForceNewCluster) && times.faults[fault] == 0;
+    });
+    return FaultsAndGoals(times, seeds, allowed, std::array{"CallSucceeded"});
+  }
   if (stack == sim::Stack::kMember) return FaultsAndGoals(times, seeds, faults, sim::member::kGoalNames);
   if (stack == sim::Stack::kMulti) return FaultsAndGoals(times, seeds, faults, sim::multi::kGoalNames);
   std::vector<CoverageSection> sections = {

@@ -22,10 +22,37 @@ using runtime::SystemCalls;
 
 class BackupFile {
  public:
-  explicit BackupFile(std::string path) : path_(std::move(path)), temporary_(path_ + ".part.XXXXXX") {}
+  virtual ~BackupFile() = default;
+  // Appends `bytes` to a temporary file. Once an append has failed, all later ones fail too.
+  virtual absl::Status Append(std::string_view bytes) = 0;
+  virtual absl::Status Commit() = 0;
+  virtual void RemoveTemporary() = 0;
+};
 
-  // Appends `bytes` to the temporary file. Once an append has failed, all later ones fail too.
-  absl::Status Append(std::string_view bytes) {
+class SimulatedBackupFile final : public BackupFile {
+ public:
+  explicit SimulatedBackupFile(std::string path) : path_(std::move(path)) {}
+
+  absl::Status Append(std::string_view bytes) override {
+    temporary_ += bytes;
+    return absl::OkStatus();
+  }
+  absl::Status Commit() override {
+    Simulator::Current()->backups()[path_] = std::move(temporary_);
+    return absl::OkStatus();
+  }
+  void RemoveTemporary() override { temporary_.clear(); }
+
+ private:
+  const std::string path_;
+  std::string temporary_;
+};
+
+class RealBackupFile final : public BackupFile {
+ public:
+  explicit RealBackupFile(std::string path) : path_(std::move(path)), temporary_(path_ + ".part.XXXXXX") {}
+
+  absl::Status Append(std::string_view bytes) override {
     if (status_.ok() && !file_.has_value()) {
       const int fd = mkostemp(temporary_.data(), O_CLOEXEC);
       if (fd < 0) return status_ = runtime::ErrnoStatus(errno, path_, "create the backup");
@@ -36,7 +63,7 @@ class BackupFile {
     return status_;
   }
 
-  absl::Status Commit() {
+  absl::Status Commit() override {
     if (absl::Status status = runtime::SyncData(*file_, temporary_); !status.ok()) return status;
     if (std::rename(temporary_.c_str(), path_.c_str()) != 0)
       return runtime::ErrnoStatus(errno, path_, "store the backup");
@@ -45,7 +72,7 @@ class BackupFile {
     return runtime::SyncFolder(SystemCalls::Kernel(), directory.empty() ? "." : directory.string());
   }
 
-  void RemoveTemporary() {
+  void RemoveTemporary() override {
     if (file_.has_value()) unlink(temporary_.c_str());
     file_.reset();
   }
@@ -58,10 +85,15 @@ class BackupFile {
   absl::Status status_;
 };
 
+std::shared_ptr<BackupFile> MakeBackupFile(const std::string& path) {
+  if (Simulator::Current() != nullptr) return std::make_shared<SimulatedBackupFile>(path);
+  return std::make_shared<RealBackupFile>(path);
+}
+
 }  // namespace
 
 Future<BackupInfo> StartBackup(const std::shared_ptr<Dispatcher>& dispatcher, std::string path, Timeout timeout) {
-  const auto file = std::make_shared<BackupFile>(runtime::paths::AbsolutePath(path));
+  const auto file = MakeBackupFile(runtime::paths::AbsolutePath(path));
   const BackupWriter writer = [dispatcher, file](std::string bytes, std::function<void(const absl::Status&)> written) {
     dispatcher->file_thread().Post([dispatcher, file, bytes = std::move(bytes), written = std::move(written)] {
       dispatcher->Post([written, status = file->Append(bytes)](ClientCore&) { written(status); });

@@ -26,6 +26,9 @@ Dispatcher::Dispatcher(std::chrono::milliseconds default_timeout) : default_time
 
 void Dispatcher::Attach(Loop& loop, ClientCore& core) {
   core_ = &core;
+  if (Simulator* const simulator = Simulator::Current()) {
+    core.caller.DelayCalls([simulator] { return simulator->DrawRequestDelay(); });
+  }
   loop_thread_ = threading::CurrentThreadId();
   const std::lock_guard lock(mutex_);
   loop_ = &loop;

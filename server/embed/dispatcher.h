@@ -98,6 +98,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   void ScheduleCallback(std::shared_ptr<Task> task);
 
   const std::chrono::milliseconds default_timeout_;
+  const uint64_t simulated_process_ = Simulator::Current() == nullptr ? 0 : Simulator::Current()->ProcessId();
   std::atomic<size_t> open_calls_ = 0;
   std::atomic<size_t> open_bytes_ = 0;
   std::atomic<threading::ThreadId> loop_thread_ = 0;
@@ -130,7 +131,8 @@ class Dispatcher::CallJob final : public Job,
  public:
   CallJob(std::shared_ptr<Dispatcher> dispatcher, CallTraits traits, Start start)
       : dispatcher_(std::move(dispatcher)), traits_(std::move(traits)), start_(std::move(start)) {
-    if (Simulator* const simulator = Simulator::Current()) span_ = simulator->BeginCall(traits_.label);
+    if (Simulator* const simulator = Simulator::Current())
+      span_ = simulator->BeginCall(traits_.label, dispatcher_->simulated_process_);
   }
 
   void Begin(ClientCore& core) override {

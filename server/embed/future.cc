@@ -1,5 +1,7 @@
 #include "server/embed/future.h"
 
+#include "server/embed/simulator.h"
+
 namespace lockstep::kv::internal {
 
 bool FutureStateBase::is_ready() const {
@@ -7,7 +9,15 @@ bool FutureStateBase::is_ready() const {
   return is_ready_;
 }
 
+void FutureStateBase::CountConsumer() {
+  Simulator* const simulator = Simulator::Current();
+  if (simulator != nullptr && std::exchange(has_consumer_, true)) {
+    simulator->ReportMisuse("takes the result of a Future twice. Call either Get or Then, and only once");
+  }
+}
+
 bool FutureStateBase::Wait() {
+  CountConsumer();
   if (is_ready()) return true;
   const Timeout left = TimeLeft();
   std::unique_lock lock(mutex_);
@@ -18,6 +28,7 @@ bool FutureStateBase::Wait() {
 }
 
 void FutureStateBase::ExpectCallback() {
+  CountConsumer();
   {
     const std::lock_guard lock(mutex_);
     has_callback_ = true;

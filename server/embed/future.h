@@ -41,10 +41,13 @@ class FutureStateBase {
   virtual Timeout TimeLeft() const = 0;
 
  private:
+  void CountConsumer();
+
   mutable std::mutex mutex_;
   runtime::threading::Condition became_ready_;
   bool is_ready_ = false;
   bool has_callback_ = false;
+  bool has_consumer_ = false;  // This is set only in the simulator.
 };
 
 template <typename T>

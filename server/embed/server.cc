@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include "runtime/posix/absolute_path.h"
 #include "server/embed/server_loop.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
@@ -25,6 +27,16 @@ int64_t DefaultBump(const runtime::Settings& settings, int64_t wall_millis) {
   constexpr int64_t kYear2025Millis = 1'735'689'600'000;
   if (settings.initial_cluster.size() > 1) return kBump;
   return kBump + std::max<int64_t>(0, wall_millis - kYear2025Millis) * 1000;
+}
+
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenSimulatedBackup(const std::string& path,
+                                                                             bool skip_hash_check,
+                                                                             const runtime::RestoreContext& context) {
+  const auto& backups = internal::Simulator::Current()->backups();
+  const auto backup = backups.find(runtime::paths::AbsolutePath(path));
+  if (backup == backups.end())
+    return absl::NotFoundError(path + ": no process of this simulated run has written such a backup");
+  return runtime::ReadBackup(path, runtime::BboltInput::Of(backup->second), skip_hash_check, context);
 }
 
 }  // namespace
@@ -48,28 +60,31 @@ absl::Status Server::Run(const ServerOptions& options, int stop_fd) {
 
 absl::Status Server::Restore(const std::string& backup_path, const ServerOptions& options,
                              const runtime::RestoreOptions& restore) {
-  if (internal::Simulator::Current() != nullptr)
-    return absl::UnimplementedError("a simulated program cannot restore a real file");
+  internal::Simulator* const simulator = internal::Simulator::Current();
   const auto settings = internal::MakeSettings(options);
   if (!settings.ok()) return settings.status();
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return level.status();
   // Refuse to import an etcd data directory. The import needs a temporary database, and a failure of that database
   // would terminate the application's process.
-  if (std::error_code ignored; std::filesystem::is_directory(backup_path, ignored)) {
+  if (std::error_code ignored; simulator == nullptr && std::filesystem::is_directory(backup_path, ignored)) {
     return absl::InvalidArgumentError(backup_path +
                                       " is a directory; import etcd's directory with 'lockstepd restore'");
   }
   absl::Status status;
   auto thread = runtime::threading::StartThread([&] {
     const runtime::LogLines log(*level, options.log);
-    runtime::EventLoop loop;
-    runtime::PosixEnvironment env(loop, log);
+    const auto loop = internal::Loop::Create();
     status = loop.status();
+    if (!status.ok()) return;
+    std::optional<runtime::PosixEnvironment> posix;
+    runtime::MemberEnvironment& env =
+        simulator != nullptr ? simulator->PrepareMember() : posix.emplace(*(*loop)->real(), log);
     runtime::RestoreOptions chosen = restore;
     const bool chooses_bump = restore.bump_revision <= 0 && !restore.keep_revision;
     if (chooses_bump) chosen.bump_revision = DefaultBump(*settings, env.clock().ReadWallMillis());
-    if (status.ok()) status = runtime::RestoreBackup(env, backup_path, runtime::OpenBackup, *settings, log, chosen);
+    const auto open = simulator != nullptr ? OpenSimulatedBackup : runtime::OpenBackup;
+    status = runtime::RestoreBackup(env, backup_path, open, *settings, log, chosen);
     if (!status.ok() || !chooses_bump) return;
     log.Warn(
         "the restore has raised the revision and compacted the history. Fencing tokens still go back if the replaced "

@@ -18,10 +18,20 @@
 namespace lockstep::kv::internal {
 namespace {
 
+constexpr int64_t kRoomPollMicros = 10'000;
+constexpr int kRoomPolls = 100;
+
 absl::Status ServerStopped() { return absl::CancelledError("the server has been stopped"); }
 
 // This exception unwinds the thread on which the disk engine has failed.
 struct EngineFailure : runtime::HostException, runtime::Worker::Halt {};
+
+// Returns false in a forked child of a process that has used the disk engine. RocksDB would wait there forever for its
+// background threads, which it starts only once.
+bool ClaimDiskEngine() {
+  static const pid_t first_user = getpid();
+  return first_user == getpid();
+}
 
 // Returns `address` with its port replaced by that of `bound`, the listener's actual address. The host stays as it was
 // configured, because a TLS certificate may be valid only for that name.
@@ -42,7 +52,11 @@ std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::U
 absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptions& options) {
   auto settings = MakeSettings(options);
   if (!settings.ok()) return settings.status();
-  if (Simulator* const simulator = Simulator::Current()) simulator->AdaptSettings(options.data_dir, *settings);
+  if (settings->keeps_on_disk && Simulator::Current() == nullptr && !ClaimDiskEngine()) {
+    return absl::FailedPreconditionError(
+        "ServerOptions::storage_engine: this process was forked from one that has used the disk engine, whose threads "
+        "it lacks; fork before the first Server::Start, or call exec");
+  }
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return absl::InvalidArgumentError("ServerOptions::log_level: it must be debug, info, warn or error");
   return std::shared_ptr<ServerLoop>(new ServerLoop(options, *std::move(settings), *level));
@@ -91,7 +105,7 @@ absl::Status ServerLoop::Serve(int stop_fd) {
   auto member = std::make_unique<runtime::MemberServer>(
       env, settings_, log_,
       runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
-                                       .ready = [this] { OnCaughtUp(); },
+                                       .ready = [this] { AwaitRoom(kRoomPolls); },
                                        .stopped = [this](const absl::Status& why) { OnFailure(why); }});
   std::unique_ptr<ClientCore> core = MakeLocalClient(env, *member, options_.credentials);
   member_ = member.get();
@@ -162,6 +176,18 @@ void ServerLoop::OnStarted(const absl::Status& status) {
        .metrics = BoundUrl(daemon, settings_.listen_metrics),
        .zookeeper = WithBoundPort(settings_.zookeeper.address, servers.zookeeper_address()),
        .secure_zookeeper = WithBoundPort(settings_.zookeeper.secure_address, servers.secure_zookeeper_address())});
+}
+
+// A member that restarts with a larger quota is about to disarm the alarm. The wait is bounded, because a leader that
+// is a lockstepd leaves that to the operator.
+void ServerLoop::AwaitRoom(int polls) {
+  const kvsm::Machine& keys = *member_->daemon()->machine().state();
+  const bool heals =
+      settings_.manages_quota && keys.HasAlarm(etcdserverpb::NOSPACE) && keys.bytes() < settings_.quota_bytes;
+  if (!heals || polls == 0) return OnCaughtUp();
+  core_->caller.RunLater(kRoomPollMicros, [this, polls] {
+    if (!is_stopping_) AwaitRoom(polls - 1);
+  });
 }
 
 void ServerLoop::OnCaughtUp() {

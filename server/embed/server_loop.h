@@ -51,6 +51,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   absl::Status Serve(int stop_fd);
   void WatchForStop(int stop_fd);
   void OnStarted(const absl::Status& status);
+  void AwaitRoom(int polls);
   void OnCaughtUp();
   void OnReady();
   void OnFailure(const absl::Status& why);

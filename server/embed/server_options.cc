@@ -6,6 +6,7 @@
 #include "kvsm/disk/disk_options.h"
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/socket_address.h"
+#include "server/embed/simulator.h"
 #include "server/member/posix/memory_limit.h"
 
 namespace lockstep::kv::internal {
@@ -181,6 +182,7 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   for (runtime::TlsSettings* tls : {&settings.peer_tls, &settings.client_tls}) {
     tls->files = runtime::paths::AbsoluteTlsPaths(tls->files);
   }
+  if (Simulator* const simulator = Simulator::Current()) simulator->AdaptSettings(options.data_dir, settings);
   return settings;
 }
 

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -33,15 +34,26 @@ class Simulator : public runtime::threading::ThreadSimulator {
   virtual void AdaptSettings(const std::string& data_dir, runtime::Settings& settings) = 0;
   // Returns the environment of a member that is about to start.
   virtual runtime::MemberEnvironment& PrepareMember() = 0;
+  // Returns the content of the backup files by their paths. All processes see the same files.
+  virtual std::map<std::string, std::string>& backups() = 0;
 
+  // Returns a number that differs for each start of each process.
+  virtual uint64_t ProcessId() const = 0;
+  // Fails the run because of what the process does. `what` continues a sentence that begins with its name.
+  virtual void ReportMisuse(const std::string& what) = 0;
   virtual std::chrono::milliseconds WallTime() const = 0;
   virtual uint64_t Random(uint64_t bound) = 0;
   virtual void Log(std::string_view line) = 0;
   // Lets the process's other threads run.
   virtual void Yield() = 0;
+  virtual void LockMutex(const void* mutex) = 0;
+  virtual void UnlockMutex(const void* mutex) = 0;
 
-  // Before a call begins, other threads may run, and the process may pause or crash.
-  virtual SpanId BeginCall(std::string_view label) = 0;
+  // Before a call begins, other threads may run, and the process may pause or crash. `owner` is the process that has
+  // created the client.
+  virtual SpanId BeginCall(std::string_view label, uint64_t owner) = 0;
+  // Returns for how many microseconds a request is held back, so that later ones can overtake it.
+  virtual int64_t DrawRequestDelay() = 0;
   virtual void EndCall(SpanId call, Outcome outcome, std::string_view result) = 0;
   virtual SpanId BeginLock(std::string_view name, int64_t token) = 0;
   // Does nothing if the lock's span has ended already.

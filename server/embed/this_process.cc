@@ -63,8 +63,13 @@ Thread& Thread::operator=(Thread&& other) noexcept {
 }
 
 void Mutex::lock() {
-  if (Simulator* const simulator = Simulator::Current()) simulator->Yield();
-  mutex_.lock();
+  Simulator* const simulator = Simulator::Current();
+  simulator == nullptr ? mutex_.lock() : simulator->LockMutex(this);
+}
+
+void Mutex::unlock() {
+  Simulator* const simulator = Simulator::Current();
+  simulator == nullptr ? mutex_.unlock() : simulator->UnlockMutex(this);
 }
 
 }  // namespace lockstep::kv::this_process

@@ -45,7 +45,7 @@ class Thread {
 class Mutex {
  public:
   void lock();
-  void unlock() { mutex_.unlock(); }
+  void unlock();
 
  private:
   runtime::threading::RecursiveMutex mutex_;

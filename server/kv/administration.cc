@@ -100,6 +100,7 @@ void ChangePassword(Caller& caller, const std::string& user, const std::string& 
   etcdserverpb::AuthUserChangePasswordRequest request;
   request.set_name(user);
   request.set_password(password);
+  caller.ExpectPassword(user, password);
   InvokeForEffect(caller, {"/etcdserverpb.Auth/UserChangePassword", Method::Effect::kWrite}, request, deadline,
                   std::move(done));
 }

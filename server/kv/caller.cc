@@ -21,6 +21,7 @@ constexpr int64_t kFirstBackoffMicros = 5'000;
 constexpr int kBackoffDoublingsMax = 5;
 constexpr int64_t kIdlePollMicros = 10'000;
 constexpr int kIdlePolls = 100;
+constexpr size_t kOtherPasswordsMax = 4;
 
 }  // namespace
 
@@ -45,6 +46,12 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
         request_(std::move(request)),
         deadline_(deadline),
         done_(std::move(done)) {}
+
+  void TryAfter(int64_t micros) {
+    if (micros == 0) return Try();
+    WakeAt(deadline_);
+    caller_.RunLater(micros, [retry = MakeRetry()] { retry(absl::OkStatus()); });
+  }
 
   void Try() {
     const int64_t now = caller_.now();
@@ -88,17 +95,16 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   void OnEnded(const RpcStatus& status) override {
     if (status.ok() && response_.has_value()) return End({absl::OkStatus(), Outcome::kOk});
     if (status.ok()) return Fail(absl::InternalError("the server has ended the call without a response"));
-    if (rpc_->may_have_run() && !IsRefusal(status)) may_have_run_ = true;
+    // Unlike etcd, the in-process server never applies a write that it answers with kNoSpace.
+    const bool lacks_space = caller_.endpoints_->is_local() && IsError(status.text, kvsm::Error::kNoSpace);
+    if (rpc_->may_have_run() && !IsRefusal(status) && !lacks_space) may_have_run_ = true;
     rpc_.reset();
     if (may_have_run_ && method_.effect == Method::Effect::kWrite) {
       if (IsTransient(status)) caller_.endpoints_->ReportFailure(attempts_.endpoint);
       return Fail(ToStatus(status));
     }
     last_error_ = status.text;
-    const auto retry = [&caller = caller_, number = number_](const absl::Status& login) {
-      const auto at = caller.calls_.find(number);
-      if (at != caller.calls_.end()) login.ok() ? at->second->Try() : at->second->Fail(login);
-    };
+    const Retry retry = MakeRetry();
     // Only the leader serves this call, so each endpoint is asked in turn.
     if (IsError(status.text, kvsm::Error::kNotLeader) && ++followers_asked_ < caller_.endpoints_->size()) {
       caller_.endpoints_->ReportFailure(attempts_.endpoint);
@@ -106,6 +112,13 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
     }
     const bool is_failed_login = method_.name == kAuthenticate.name && !IsTransient(status);
     if (is_failed_login || !caller_.Recover(attempts_, status, retry)) Fail(ToStatus(status));
+  }
+
+  Retry MakeRetry() const {
+    return [&caller = caller_, number = number_](const absl::Status& login) {
+      const auto at = caller.calls_.find(number);
+      if (at != caller.calls_.end()) login.ok() ? at->second->Try() : at->second->Fail(login);
+    };
   }
 
   void AbandonAttempt() {
@@ -162,7 +175,14 @@ void Caller::Call(const Method& method, std::string request, int64_t deadline, C
   if (is_closed_) return done({shutdown_}, "");
   const uint64_t number = ++last_number_;
   auto call = std::make_unique<UnaryCall>(*this, number, method, std::move(request), deadline, std::move(done));
-  calls_.emplace_hint(calls_.end(), number, std::move(call))->second->Try();
+  calls_.emplace_hint(calls_.end(), number, std::move(call))->second->TryAfter(draw_delay_ ? draw_delay_() : 0);
+}
+
+void Caller::ExpectPassword(const std::string& user, const std::string& password) {
+  if (user != credentials_.user) return;
+  std::erase(other_passwords_, password);
+  other_passwords_.push_front(password);
+  if (other_passwords_.size() > kOtherPasswordsMax) other_passwords_.pop_back();
 }
 
 void Caller::SetAlarm() {
@@ -201,7 +221,7 @@ bool Caller::Recover(Attempts& attempts, const RpcStatus& status, Retry retry) {
   awaiting_login_.push_back([this, failures, retry = std::move(retry)](const absl::Status& login) {
     RetryLater(failures, [retry, login](const absl::Status&) { retry(login); });
   });
-  if (awaiting_login_.size() == 1) LogIn();
+  if (awaiting_login_.size() == 1) LogIn(0);
   return true;
 }
 
@@ -210,13 +230,18 @@ void Caller::RetryLater(int failures, Retry retry) {
   RunLater(backoff, [retry = std::move(retry)] { retry(absl::OkStatus()); });
 }
 
-void Caller::LogIn() {
+void Caller::LogIn(size_t refusals) {
   etcdserverpb::AuthenticateRequest request;
   request.set_name(credentials_.user);
   request.set_password(credentials_.password);
   Call(kAuthenticate, request.SerializeAsString(), now() + kStepMicros,
-       [this](const Failure& failure, std::string_view bytes) {
+       [this, refusals](const Failure& failure, std::string_view bytes) {
          absl::Status status = failure.status;
+         if (refusals < other_passwords_.size() && IsError(std::string(status.message()), kvsm::Error::kAuthFailed)) {
+           other_passwords_.push_back(std::exchange(credentials_.password, other_passwords_.front()));
+           other_passwords_.pop_front();
+           return LogIn(refusals + 1);
+         }
          etcdserverpb::AuthenticateResponse response;
          if (status.ok() && !response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
            status = absl::InternalError("the response to a login is malformed");

@@ -8,6 +8,7 @@
 #define LOCKSTEP_SERVER_KV_CALLER_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -98,6 +99,11 @@ class Caller {
   // Sends one message and expects one response.
   void Call(const Method& method, std::string request, int64_t deadline, CallDone done);
 
+  // Declares that the password of `user` may become `password` at any moment.
+  void ExpectPassword(const std::string& user, const std::string& password);
+  // Holds each call back for `draw_delay()` microseconds, as a failed attempt would. The simulator uses this.
+  void DelayCalls(std::function<int64_t()> draw_delay) { draw_delay_ = std::move(draw_delay); }
+
   // ---- Streams.
 
   // Opens an RPC on the current endpoint, with the current auth token.
@@ -158,7 +164,7 @@ class Caller {
   void Adopt(const std::shared_ptr<Activity>& activity);
   void AbortActivities(const absl::Status& why);
   void AwaitIdle(int polls, std::function<void()> done);
-  void LogIn();
+  void LogIn(size_t refusals);
   void RetryLater(int failures, Retry retry);
   void SetAlarm();
   void OnAlarm();
@@ -166,7 +172,9 @@ class Caller {
   const runtime::Clock& clock_;
   runtime::Scheduler& scheduler_;
   const std::unique_ptr<Endpoints> endpoints_;
-  const Credentials credentials_;
+  Credentials credentials_;
+  std::deque<std::string> other_passwords_;  // A refused login is repeated with each of these.
+  std::function<int64_t()> draw_delay_;
   std::string token_;
   uint64_t token_generation_ = 0;
   std::vector<Retry> awaiting_login_;

@@ -37,6 +37,7 @@ class Endpoints {
   void ReportFailure(size_t endpoint);
 
   size_t size() const { return local_ != nullptr ? 1 : remotes_.size(); }
+  bool is_local() const { return local_ != nullptr; }
   bool can_fail_over() const { return remotes_.size() > 1; }
   // Returns true if a watch on this endpoint should request progress reports, to resume from them after a disconnect.
   bool reports_progress(size_t endpoint) const;

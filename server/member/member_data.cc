@@ -103,6 +103,7 @@ absl::Status MemberData::LoadIdentity() {
   if (!remembered->has_value()) return ForceNewCluster(env_, settings_, log_, /*has_started=*/false, record_);
   record_ = **remembered;
   has_identity_ = true;
+  if (absl::Status status = CheckNotRemoved(env_, settings_.data_dir, record_); !status.ok()) return status;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
     log_.Info(

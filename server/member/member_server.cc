@@ -49,10 +49,7 @@ absl::Status MemberServer::OpenData() {
   auto data = MemberData::Open(env_, settings_, log_);
   if (!data.ok()) return data.status();
   resources.data = *std::move(data);
-  if (resources.data->has_identity()) {
-    const absl::Status status = CheckNotRemoved(env_, settings_.data_dir, resources.data->record());
-    return status.ok() ? StartDaemon() : status;
-  }
+  if (resources.data->has_identity()) return StartDaemon();
 
   auto introduction = Introduction::Start(
       env_, *resources.peers.network, settings_, [this](const absl::StatusOr<MemberRecord>& record) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <deque>
-#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -11,41 +10,29 @@
 #include "kvsm/command.h"
 #include "runtime/machine/state_machine.h"
 #include "server/embed/this_process.h"
-#include "sim/application/program_host.h"
-#include "sim/process/process_nemesis.h"
+#include "sim/application/declaration.h"
 #include "sim/process/run_result.h"
 
 namespace lockstep::sim {
 namespace app {
 namespace {
 
-constexpr size_t kProcessesMax = 32;
 constexpr int64_t kLeaseScaleSecondsMax = 60;
 constexpr int kElectionTimeoutsPerTimeScale = 8;
 constexpr std::chrono::minutes kTimeScaleMax(10);
 // A new cluster usually has a leader after this time. Until then a fault only delays it.
 constexpr int64_t kBootstrapMicros = 500'000;
 
-class PlainNemesis final : public ProcessNemesis {
-  using ProcessNemesis::ProcessNemesis;
-  void InjectOwnFaults() override {}
-};
-
-template <typename Function>
-struct Named {
-  std::string name;
-  std::function<Function> function;
-};
-
-class Simulation final : public Deployment {
+class Simulation final : public Declaration {
  public:
   // `scenario` is that of `world`. Its times are stretched as the time scale grows.
   Simulation(World& world, Scenario& scenario)
-      : world_(world), scenario_(scenario), context_(world), kernel_(context_), nemesis_(context_) {
+      : world_(world), scenario_(scenario), context_(world), kernel_(context_) {
     context_.before_apply = [this](uint32_t, std::span<const runtime::Command> commands) { FollowLeases(commands); };
   }
   ~Simulation() override {
     hosts_.clear();
+    operator_.reset();
     while (!objects_.empty()) objects_.pop_back();
   }
 
@@ -53,41 +40,31 @@ class Simulation final : public Deployment {
     kernel_.RunOutside("the declaration", [&] { application(*this); });
     if (names_.empty()) Refuse("the deployment has no process; call AddClient or AddMember");
     if (world_.failed()) return;
+    has_started_ = true;
     StartProcesses();
-    context_.tasks.RunAfter(kBootstrapMicros, [this] { nemesis_.Start(); });
+    context_.tasks.RunAfter(kBootstrapMicros, [this] { operator_->Start(); });
     while (!world_.failed() && world_.now < scenario_.safety_micros && world_.step < scenario_.steps_max) Step();
     if (world_.failed() || !world_.checks.heals) return;
-    nemesis_.Heal();
-    while (!world_.failed() && world_.now < std::max(nemesis_.calm_micros(), kernel_.calm_micros())) Step();
+    operator_->Heal();
+    while (!world_.failed() && world_.now < std::max(operator_->calm_micros(), kernel_.calm_micros())) Step();
+    Await({"OperatorFinishesProp", [this] { return operator_->CheckIdle(); }});
     have_faults_ended_ = true;
     // Until the leases of dead processes have expired, their keys could satisfy a condition.
     const int64_t settled = world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0);
     while (!world_.failed() && world_.now < settled) Step();
     for (const auto& condition : conditions_) Await(condition);
+    Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
   }
 
-  void AddClient(std::string name, std::function<int(kv::ClientOptions)> main) override {
-    if (AddName(name)) clients_.push_back({std::move(name), std::move(main)});
-  }
-  void AddMember(std::string name, std::function<int(kv::ServerOptions)> main) override {
-    if (members_.size() == kServersMax) Refuse(absl::StrCat("at most ", kServersMax, " processes can embed a member"));
-    if (AddName(name)) members_.push_back({std::move(name), std::move(main)});
-  }
-  void ConfigureServers(std::function<void(kv::ServerOptions&)> configure) override {
-    if (IsDeclaring()) configurations_.push_back(std::move(configure));
-  }
-  void Always(std::string name, std::function<absl::Status()> check) override {
-    if (IsDeclaring()) invariants_.push_back({Readable(name, 100), std::move(check)});
-  }
-  void Eventually(std::string name, std::function<absl::Status()> check) override {
-    if (IsDeclaring()) conditions_.push_back({Readable(name, 100), std::move(check)});
-  }
+  using Declaration::Eventually;
   void Eventually(std::string name, std::function<absl::Status(kv::Client&)> check) override {
     auto& status = Make<std::optional<absl::Status>>();
-    const auto main = [this, &status, check](ProgramHost&) {
+    const auto main = [this, &status, check](ProgramHost& host) {
       const auto client = kv::Client::Connect(client_options_).value();
-      while (!(status = check(*client))->ok())
+      while (!(status = check(*client))->ok()) {
+        host.Hide();  // The repetitions would push the cause of a failure out of its report.
         kv::this_process::Sleep(std::chrono::microseconds(kernel_.time_scale_micros() / 8));
+      }
       return 0;
     };
     Eventually(name, [this, &status, name, main] {
@@ -124,33 +101,18 @@ class Simulation final : public Deployment {
     kernel_.CallResource(name, label, operation);
   }
 
-  void Refuse(const std::string& why) { Fail("ValidDeploymentProp", why); }
-  bool IsDeclaring() {
-    if (!hosts_.empty()) Refuse("processes, checks and options must be declared before the run starts");
-    return !world_.failed();
-  }
-  bool AddName(const std::string& name) {
-    if (name.empty() || Readable(name, 100) != name || !names_.insert(name).second) {
-      Refuse("the name '" + name + "' of a process must be unique, and have 1 to 100 bytes of printable text");
-    }
-    if (names_.size() > kProcessesMax) Refuse(absl::StrCat("a deployment has at most ", kProcessesMax, " processes"));
-    return IsDeclaring();
-  }
-
   // The network has links for kServersMax computers. Further processes share them, and so are partitioned together.
-  void AddHost(std::string name, ProgramHost::MainFunction main, int64_t delay_micros) {
+  ProgramHost& AddHost(std::string name, ProgramHost::MainFunction main, int64_t delay_micros) {
     const auto server = static_cast<uint32_t>(hosts_.size() % kServersMax + 1);
-    hosts_.emplace_back(context_, kernel_, Lane{std::move(name), server}, std::move(main), delay_micros);
+    return hosts_.emplace_back(context_, kernel_, Lane{std::move(name), server}, std::move(main), delay_micros);
   }
 
   kv::ServerOptions OptionsOf(uint32_t server, kv::ServerOptions options) {
-    options.name = members_[server - 1].name;
+    options.name = members_[server - 1].options.name;
     options.peer_url = options.initial_cluster.at(options.name);
     options.client_url = "http://" + StackWires::ClientAddress(server);
-    // The line's time is the real one, so it is cut off.
     options.log = [this, server](std::string_view line) {
-      const size_t begin = line.find(R"("msg":)");
-      context_.Log(server, Readable(line.substr(begin, line.rfind('}') - begin), 1000));
+      context_.Log(server, Readable(member::MessageOf(line), 1000));
     };
     for (const auto& configure : configurations_) kernel_.RunOutside("ConfigureServers", [&] { configure(options); });
     RaiseTimeScale(kElectionTimeoutsPerTimeScale * options.election_timeout);
@@ -161,23 +123,22 @@ class Simulation final : public Deployment {
     const uint32_t own_servers = members_.empty() ? std::min(scenario_.servers, kServersMax) : 0;
     for (uint32_t number = 1; members_.size() < own_servers; ++number) {
       const std::string name = absl::StrCat("server-", number);
-      if (names_.insert(name).second) members_.push_back({name, nullptr});
+      if (names_.insert(name).second) members_.push_back({{.name = name}});
     }
     kv::ServerOptions shared{.data_dir = "data"};
     if (scenario_.disk_engine) shared.storage_engine = kv::StorageEngine::kDisk;
     // A run is too short to fill the usual history, so half of the runs keep a short one.
     shared.history_revisions = context_.Pick<int64_t>({shared.history_revisions, shared.history_revisions, 30, 5});
     for (uint32_t server = 1; server <= members_.size(); ++server) {
-      shared.initial_cluster[members_[server - 1].name] = "http://" + StackWires::Address(server);
+      shared.initial_cluster[members_[server - 1].options.name] = "http://" + StackWires::Address(server);
     }
-    for (const auto& member : members_) {
-      const kv::ServerOptions options = OptionsOf(hosts_.size() + 1, shared);
-      client_options_.endpoints.push_back(options.client_url);
-      client_options_.credentials = options.credentials;
-      const auto main = [options, own = member.function](ProgramHost& host) {
-        return own ? own(options) : host.RunServer(options);
-      };
-      AddHost(member.name, main, world_.NetworkDelay());
+    operator_.emplace(context_, kernel_, members_, mandate_);
+    for (Member& member : members_) {
+      member.options = OptionsOf(hosts_.size() + 1, shared);
+      client_options_.endpoints.push_back(member.options.client_url);
+      client_options_.credentials = member.options.credentials;
+      const auto main = [this, &member](ProgramHost&) { return operator_->RunMember(member); };
+      member.host = &AddHost(member.options.name, main, world_.NetworkDelay());
     }
     for (const auto& client : clients_) {
       kv::ClientOptions options = client_options_;
@@ -211,7 +172,7 @@ class Simulation final : public Deployment {
       std::vector<std::string> names;
       for (uint32_t server = 1; server <= members_.size(); ++server) {
         if (cut_.contains(host.number(), server) || cut_.contains(server, host.number()))
-          names.push_back(members_[server - 1].name);
+          names.push_back(members_[server - 1].options.name);
       }
       host.ShowCut(absl::StrJoin(names, ", "));
     }
@@ -228,13 +189,21 @@ class Simulation final : public Deployment {
     }
   }
 
+  absl::Status CheckStaysUp() const {
+    for (const ProgramHost& host : hosts_) {
+      if (host.HasFailedSince(world_.now - kernel_.time_scale_micros()))
+        return absl::AbortedError(host.lane().name + " keeps failing and restarting");
+    }
+    return absl::OkStatus();
+  }
+
   void Await(const Named<absl::Status()>& condition) {
     for (const int64_t begin = world_.now; !world_.failed(); Step()) {
       const absl::Status status = Evaluate(condition);
       if (status.ok()) return;
       if (world_.now - begin < scenario_.liveness_bound_micros) continue;
-      return Fail(condition.name, absl::StrCat("after ", (world_.now - begin) / 1'000'000,
-                                               " seconds without faults: ", status.message()));
+      return Fail(condition.name, absl::StrCat("after ", (world_.now - begin) / 1'000'000, " seconds without faults: ",
+                                               status.message(), kernel_.lanes().DescribeOpenCalls()));
     }
   }
 
@@ -242,14 +211,7 @@ class Simulation final : public Deployment {
   Scenario& scenario_;
   member::Context context_;
   Kernel kernel_;
-  PlainNemesis nemesis_;
-
-  std::set<std::string, std::less<>> names_;
-  std::vector<Named<int(kv::ClientOptions)>> clients_;
-  std::vector<Named<int(kv::ServerOptions)>> members_;  // The simulator's own servers have no function.
-  std::vector<std::function<void(kv::ServerOptions&)>> configurations_;
-  std::vector<Named<absl::Status()>> invariants_;
-  std::vector<Named<absl::Status()>> conditions_;
+  std::optional<Operator> operator_;
   std::vector<std::shared_ptr<void>> objects_;
 
   kv::ClientOptions client_options_;

@@ -30,8 +30,8 @@ class Deployment {
 
   // Adds a process that calls the cluster over the network. `options` are ready for kv::Client::Connect.
   virtual void AddClient(std::string name, std::function<int(kv::ClientOptions options)> main) = 0;
-  // Adds a process that embeds a member. `options` are ready for kv::Server::Start. If there is no such process, the
-  // simulator runs servers of its own.
+  // Adds a process that embeds a member. `options` are ready for kv::Server::Start, and may differ at each start. If
+  // there is no such process, the simulator runs servers of its own.
   virtual void AddMember(std::string name, std::function<int(kv::ServerOptions options)> main) = 0;
   // Lets `configure` change the options of every member.
   virtual void ConfigureServers(std::function<void(kv::ServerOptions&)> configure) = 0;
@@ -68,6 +68,11 @@ class Deployment {
   virtual void RaiseTimeScale(std::chrono::milliseconds scale) = 0;
   // Lets processes read the real clock. Use it only if the reading decides nothing, as in a logging library.
   virtual void AllowRealClock() = 0;
+  // By default, an operator upgrades, damages and replaces members, which loses no write. Disable it if your program
+  // manages the members itself.
+  virtual void DisableOperator() = 0;
+  // Lets the operator also restore a backup or force a new cluster, once in a run. Both can lose acknowledged writes.
+  virtual void AllowDisasters() = 0;
 
   // ---- The following may also be called during the run.
 

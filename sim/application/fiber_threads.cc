@@ -2,6 +2,7 @@
 
 #include <cxxabi.h>
 
+#include <algorithm>
 #include <stdexcept>
 #include <utility>
 
@@ -38,6 +39,7 @@ struct FiberThreads::FiberThread {
   std::function<void()>* work;  // Only the thread itself deletes this, because a crash runs no destructor.
   std::unique_ptr<Fiber> fiber = nullptr;
   const void* key = nullptr;
+  ThreadId awaited = 0;
   runtime::TaskId wakeup = 0;
   bool is_loop = false;
   ExceptionState exceptions = {};
@@ -79,10 +81,10 @@ bool FiberThreads::is_in_user_thread() const { return running_ != nullptr && !ru
 
 void FiberThreads::RequireThread() {
   if (running_ != nullptr) return;
-  const std::string why = actor_->lane.name +
-                          " waits or starts a thread outside the threads of a process. The declaration, checks, "
-                          "operations of resources and log callbacks must return at once";
-  world_.Fail("ValidDeploymentProp", kNoNode, why);
+  const std::string why =
+      "waits or starts a thread outside the threads of a process. The declaration, checks, operations of resources and "
+      "log callbacks must return at once";
+  ReportMisuse(why);
   throw std::logic_error(why);
 }
 
@@ -129,6 +131,9 @@ void FiberThreads::Resume(FiberThread& thread) {
   SwapExceptionState(thread.exceptions);
   running_ = nullptr;
   if (!has_returned) return;
+  if (std::ranges::any_of(mutexes_, [&](const auto& mutex) { return mutex.second.thread == thread.id; })) {
+    ReportMisuse("ends a thread that holds a Mutex");
+  }
   Unpark(&thread);
   threads_.erase(ThreadId{thread.id});
 }
@@ -143,7 +148,43 @@ void FiberThreads::WakeAfter(FiberThread& thread, int64_t micros) {
 }
 
 void FiberThreads::Join(ThreadId thread) {
-  while (thread != CurrentId() && threads_.contains(thread)) Park(threads_[thread].get(), kForever);
+  while (thread != CurrentId() && threads_.contains(thread)) AwaitThread(thread, threads_[thread].get());
+}
+
+void FiberThreads::AwaitThread(ThreadId other, const void* key) {
+  RequireThread();
+  ThreadId last = other;
+  while (threads_.contains(last) && threads_[last]->awaited != 0) last = threads_[last]->awaited;
+  if (last == running_->id) {
+    world_.Fail("NoDeadlockProp", {actor_->lane.server, 0},
+                "threads of " + actor_->lane.name + " wait for each other in Mutex::lock or Thread::Join");
+  } else if (!threads_.contains(other) || &threads_[other]->actor != actor_) {
+    ReportMisuse(
+        "waits for a Mutex or a Thread of another process, or of one that has crashed. Keep neither in a static "
+        "variable");
+  } else {
+    running_->awaited = other;
+  }
+  Park(key, kForever);
+}
+
+void FiberThreads::LockMutex(const void* mutex) {
+  Yield();
+  while (mutexes_.try_emplace(mutex, Ownership{CurrentId()}).first->second.thread != CurrentId()) {
+    AwaitThread(mutexes_[mutex].thread, mutex);
+  }
+  ++mutexes_[mutex].depth;
+}
+
+void FiberThreads::UnlockMutex(const void* mutex) {
+  if (mutexes_[mutex].thread != CurrentId()) return ReportMisuse("unlocks a Mutex that the thread does not hold");
+  if (--mutexes_[mutex].depth != 0) return;
+  mutexes_.erase(mutex);
+  Unpark(mutex);
+}
+
+void FiberThreads::ReportMisuse(const std::string& what) {
+  world_.Fail("ValidDeploymentProp", {actor_->lane.server, 0}, absl::StrCat(actor_->lane.name, " ", what));
 }
 
 ThreadId FiberThreads::CurrentId() const { return is_in_user_thread() ? running_->id : kLoopId; }
@@ -159,6 +200,7 @@ void FiberThreads::Unpark(const void* key) {
   for (const auto& [id, thread] : threads_) {
     if (thread->key != key) continue;
     thread->key = nullptr;
+    thread->awaited = 0;
     WakeAfter(*thread, thread->is_loop ? 0 : DrawLatency());
   }
 }
@@ -168,7 +210,7 @@ void FiberThreads::Yield() {
 }
 
 void FiberThreads::Exit(int status) {
-  Log(absl::StrCat("exits with status ", status));
+  if (!actor_->is_hidden) Log(absl::StrCat("exits with status ", status));
   actor_->has_finished = status == 0;
   actor_->process->ExitAtOnce();
 }

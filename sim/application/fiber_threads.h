@@ -24,7 +24,8 @@ using runtime::threading::ThreadId;
 struct Actor {
   Lane lane;
   member::Process* process = nullptr;
-  bool has_finished = false;                     // The process has exited with status 0, so it is not restarted.
+  bool has_finished = false;  // The process has exited with status 0, so it is not restarted.
+  bool is_hidden = false;     // The process is neither crashed nor paused, and its calls are not reported.
   std::map<std::string, uint32_t> moments = {};  // Counts the opportunities for a fault, by the name of the call.
 };
 
@@ -52,6 +53,9 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   void Park(const void* key, std::chrono::microseconds timeout) override;
   void Unpark(const void* key) override;
   void Yield() override;
+  void LockMutex(const void* mutex) override;
+  void UnlockMutex(const void* mutex) override;
+  void ReportMisuse(const std::string& what) override;
 
  protected:
   Actor& actor() const { return *actor_; }
@@ -63,7 +67,13 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
 
  private:
   struct FiberThread;
+  struct Ownership {
+    ThreadId thread = 0;
+    uint64_t depth = 0;
+  };
 
+  // Parks the calling thread on `key`, which only `other` can unpark. Fails the run if that can never happen.
+  void AwaitThread(ThreadId other, const void* key);
   void OnRealCall(RealCall call) override;
   void OnExit(int status) override;
   void RunBody(FiberThread& thread);
@@ -77,6 +87,7 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   bool allows_real_clock_ = false;
   ThreadId last_id_;
   std::map<ThreadId, std::unique_ptr<FiberThread>> threads_;
+  std::map<const void*, Ownership> mutexes_;  // Holds the locked ones.
   // These stacks stay mapped, because requests in flight and checks may point into them.
   std::vector<std::unique_ptr<FiberThread>> abandoned_;
 };

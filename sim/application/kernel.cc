@@ -1,6 +1,7 @@
 #include "sim/application/kernel.h"
 
 #include <algorithm>
+#include <atomic>
 #include <exception>
 #include <filesystem>
 #include <utility>
@@ -42,7 +43,12 @@ class SimulatedLoop final : public kv::internal::Loop {
   runtime::Lifetime lifetime_;
 };
 
+std::atomic<uint64_t> runs_started = 0;
+
 }  // namespace
+
+Kernel::Kernel(member::Context& context)
+    : FiberThreads(context.world), context_(context), run_number_(++runs_started), lanes_(context.world) {}
 
 std::unique_ptr<kv::internal::Loop> Kernel::MakeLoop() {
   BecomeLoop();
@@ -92,8 +98,18 @@ int64_t Kernel::DrawLongDelay() {
   return micros;
 }
 
-SpanId Kernel::BeginCall(std::string_view label) {
+int64_t Kernel::DrawRequestDelay() {
+  return world_.faults_on && !world_.over && world_.choices.Below(4) == 3 ? world_.choices.Between(1, 5000) : 0;
+}
+
+SpanId Kernel::BeginCall(std::string_view label, uint64_t owner) {
+  if (actor().is_hidden) return 0;
   if (is_in_user_thread()) {
+    if (owner != ProcessId()) {
+      ReportMisuse(
+          "uses a client of another process, or of one that has ended. Create it in main, and not in a static "
+          "variable");
+    }
     const uint32_t rarity = RarityOf(label);
     if (Strikes(Fault::kPause, rarity)) {
       actor().process->tasks().PauseUntil(world_.now + DrawLongDelay());
@@ -123,7 +139,7 @@ void Kernel::CallResource(const std::string& name, std::string_view label, const
   RequireThread();
   const std::string resource = Readable(name, 100);
   const std::string text = absl::StrCat(resource, ".", std::string(label));
-  const SpanId call = BeginCall(text);
+  const SpanId call = BeginCall(text, ProcessId());
   const auto delay = [&] { return Strikes(Fault::kDelay, RarityOf(text)) ? DrawLongDelay() : world_.NetworkDelay(); };
   std::exception_ptr thrown;
   context_.tasks.RunAfter(delay(), [&] {

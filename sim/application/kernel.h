@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -19,7 +20,7 @@ class Kernel final : public FiberThreads {
   // The times of a scenario are drawn for this time scale.
   static constexpr int64_t kTimeScaleMicrosMin = 2'000'000;
 
-  explicit Kernel(member::Context& context) : FiberThreads(context.world), context_(context), lanes_(context.world) {}
+  explicit Kernel(member::Context& context);
 
   Lanes& lanes() { return lanes_; }
   int64_t time_scale_micros() const { return time_scale_micros_; }
@@ -33,11 +34,16 @@ class Kernel final : public FiberThreads {
   std::unique_ptr<kv::internal::Loop> MakeLoop() override;
   void AdaptSettings(const std::string& data_dir, runtime::Settings& settings) override;
   runtime::MemberEnvironment& PrepareMember() override;
+  std::map<std::string, std::string>& backups() override { return backups_; }
+  uint64_t ProcessId() const override {
+    return run_number_ << 32 | (actor().process == nullptr ? 0 : actor().process->id());
+  }
   std::chrono::microseconds Now() const override { return std::chrono::microseconds(clock().ReadMonotonic().micros); }
   std::chrono::milliseconds WallTime() const override { return std::chrono::milliseconds(clock().ReadWallMillis()); }
   uint64_t Random(uint64_t bound) override;
   void Log(std::string_view line) override { lanes_.Log(actor().lane, line); }
-  SpanId BeginCall(std::string_view label) override;
+  SpanId BeginCall(std::string_view label, uint64_t owner) override;
+  int64_t DrawRequestDelay() override;
   void EndCall(SpanId call, kv::Outcome outcome, std::string_view result) override;
   SpanId BeginLock(std::string_view name, int64_t token) override;
   void EndLock(SpanId lock, std::string_view why) override { lanes_.End(lock, why); }
@@ -51,7 +57,9 @@ class Kernel final : public FiberThreads {
   int64_t DrawLongDelay();
 
   member::Context& context_;
+  const uint64_t run_number_;  // A static variable can keep a client from one run to the next.
   Lanes lanes_;
+  std::map<std::string, std::string> backups_;
   int64_t time_scale_micros_ = kTimeScaleMicrosMin;
   int64_t calm_micros_ = 0;
 };

@@ -42,6 +42,15 @@ void Lanes::EndAll(const Lane& lane, std::string_view result) {
   for (const SpanId id : ids) End(id, result);
 }
 
+std::string Lanes::DescribeOpenCalls() const {
+  constexpr size_t kBytesMax = 1000;
+  std::string text;
+  for (const auto& [id, span] : open_) {
+    if (span.kind == Kind::kCall && text.size() < kBytesMax) text += "; " + span.lane.name + " waits in " + span.text;
+  }
+  return text;
+}
+
 void Lanes::Report(const Span& span, FaultPhase phase, SpanId id) {
   if (world_.over || world_.failed()) return;
   if (phase != FaultPhase::kEnd && span.kind != Kind::kFault) ++world_.counters.activities;

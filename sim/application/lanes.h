@@ -33,6 +33,8 @@ class Lanes {
   // Returns false if the span is not open.
   bool End(SpanId span, std::string_view result);
   void EndAll(const Lane& lane, std::string_view result);
+  // Returns a clause for each of the oldest unfinished calls, each after a semicolon.
+  std::string DescribeOpenCalls() const;
 
  private:
   struct Span {

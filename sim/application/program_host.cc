@@ -33,19 +33,29 @@ void ProgramHost::Start() {
   kernel_.RunAs(actor_, [&] { kernel_.Start(run_main).IgnoreError(); });
 }
 
-int ProgramHost::RunServer(const kv::ServerOptions& options) {
+void ProgramHost::Dismantle() {
+  if (process_ != nullptr) Crash();
+  CancelStart();
+  disk_ = std::make_shared<runtime::MemoryDisk>();
+  actor_.has_finished = false;
+}
+
+void ProgramHost::Reinstall() { StartSoon(world_.NetworkDelay()); }
+
+absl::StatusOr<int> ProgramHost::RunServer(const kv::ServerOptions& options) {
   auto started = kv::Server::Start(options);
   absl::Status status = started.status();
   if (status.ok()) {
-    const std::shared_ptr<kv::Server> server = *std::move(started);
+    const std::shared_ptr<kv::Server> server = std::move(*started);
     server_ = server;
     status = server->Wait();
   }
-  if (absl::IsCancelled(status)) return 0;  // The application has removed the member.
+  if (absl::IsCancelled(status)) return 0;  // The member has been removed.
   const bool is_full = process_->has_had_full_disk() && absl::IsResourceExhausted(status);
-  if (!status.ok() && !is_full && !process_->IsInjectedIoError(status))
-    world_.Fail("UnexpectedExit", {number_, 0}, status.ToString());
-  return 1;
+  const bool is_early = options.join_existing && (absl::IsUnavailable(status) || absl::IsFailedPrecondition(status));
+  const bool may_not_start = !started.ok() && (is_early || actor_.process->has_failed_stat());
+  if (status.ok() || is_full || may_not_start || process_->IsInjectedIoError(status)) return 1;
+  return status;
 }
 
 void ProgramHost::Shutdown() {
@@ -73,6 +83,7 @@ void ProgramHost::StopProgram() {
 
 bool ProgramHost::OnEnded(bool has_crashed) {
   actor_.process = nullptr;
+  end_micros_ = world_.now;
   if (!actor_.has_finished) downtime_ = kernel_.lanes().Begin(lane(), Kind::kFault, has_crashed ? "crashed" : "down");
   return !actor_.has_finished;
 }

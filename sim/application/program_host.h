@@ -21,13 +21,21 @@ class ProgramHost final : public Supervisor {
   ~ProgramHost() override;
 
   const Lane& lane() const { return actor_.lane; }
-  // Runs one of the simulator's own servers, as a main function.
-  int RunServer(const kv::ServerOptions& options);
+  bool has_finished() const { return actor_.has_finished; }
+  // Returns true if a process has ended after `micros`, and was to be restarted.
+  bool HasFailedSince(int64_t micros) const { return !has_finished() && end_micros_ > micros; }
+  void Hide() { actor_.is_hidden = true; }
+  // Kills the process, empties the disk, and starts no process until Reinstall.
+  void Dismantle();
+  void Reinstall();
+  // Runs one of the simulator's own servers, as a main function. Returns an error that no injected fault explains.
+  absl::StatusOr<int> RunServer(const kv::ServerOptions& options);
   // Shows in the lane whether the process is paused.
   void ShowPause();
   // Shows in the lane which processes this one cannot reach. `names` may be empty.
   void ShowCut(const std::string& names);
 
+  bool can_be_stopped() const override { return process_ != nullptr && !actor_.is_hidden; }
   // The production clock keeps counting during a suspend.
   bool needs_steady_clock() const override { return true; }
   bool Leads() override { return actor_.process != nullptr && actor_.process->is_leading(); }
@@ -45,6 +53,7 @@ class ProgramHost final : public Supervisor {
   Actor actor_;
   const MainFunction main_;
   std::weak_ptr<kv::Server> server_;
+  int64_t end_micros_ = INT64_MIN;
   SpanId pause_ = 0;
   SpanId cut_ = 0;
   SpanId downtime_ = 0;

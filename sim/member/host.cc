@@ -20,13 +20,6 @@ using runtime::MemoryDisk;
 
 constexpr int kStartsWithDamage = 2;
 
-// Returns a log line without its level, its wall-clock time and its braces.
-std::string_view MessageOf(std::string_view line) {
-  constexpr std::string_view kKey = R"("msg":)";
-  line.remove_prefix(line.find(kKey) + kKey.size());
-  return line.substr(0, line.rfind('}'));
-}
-
 }  // namespace
 
 // Program holds the objects that live in one process.

@@ -59,6 +59,12 @@ class SimulatedLock final : public runtime::DirectoryLock {
 
 }  // namespace
 
+std::string_view MessageOf(std::string_view line) {
+  constexpr std::string_view kKey = R"("msg":)";
+  line.remove_prefix(line.find(kKey) + kKey.size());
+  return line.substr(0, line.rfind('}'));
+}
+
 Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk)
     : SimulatedProcess(context, server, std::move(disk), context.tuning.drift_ppm_max),
       context_(context),

@@ -16,6 +16,9 @@
 
 namespace lockstep::sim::member {
 
+// Returns a log line without its level, its wall-clock time and its braces.
+std::string_view MessageOf(std::string_view line);
+
 class Process final : public SimulatedProcess, public runtime::MemberEnvironment {
  public:
   // `context` outlives the process.

@@ -1,4 +1,5 @@
 #include <csignal>
+#include <filesystem>
 #include <future>
 #include <random>
 #include <stdexcept>
@@ -56,6 +57,79 @@ TEST(ProcessTest, RefusesInvalidDeployments) {
   EXPECT_THAT(FailureOf([](Deployment& run) { run.AddClient("worker", nullptr); }), HasSubstr("must be unique"));
   EXPECT_THAT(FailureOf([](Deployment& run) { run.AddClient("late", nullptr); }), HasSubstr("before the run starts"));
   EXPECT_THAT(FailureOf([](Deployment& run) { run.IsRunning("nobody"); }), HasSubstr("no process has the name"));
+}
+
+TEST(ProcessTest, ReportsDeadlocksAndCrashLoopsWithoutACheck) {
+  const auto inverts_order = [](auto&) {
+    this_process::Mutex a, b;
+    const this_process::Thread other([&] { const std::lock_guard first(a), second(b); });
+    const std::lock_guard first(b), second(a);
+  };
+  EXPECT_THAT(FailureOf(inverts_order, 30), HasSubstr("NoDeadlockProp"));
+  const auto joins_under_lock = [](auto&) {
+    this_process::Mutex mutex;
+    const std::lock_guard lock(mutex);
+    this_process::Thread([&] { const std::lock_guard again(mutex); }).Join();
+  };
+  EXPECT_THAT(FailureOf(joins_under_lock), HasSubstr("NoDeadlockProp"));
+  EXPECT_THAT(FailureOf([](auto&) { std::exit(1); }), HasSubstr("worker keeps failing"));
+}
+
+// Returns the report on a deployment whose one process runs `work` on a client.
+std::string FailureOfCalls(const std::function<void(Deployment&, kv::Client&)>& work, uint64_t seeds = 3) {
+  const auto deploy = [&](Deployment& run) {
+    run.AddClient("worker", [&](const auto& options) {
+      work(run, *kv::Client::Connect(options).value());
+      return 0;
+    });
+    run.Eventually("Ends", [&] { return Require(!run.IsRunning("worker"), "it runs"); });
+  };
+  return Fuzz(deploy, {.seeds = seeds, .jobs = 1}).failure;
+}
+
+TEST(ProcessTest, ReportsMisuse) {
+  EXPECT_THAT(FailureOf([](auto&) { this_process::Mutex().unlock(); }), HasSubstr("unlocks a Mutex"));
+  EXPECT_THAT(FailureOf([](auto&) { this_process::Mutex().lock(); }), HasSubstr("ends a thread that holds"));
+  const auto gets_twice = [](auto&, kv::Client& client) {
+    auto future = client.GetAsync("key");
+    for (int i = 0; i < 2; ++i) future.Get().IgnoreError();
+  };
+  EXPECT_THAT(FailureOfCalls(gets_twice), HasSubstr("Future twice"));
+  const auto keeps_client = [](auto&, kv::Client& client) {
+    static kv::Client& first = client;
+    first.Get("key").IgnoreError();
+    std::exit(1);
+  };
+  EXPECT_THAT(FailureOfCalls(keeps_client), HasSubstr("a client of another process"));
+}
+
+TEST(ProcessTest, AFailedConditionNamesTheOpenCalls) {
+  const auto waits = [](auto&, kv::Client& client) { client.WaitForLeader("nobody").IgnoreError(); };
+  EXPECT_THAT(FailureOfCalls(waits), HasSubstr("worker waits in WaitForLeader"));
+}
+
+TEST(ProcessTest, ConcurrentCallsOvertakeEachOther) {
+  const auto trusts_order = [](Deployment& run, kv::Client& client) {
+    if (!client.WaitUntilReady().ok()) return;
+    auto first = client.PutAsync("key", "1");
+    const auto later = client.Put("key", "2"), earlier = first.Get();
+    if (later.ok() && earlier.ok() && later->revision < earlier->revision) run.Fail("Overtaken", "");
+  };
+  EXPECT_THAT(FailureOfCalls(trusts_order, 30), HasSubstr("Overtaken"));
+}
+
+TEST(ProcessTest, ABackupIsRestoredWithoutARealFile) {
+  const std::string path = testing::TempDir() + "/backup";
+  const auto restores = [&](Deployment& run, kv::Client& client) {
+    const kv::ServerOptions copy{.data_dir = path + ".restored", .log = [](std::string_view) {}};
+    if (!client.Put("key", "saved").ok() || !client.Backup(path).ok() || !kv::Server::Restore(path, copy).ok()) return;
+    const auto server = kv::Server::Start(copy);
+    if (!server.ok()) return;
+    if (const auto read = (*server)->client().Get("key"); read.ok())
+      run.Fail("Found", "it is " + read->record.value().value);
+  };
+  EXPECT_THAT(FailureOfCalls(restores, 10), HasSubstr("it is saved"));
+  EXPECT_FALSE(std::filesystem::exists(path) || std::filesystem::exists(path + ".restored"));
 }
 
 // Returns the letters of two threads in the order in which they ran. Each waits while it handles an exception.

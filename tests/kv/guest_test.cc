@@ -89,6 +89,18 @@ TEST(GuestTest, AForkedChildHoldsNeitherTheDirectoryNorThePorts) {
   waitpid(child, nullptr, 0);
 }
 
+TEST(GuestTest, AForkedChildIsRefusedTheDiskEngineOfItsParent) {
+  ServerOptions options = QuietOptions();
+  options.storage_engine = StorageEngine::kDisk;
+  Must(Server::Start(options));
+  const pid_t child = fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) _exit(absl::IsFailedPrecondition(Server::Start(options).status()) ? 0 : 1);
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+}
+
 void StoreDamagedValues(const ServerOptions& options) {
   std::filesystem::remove_all(options.data_dir);
   auto server = Must(Server::Start(options));

@@ -1,6 +1,7 @@
 // Tests how an embedded server reports trouble, and how it gets out of it without an operator.
 #include <gmock/gmock.h>
 
+#include <filesystem>
 #include <utility>
 
 #include "tests/kv/support.h"
@@ -27,12 +28,39 @@ TEST(RecoveryTest, OverwritesNeverReachTheQuota) {
   }
 }
 
+TEST(RecoveryTest, AWriteThatCanNeverFitCostsNothing) {
+  ServerOptions options = QuietOptions();
+  options.quota_bytes = 1 << 20;
+  const auto server = Must(Server::Start(options));
+  Client& store = server->client();
+  const int64_t first = Must(store.Put("key", "1")).revision;
+  Must(store.Put("key", "2"));
+  EXPECT_EQ(store.Put("key", std::string(1'200'000, 'x')).outcome(), Outcome::kRefused);
+  Must(store.Put("key", "3"));
+  Must(store.Get("key", {.revision = first}));
+}
+
+TEST(RecoveryTest, AClientFollowsTheChangesOfItsOwnPassword) {
+  ServerOptions options = QuietOptions();
+  options.credentials = {"root", "first"};
+  options.enable_auth = true;
+  const auto server = Must(Server::Start(options));
+  ASSERT_EQ(server->WaitUntilReady(), absl::OkStatus());
+  Client& store = server->client();
+  Must(store.ChangePassword("root", "second"));
+  Must(store.ChangePassword("root", "third"));
+  EXPECT_EQ(store.ChangePassword("root", "never", std::chrono::milliseconds(0)).outcome(), Outcome::kRefused);
+  Must(store.Put("key", "value"));
+}
+
 TEST(RecoveryTest, WritesResumeAfterDeletionsOrWithALargerQuota) {
   ServerOptions options = QuietOptions();
   options.quota_bytes = 1 << 20;
   auto server = Must(Server::Start(options));
   FillQuota(server->client());
-  EXPECT_TRUE(absl::IsResourceExhausted(server->client().Put("key", "value").status()));
+  const auto refused = server->client().Put("key", "value");
+  EXPECT_TRUE(absl::IsResourceExhausted(refused.status()));
+  EXPECT_EQ(refused.outcome(), Outcome::kRefused);
   Must(server->client().Delete(KeyRange::Prefix("")));
   EXPECT_TRUE(Eventually([&] { return server->client().Lock("lock").ok(); }));
 
@@ -94,7 +122,7 @@ TEST(RecoveryTest, ALostMajorityIsReportedAndSurvived) {
 }
 
 TEST(RecoveryTest, ARemovedMemberSaysSoAtEveryStart) {
-  const std::vector<ServerOptions> cluster = ClusterOptions(3);
+  std::vector<ServerOptions> cluster = ClusterOptions(3);
   auto servers = StartAll(cluster);
   const uint64_t id = std::exchange(servers[0], nullptr)->member_id();
   Client& store = servers[1]->client();
@@ -104,6 +132,10 @@ TEST(RecoveryTest, ARemovedMemberSaysSoAtEveryStart) {
   EXPECT_THAT(servers[0]->WaitUntilReady().ToString(), HasSubstr("has been removed"));
   servers.clear();
   EXPECT_THAT(Server::Start(cluster[0]).status().ToString(), HasSubstr("has been removed"));
+  cluster[0].force_new_cluster = true;
+  EXPECT_THAT(Server::Start(cluster[0]).status().ToString(), HasSubstr("delete its file 'removed'"));
+  std::filesystem::remove(cluster[0].data_dir + "/removed");
+  Must(Must(Server::Start(cluster[0]))->client().Put("key", "value"));
 }
 
 TEST(RecoveryTest, ARetriedStartAnnouncesItsNewPortOrIsRefused) {

@@ -1087,12 +1087,13 @@ lockstep_library(lockstep.sim.member.environment
     lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.sim lockstep.sim.zookeeper.zookeeper)
 lockstep_library(lockstep.sim.application.application
   DIRECTORY sim/application
-  SOURCES deployment.cc fiber_threads.cc kernel.cc lanes.cc program_host.cc real_calls.cc
+  SOURCES deployment.cc fiber_threads.cc kernel.cc lanes.cc operator.cc program_host.cc real_calls.cc
   PARTS 1
   LINKS -ldl absl::cleanup absl::status absl::strings lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.server.embed.client
-    lockstep.server.embed.server lockstep.server.member.settings lockstep.sim.member.environment lockstep.sim.own.own
-    lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.sim)
+    lockstep.server.embed.server lockstep.server.etcd.service.service lockstep.server.member.settings
+    lockstep.sim.member.environment lockstep.sim.own.own lockstep.sim.process.process lockstep.sim.rocks.rocks
+    lockstep.sim.run lockstep.sim.sim)
 lockstep_component(sim_kv
   LINKS Lockstep::kv_server Lockstep::sim_disk lockstep.sim.application.application)
 lockstep_library(lockstep.sim.explore.explore

@@ -133,6 +133,8 @@ bool KvService::HasRoom(int64_t cost, RpcCall& call) {
   const ServiceOptions& options = context_.options;
   if (options.quota_bytes <= 0 || context_.keys().bytes() + cost <= options.quota_bytes) return true;
   Refuse(call, Error::kNoSpace);
+  // The QuotaKeeper answers an alarm by compacting all history, which cannot help a write that exceeds the whole quota.
+  if (options.disarms_quota_alarm && cost > options.quota_bytes) return false;
   if (raising_alarm_ || context_.keys().HasAlarm(etcdserverpb::AlarmType::NOSPACE)) return false;
   raising_alarm_ = true;
   etcdserverpb::AlarmRequest alarm;
