@@ -30,9 +30,9 @@ void RequestRouter::Attach(Consensus& consensus, SideChannel& channel, uint64_t 
   peers_.Attach(channel, start);
 }
 
-void RequestRouter::Route(LeaderRequest request, LocalCall local, Done done) {
+void RequestRouter::Route(LeaderRequest request, LocalCall local, Done done, const RpcCall* caller) {
   const uint64_t id = ++last_id_;
-  open_.emplace(id, Open{std::move(request), std::move(local), std::move(done), kNoNode});
+  open_.emplace(id, Open{std::move(request), std::move(local), std::move(done), caller, kNoNode});
   deadlines_.emplace_back(clock_.ReadMonotonic().micros + options_.timeout_micros, id);
   if (!timeout_.is_set()) SetTimeout();
   Try(id);
@@ -103,6 +103,7 @@ void RequestRouter::RetryWaiting() { ForEach(std::exchange(waiting_, {}), &Reque
 void RequestRouter::Retry(uint64_t id) {
   const auto at = open_.find(id);
   if (at == open_.end() || !at->second.waits) return;
+  if (at->second.caller != nullptr && at->second.caller->ended()) return Fail(id, RequestError::kNoLeader);
   at->second.waits = false;
   Try(id);
 }

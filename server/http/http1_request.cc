@@ -95,9 +95,9 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
     return absl::UnimplementedError("Method Not Allowed");
   }
   const auto is_host = [](const auto& header) { return header.first == "host"; };
-  if (std::count_if(head.headers.begin(), head.headers.end(), is_host) > 1) {
-    return absl::InvalidArgumentError("the request has more than one Host header");
-  }
+  const auto hosts = std::count_if(head.headers.begin(), head.headers.end(), is_host);
+  if (hosts > 1) return absl::InvalidArgumentError("the request has more than one Host header");
+  if (hosts == 0 && head.is_http_1_1) return absl::InvalidArgumentError("an HTTP/1.1 request needs a Host header");
   request.host = Header(head, "host");
   request.origin = Header(head, "origin");
   request.token = Header(head, "authorization");

@@ -245,6 +245,8 @@ void Http1Session::AppendHead(const HttpResponse& response) {
   }
   if (!response.more) AppendHeader("Content-Length", absl::StrCat(response.body.size()), head);
   if (response.more && chunked_) AppendHeader("Transfer-Encoding", "chunked", head);
+  // The refused request may be a handshake for another version (RFC 6455, section 4.4).
+  if (!error_.ok() && response.status == 400) AppendHeader("Sec-WebSocket-Version", "13", head);
   if (last_request_) AppendHeader("Connection", "close", head);
   out_.Append(head.append("\r\n"));
 }

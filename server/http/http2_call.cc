@@ -21,6 +21,7 @@ Http2Call::Http2Call(Http2Session& session, int32_t id)
       reader_(session.service().options.message_bytes_max),
       charge_(session.account(), [this] { OnRoom(); }) {
   metadata_.peer_address = session.peer_address();
+  metadata_.connection = session.number();
   metadata_.peer_name = session.peer_name();
 }
 

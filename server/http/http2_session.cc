@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -25,6 +26,8 @@ constexpr int kPagesPerTurn = 16;
 constexpr std::array<uint8_t, 8> kShutdownPing = {'s', 'h', 'u', 't', 'd', 'o', 'w', 'n'};
 // The final GOAWAY waits at most this long for that acknowledgement.
 constexpr int64_t kShutdownPingMicros = 250'000;
+
+std::atomic<uint64_t> sessions_opened = 0;
 
 uint8_t* Bytes(std::string_view text) {
   // nghttp2 does not change them.
@@ -210,6 +213,7 @@ struct Http2Session::Callbacks {
 Http2Session::Http2Session(HttpService& service, std::shared_ptr<BufferAccount> account, std::string peer_address,
                            std::string peer_name, bool encrypted, std::function<void()> wants_send)
     : service_(service),
+      number_(++sessions_opened),
       account_(std::move(account)),
       peer_address_(std::move(peer_address)),
       peer_name_(std::move(peer_name)),

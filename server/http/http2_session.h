@@ -56,6 +56,8 @@ class Http2Session {
   const std::shared_ptr<BufferAccount>& account() const { return account_; }
   const std::string& peer_address() const { return peer_address_; }
   const std::string& peer_name() const { return peer_name_; }
+  // Returns a number that is higher than those of all earlier sessions of this process.
+  uint64_t number() const { return number_; }
   bool encrypted() const { return encrypted_; }
   void SendHeaders(Http2Call& call);
   void SendStatusOnly(Http2Call& call);
@@ -81,6 +83,7 @@ class Http2Session {
   size_t GrownBytes() const { return library_bytes_ > initial_bytes_ ? library_bytes_ - initial_bytes_ : 0; }
 
   HttpService& service_;
+  const uint64_t number_;
   const std::shared_ptr<BufferAccount> account_;
   const std::string peer_address_;
   const std::string peer_name_;

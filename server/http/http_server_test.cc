@@ -282,10 +282,10 @@ TEST_F(HttpServerTest, IdleConnectionsThatCannotBePingedAreClosed) {
   TestPipe idle(server);
   TestPipe waits(server);
   TestPipe busy(server);
-  idle.Write("GET /health HTTP/1.1\r\n\r\n");
-  waits.Write("GET /later HTTP/1.1\r\n\r\n");
+  idle.Write("GET /health HTTP/1.1\r\nHost: x\r\n\r\n");
+  waits.Write("GET /later HTTP/1.1\r\nHost: x\r\n\r\n");
   for (int i = 0; i < 3; ++i) {
-    busy.Write("GET /health HTTP/1.1\r\n\r\n");
+    busy.Write("GET /health HTTP/1.1\r\nHost: x\r\n\r\n");
     clock.Advance(100'000'000);
     EXPECT_EQ(silent.closed(), i > 0);
     EXPECT_EQ(idle.closed(), i > 0);
@@ -403,7 +403,7 @@ TEST_F(HttpServerTest, PagesAreServedOverBothVersions) {
 
 TEST_F(HttpServerTest, RequestsOfHttp1ComeOneAfterTheOtherInAnyPieces) {
   TestPipe pipe(server);
-  for (const char byte : std::string("GET /later HTTP/1.1\r\n\r\nGET /health HTTP/1.1\r\nConnection: close\r\n\r\n")) {
+  for (const char byte : std::string("GET /later HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")) {
     pipe.Write({&byte, 1});
   }
   clock.Advance(1000);
@@ -435,23 +435,23 @@ TEST_F(HttpServerTest, BodiesArriveOverBothVersions) {
   EXPECT_EQ(client.result(large).headers.at(":status"), "413");
 
   const std::string answer = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ";
-  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello"), answer + "10\r\n\r\nPOST hello");
-  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\n\r\n"), answer + "5\r\n\r\nPOST ");
-  EXPECT_EQ(AskHttp1("GET /echo HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello"), answer + "4\r\n\r\nGET ");
+  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"), answer + "10\r\n\r\nPOST hello");
+  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\n\r\n"), answer + "5\r\n\r\nPOST ");
+  EXPECT_EQ(AskHttp1("GET /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"), answer + "4\r\n\r\nGET ");
   TestPipe pipe(server);
-  pipe.Write("POST /echo HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\nhe");
+  pipe.Write("POST /echo HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 5\r\n\r\nhe");
   clock.Advance(1000);
   EXPECT_EQ(pipe.Read(), "HTTP/1.1 100 Continue\r\n\r\n");
-  pipe.Write("lloPOST /echo HTTP/1.1\r\n\r\n");
+  pipe.Write("lloPOST /echo HTTP/1.1\r\nHost: x\r\n\r\n");
   clock.Advance(1000);
   EXPECT_EQ(pipe.Read(), answer + "10\r\n\r\nPOST hello" + answer + "5\r\n\r\nPOST ");
 }
 
 TEST_F(HttpServerTest, ABodyMayComeInChunks) {
   const std::string answer = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ";
-  const std::string head = "POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const std::string head = "POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
   const std::string body = "3;x=y\r\nhel\r\n2\r\nlo\r\n0\r\nTrailer: z\r\n\r\n";
-  EXPECT_EQ(AskHttp1(head + body + "GET /echo HTTP/1.1\r\n\r\n"),
+  EXPECT_EQ(AskHttp1(head + body + "GET /echo HTTP/1.1\r\nHost: x\r\n\r\n"),
             answer + "10\r\n\r\nPOST hello" + answer + "4\r\n\r\nGET ");
   TestPipe pipe(server);
   for (const char byte : head + body) pipe.Write({&byte, 1});
@@ -469,13 +469,13 @@ TEST_F(HttpServerTest, ABodyMayComeInChunks) {
                                                                                     {max + "9\r\n", "413"}}) {
     EXPECT_EQ(AskHttp1(head + bad).substr(9, 3), status) << bad.substr(0, 20);
   }
-  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n").substr(9, 3),
+  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n").substr(9, 3),
             "400");
 }
 
 TEST_F(HttpServerTest, AnEmptyChunkedBodyMayArriveByteByByte) {
   TestPipe pipe(server);
-  pipe.Write("POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n");
+  pipe.Write("POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
   for (const char byte : std::string("0\r\n\r\n")) pipe.Write({&byte, 1});
   clock.Advance(1000);
   EXPECT_TRUE(pipe.Read().ends_with("\r\n\r\nPOST "));
@@ -488,7 +488,7 @@ TEST_F(HttpServerTest, AnAmbiguousLengthIsRefused) {
         "Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked", "Transfer-Encoding: gzip, chunked",
         "Transfer-Encoding: identity\r\nContent-Length: 5", "X: a\nContent-Length: 5", "Host: a\r\nHost: b"}) {
     TestPipe pipe(server);
-    pipe.Write("POST /echo HTTP/1.1\r\n" + headers + "\r\n\r\nhello");
+    pipe.Write("POST /echo HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n\r\nhello");
     clock.Advance(1000);
     EXPECT_EQ(pipe.Read().substr(0, 12), "HTTP/1.1 400") << headers;
     EXPECT_TRUE(pipe.closed()) << headers;
@@ -499,12 +499,12 @@ TEST_F(HttpServerTest, AnAmbiguousLengthIsRefused) {
 
 TEST_F(HttpServerTest, EveryLegalFormOfARequestIsServed) {
   for (const std::string head :
-       {"GET /health?a HTTP/1.1\r\nX.Y: 1\r\n!#$%&'*+-.^_`|~: 2\r\nEmpty:", "GET http://x:1/health?a HTTP/1.1",
-        "GET HTTPS://x/health?a HTTP/1.1", "\r\nGET /health?a HTTP/1.1", "GET /health?a HTTP/1.1\r\nContent-Length: 0 ",
-        "GET /health?a HTTP/1.1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c"}) {
+       {"GET /health?a HTTP/1.1\r\nHost: x\r\nX.Y: 1\r\n!#$%&'*+-.^_`|~: 2\r\nEmpty:", "GET http://x:1/health?a HTTP/1.1\r\nHost: x",
+        "GET HTTPS://x/health?a HTTP/1.1\r\nHost: x", "\r\nGET /health?a HTTP/1.1\r\nHost: x", "GET /health?a HTTP/1.1\r\nHost: x\r\nContent-Length: 0 ",
+        "GET /health?a HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c"}) {
     EXPECT_TRUE(AskHttp1(head + "\r\n\r\n").ends_with("{\"health\":\"true\",a}")) << head;
   }
-  EXPECT_NE(AskHttp1("GET /echo HTTP/1.1\r\nConnection: TE, close\r\n\r\n").find("Connection: close"), std::string::npos);
+  EXPECT_NE(AskHttp1("GET /echo HTTP/1.1\r\nHost: x\r\nConnection: TE, close\r\n\r\n").find("Connection: close"), std::string::npos);
 }
 
 TEST_F(HttpServerTest, ACancelledCallStaysChargedUntilItsServiceDropsIt) {
@@ -599,7 +599,7 @@ TEST_F(HttpServerTest, AnswersMayComeInPieces) {
   const auto listen = [&] { page->Listen([&progress] { ++progress; }, [&gone] { ++gone; }); };
   const std::string first = "HTTP/1.1 200 OK\r\nContent-Type: a/b\r\n";
   TestPipe pipe(server);
-  pipe.Write("GET /later HTTP/1.1\r\n\r\nGET /echo HTTP/1.1\r\n\r\n");
+  pipe.Write("GET /later HTTP/1.1\r\nHost: x\r\n\r\nGET /echo HTTP/1.1\r\nHost: x\r\n\r\n");
   listen();
   page->Respond({.content_type = "a/b", .body = "0123456789abcdef", .more = true});
   EXPECT_GT(page->unsent_bytes(), 16u);
@@ -652,7 +652,7 @@ TEST_F(HttpServerTest, WhoeverAnswersHearsThatTheClientIsGone) {
   EXPECT_EQ(gone, 1);
   page->Respond({.body = "to nobody"});
   TestPipe pipe(server);
-  pipe.Write("GET /later HTTP/1.1\r\n\r\n");
+  pipe.Write("GET /later HTTP/1.1\r\nHost: x\r\n\r\n");
   page->Listen(nullptr, [&gone] { ++gone; });
   pipe.Close();
   clock.Advance(1000);
@@ -661,16 +661,23 @@ TEST_F(HttpServerTest, WhoeverAnswersHearsThatTheClientIsGone) {
   EXPECT_EQ(page->unsent_bytes(), 0u);
 }
 
+TEST_F(HttpServerTest, ARefusedWebSocketVersionIsToldOurs) {
+  const std::string answer = AskHttp1(
+      "GET /echo HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 8\r\n\r\n");
+  EXPECT_NE(answer.find("\r\nSec-WebSocket-Version: 13\r\n"), std::string::npos) << answer;
+}
+
 TEST_F(HttpServerTest, WhatIsNoHttpIsRefusedAndClosed) {
   const std::vector<std::string> bad = {"hello\r\n\r\n",
                                         "GET / HTTP/3.0\r\n\r\n",
-                                        "GET nothing HTTP/1.1\r\n\r\n",
-                                        "GET / HTTP/1.1\r\nno header\r\n\r\n",
-                                        "POST /health HTTP/1.1\r\nContent-Length: -5\r\n\r\nhello",
-                                        "POST /health HTTP/1.1\r\nContent-Length: 5000000\r\n\r\nhello",
-                                        "POST /health HTTP/1.1\r\nTransfer-Encoding: gzip\r\n\r\n5\r\nhello",
-                                        "PUT /health HTTP/1.1\r\n\r\n",
-                                        "GET /" + std::string(20'000, 'x') + " HTTP/1.1\r\n\r\n",
+                                        "GET /health HTTP/1.1\r\n\r\n",
+                                        "GET nothing HTTP/1.1\r\nHost: x\r\n\r\n",
+                                        "GET / HTTP/1.1\r\nHost: x\r\nno header\r\n\r\n",
+                                        "POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: -5\r\n\r\nhello",
+                                        "POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 5000000\r\n\r\nhello",
+                                        "POST /health HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip\r\n\r\n5\r\nhello",
+                                        "PUT /health HTTP/1.1\r\nHost: x\r\n\r\n",
+                                        "GET /" + std::string(20'000, 'x') + " HTTP/1.1\r\nHost: x\r\n\r\n",
                                         std::string(20'000, 'x'),
                                         "PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n"};
   for (const std::string& bytes : bad) {

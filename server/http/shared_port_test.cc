@@ -65,7 +65,7 @@ TEST(SharedPort, HttpGoesToTheServerAndTheRestToTheListener) {
   Collector silent;
   const auto waits = there.Connect("here:1", silent);
   clock.Advance(1000);
-  asks->Write({SharedBytes("GET /members HTTP/1.1\r\n\r\n")});
+  asks->Write({SharedBytes("GET /members HTTP/1.1\r\nHost: x\r\n\r\n")});
   speaks->Write({SharedBytes("GETTING along, and more of it")});
   waits->Write({SharedBytes("GE")});
   clock.Advance(1'000'000);

@@ -19,6 +19,7 @@ constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", Method::Effect
 constexpr int64_t kFirstAttemptMicros = 1'000'000;
 constexpr int64_t kFirstBackoffMicros = 5'000;
 constexpr int kBackoffDoublingsMax = 5;
+constexpr int64_t kJitterPeriodMicros = 61;
 constexpr int64_t kIdlePollMicros = 10'000;
 constexpr int kIdlePolls = 100;
 constexpr size_t kOtherPasswordsMax = 4;
@@ -227,7 +228,9 @@ bool Caller::Recover(Attempts& attempts, const RpcStatus& status, Retry retry) {
 
 void Caller::RetryLater(int failures, Retry retry) {
   const int64_t backoff = failures == 0 ? 0 : kFirstBackoffMicros << std::min(failures - 1, kBackoffDoublingsMax);
-  RunLater(backoff, [retry = std::move(retry)] { retry(absl::OkStatus()); });
+  // The low digits of the clock serve as jitter, so that clients that were refused together do not return together.
+  const int64_t jitter = now() % kJitterPeriodMicros * backoff / (2 * kJitterPeriodMicros);
+  RunLater(backoff - jitter, [retry = std::move(retry)] { retry(absl::OkStatus()); });
 }
 
 void Caller::LogIn(size_t refusals) {

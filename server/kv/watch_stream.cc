@@ -72,6 +72,8 @@ void WatchStream::OnMessage(std::string_view message) {
   }
   int64_t& next = options_.start_revision;
   if (response.compact_revision() != 0) {
+    if (!response.cancel_reason().empty())
+      return Fail(absl::OutOfRangeError(response.cancel_reason() + "; read the keys again"));
     return Fail(
         absl::OutOfRangeError(absl::StrCat("the watch needs revision ", next, ", but the store is compacted at ",
                                            response.compact_revision(), "; read the keys again")));

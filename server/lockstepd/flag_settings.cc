@@ -17,8 +17,7 @@ namespace {
 
 // The largest request leaves room for the small header that the log command adds to it (kvsm/command.h).
 constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
-constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // This is etcd's default.
-constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // A quota of this size is effectively unlimited.
+constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;  // A quota of this size is effectively unlimited.
 constexpr uint64_t kTokenSecondsMax = 365 * 24 * 3600;
 
 absl::Status Refuse(const std::string& flag, const std::string& why) {
@@ -194,7 +193,7 @@ absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
   if (!absl::SimpleAtoi(flags.Text("quota-backend-bytes"), &settings.quota_bytes)) {
     return Refuse("quota-backend-bytes", "must be a number");
   }
-  if (settings.quota_bytes == 0) settings.quota_bytes = kQuotaBytesDefault;
+  if (settings.quota_bytes == 0) settings.quota_bytes = DefaultQuota(settings.keeps_on_disk);
   if (settings.quota_bytes < 0) settings.quota_bytes = kQuotaBytesNone;
   return absl::OkStatus();
 }
@@ -307,9 +306,9 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   ReadCorruptionCheck(flags, settings);
   settings.advertised_version = flags.Text("advertised-version");
   if (absl::Status status = ReadLog(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadQuota(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadBackupFormat(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadStorage(flags, settings); !status.ok()) return status;
+  if (absl::Status status = ReadQuota(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadTlsVersion(flags, settings); !status.ok()) return status;
   settings.auth_token = flags.Text("auth-token");
   // As in etcd, an invalid --auth-token-ttl or --bcrypt-cost falls back to the default.

@@ -10,7 +10,9 @@ namespace lockstep::runtime {
 namespace {
 
 RpcMetadata MetadataOf(const RpcRequest& request) {
-  return {.has_leader = request.has_leader, .token = std::string(request.token)};
+  return {.timeout_micros = request.timeout_micros > 0 ? std::optional(request.timeout_micros) : std::nullopt,
+          .has_leader = request.has_leader,
+          .token = std::string(request.token)};
 }
 
 }  // namespace

@@ -60,6 +60,7 @@ struct RpcMetadata {
   std::string authority;                  // The server as the client named it.
   std::string peer_address;               // Where the client is; empty if that means nothing.
   std::string peer_name;                  // The common name in the client's certificate, if it showed one.
+  uint64_t connection = 0;                // Identifies the gRPC connection. All other calls share the number 0.
 };
 
 // The server's side of one call. Services may hold it as long as they like: after the call's end, whoever brought it

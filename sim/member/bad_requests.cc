@@ -44,8 +44,9 @@ HttpCall DrawMalformedHttp1(Context& context) {
               version + "Content-Length: 999999999999\r\n\r\n",
               version + "Padding: " + std::string(20'000, 'x') + "\r\n\r\n",
               version + "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
-              "GET version HTTP/1.1\r\n\r\n",
-              "GET http://user@localhost/version HTTP/1.1\r\n\r\n",
+              "GET version HTTP/1.1\r\nHost: x\r\n\r\n",
+              "GET http://user@localhost/version HTTP/1.1\r\nHost: localhost\r\n\r\n",
+              "GET /version HTTP/1.1\r\n\r\n",
               "GET /version HTTP/9\r\n\r\n",
           })};
 }

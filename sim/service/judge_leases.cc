@@ -51,11 +51,16 @@ void Judge::KeptAlive(const Asked& asked, const etcdserverpb::LeaseKeepAliveResp
     return;
   }
   Reached(ServiceGoal::kKeptAlive);
-  if (life == nullptr || life->ttl_seconds != response.ttl() || (life->ended != 0 && life->ended <= asked.told)) {
+  // A member deducts the whole seconds that the renewal has taken by its clock.
+  const int64_t took = world_.now - asked.at;
+  const int64_t took_max =
+      took + took * world_.scenario.clock_drift_ppm_max / 1'000'000 + 2 * world_.scenario.clock_error_max_micros;
+  const int64_t deducted = life == nullptr ? -1 : life->ttl_seconds - response.ttl();
+  if (deducted < 0 || deducted > took_max / 1'000'000 || (life->ended != 0 && life->ended <= asked.told)) {
     return Fail("LeaseProp", absl::StrCat("lease ", response.id(), " was kept alive for ", response.ttl(),
                                           " s when it was not there, or not for so long"));
   }
-  Promise(asked, response.id(), response.ttl());
+  Promise(asked, response.id(), life->ttl_seconds);
   if (ledger_.size() == 0) return;
   const Term term = ledger_.at(ledger_.size()).term;
   Term& kept = kept_in_[response.id()];

@@ -24,11 +24,11 @@ using runtime::RpcCall;
 enum Mode : uint8_t { kRaw, kTxnBody, kWatchBody, kWebSocket, kModes };
 
 constexpr const char* kHandshake =
-    "GET /v3/watch HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+    "GET /v3/watch HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
     "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: Bearer, t\r\nCookie: token=c\r\n\r\n";
 
 std::string Post(const char* path, const std::string& body) {
-  return absl::StrCat("POST ", path, " HTTP/1.1\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+  return absl::StrCat("POST ", path, " HTTP/1.1\r\nHost: x\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
 }
 
 // EchoWatch answers each request with an event for the key that the request names.
@@ -121,10 +121,12 @@ std::vector<std::string> FuzzSeeds() {
       seed(kWatchBody, watch + "\n" + R"({"cancel_request":{"watch_id":1}})"),
       seed(kRaw, Post("http://a:1/v3/kv/txn?b", txn) + "HEAD /none HTTP/1.0\r\nHost: a\r\n\r\n"),
       seed(kRaw,
-           "POST /v3beta/watch HTTP/1.1\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n"
-           "1;a=\"b\"\r\n{\r\n1\r\n}\r\n0\r\nTrailer: c\r\n\r\nOPTIONS * HTTP/1.1\r\nConnection: close\r\n\r\n"),
+           "POST /v3beta/watch HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n"
+           "1;a=\"b\"\r\n{\r\n1\r\n}\r\n0\r\nTrailer: c\r\n\r\nOPTIONS * HTTP/1.1\r\nHost: x\r\nConnection: "
+           "close\r\n\r\n"),
       // This request arrives one byte at a time.
-      static_cast<char>(kRaw) + std::string("POST /v3/watch HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
+      static_cast<char>(kRaw) +
+          std::string("POST /v3/watch HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
       seed(kRaw, kHandshake + WebSocketFrame(0x81, watch)),
       seed(kWebSocket, WebSocketFrame(0x01, watch.substr(0, 9)) + WebSocketFrame(0x89, "ping") +
                            WebSocketFrame(0x80, watch.substr(9)) + std::string("\x82\xfe\0\2\0\0\0\0{}", 10) +

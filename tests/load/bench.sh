@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./run bench etcd: compares lockstepd with Debian's etcd on this machine, alternately and with the same client; prints ratios.
 #
-#   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join] [--million=KEYS] [--large=KEYS]
+#   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join,overload] [--million=KEYS] [--large=KEYS]
 #           [--beside=PROGRAM] [--turns=N] [--generators=go,lean]
 #
 # Each round of puts or ranges starts new clusters, and loads them alternately: each --turns times, for --seconds.
@@ -31,7 +31,7 @@ done
 
 label="$(basename "$beside")"
 [[ $label == lockstepd ]] && label='the other'
-if [[ $only =~ put|range && $generators == *lean* && ! -x ${LEAN:-} ]]; then
+if [[ $only =~ put|range|overload && $generators == *lean* && ! -x ${LEAN:-} ]]; then
   echo 'bench.sh: LEAN must name the program //tests/load/lean; use ./run bench etcd, or pass --generators=go' >&2
   exit 2
 fi
@@ -146,6 +146,38 @@ compare() {
     [[ $generator == go ]] || printf ' | generator CPU, us: %s %s' "$(mean "${own_cpu[$other]}")" "$(mean "${own_cpu[$ours]}")"
     echo
     failures=$((failures + ${failed[$other]} + ${failed[$ours]}))
+  done
+}
+
+# Offers multiples of each system's own peak rate of puts to a fresh cluster, beside a quiet client and a lease of 5 s.
+compare_overload() {
+  local system times peak line term lease keeper quiet
+  local -x ETCDCTL_API=3
+  for system in other ours; do
+    for times in 0 3 10; do
+      "begin_$system" "$system" --quota-backend-bytes=8589934592
+      local puts=("$LEAN" -endpoints "$ENDPOINTS" -keys 10000 -bytes "${VALUE_BYTES:-256}" -seconds "$seconds")
+      local ctl=(etcdctl "--endpoints=$ENDPOINTS" --command-timeout=60s)
+      if ((times == 0)); then
+        peak="$("${puts[@]}" -clients 1000 | field rate)"
+        stop_cluster
+        continue
+      fi
+      term="$("${ctl[@]}" get key -w fields | awk '/RaftTerm/ { print $3 }')"
+      lease="$("${ctl[@]}" lease grant 5 | awk '{ print $2 }')"
+      "${ctl[@]}" lease keep-alive "$lease" >"$work/lease" 2>&1 &
+      keeper=$!
+      "${puts[@]}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
+      quiet=$!
+      line="$("${puts[@]}" -rate $((times * peak)) -clients $((2 * peak)) -connections 30 2>/dev/null)"
+      wait "$quiet"
+      printf '%-9s %2s x %6s/s | goodput / peak %s, failed %s, unsent %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
+        "$([[ $system == ours ]] && echo lockstepd || echo "$label")" "$times" "$peak" "$(ratio "$(field rate <<<"$line")" "$peak")" \
+        "$(field failed <<<"$line")" "$(field unsent <<<"$line")" "$(field p99_ms <"$work/quiet")" "$(field failed <"$work/quiet")" \
+        "$(kill "$keeper" 2>/dev/null && echo kept || echo lost)" \
+        "$("${ctl[@]}" get key -w fields | awk -v before="$term" '/RaftTerm/ { print $3 - before }')"
+      stop_cluster
+    done
   done
 }
 
@@ -322,6 +354,7 @@ check_perf() {
 
 [[ $only == *put* ]] && for clients in ${CLIENTS:-1 64 512 1000}; do compare put "$clients"; done
 [[ $only == *range* ]] && for clients in ${CLIENTS:-1 64 512}; do compare range "$clients"; done
+[[ $only == *overload* ]] && compare_overload
 [[ $only == *memory* ]] && compare_memory
 # The shell has something to say of each member that is killed.
 [[ $only == *failover* ]] && compare_failover 2>/dev/null

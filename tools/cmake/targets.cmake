@@ -324,7 +324,7 @@ lockstep_library(lockstep.server.etcd.gateway.json_gateway
   SOURCES gateway_call.cc json_gateway.cc json_messages.cc paths.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.runtime.protos.protos
-    lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:protobuf)
+    lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.etcd.history.history
   DIRECTORY server/etcd/history
   SOURCES response_recorder.cc response_summary.cc
@@ -341,11 +341,11 @@ lockstep_library(lockstep.server.common.common
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
-  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc corruption_check.cc errors.cc
-    garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc
-    long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc range_stream.cc request_checks.cc
-    response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc quota_keeper.cc
-    znode_quota.cc
+  SOURCES access.cc admission_queue.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc
+    corruption_check.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
+    lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc
+    quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc
+    watch_hub.cc watch_service.cc znode_quota.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
@@ -745,8 +745,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
     server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
     server/etcd/restore/sha256.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
-    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/auth_service.cc
-    server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admission_queue.cc
+    server/etcd/service/admission_queue.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
+    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
     server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h server/etcd/service/context.cc
     server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
     server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
@@ -759,39 +760,39 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
     server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
-    server/etcd/service/overload_guard.h server/etcd/service/passwords.cc server/etcd/service/passwords.h
-    server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h server/etcd/service/quota_keeper.cc
-    server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
-    server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
-    server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
-    server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
-    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h server/etcd/service/submitter.cc
-    server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
-    server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/etcd/service/znode_quota.cc
-    server/etcd/service/znode_quota.h server/http/grpc_format.cc server/http/grpc_format.h server/http/http1_parser.cc
-    server/http/http1_parser.h server/http/http1_request.cc server/http/http1_request.h server/http/http1_session.cc
-    server/http/http1_session.h server/http/http2_call.cc server/http/http2_call.h server/http/http2_client.cc
-    server/http/http2_client.h server/http/http2_session.cc server/http/http2_session.h server/http/http_access.cc
-    server/http/http_access.h server/http/http_connection.cc server/http/http_connection.h server/http/http_get.cc
-    server/http/http_get.h server/http/http_options.h server/http/http_pages.h server/http/http_server.cc
-    server/http/http_server.h server/http/send_queue.cc server/http/send_queue.h server/http/shared_port.cc
-    server/http/shared_port.h server/http/websocket.cc server/http/websocket.h server/kv/administration.cc
-    server/kv/administration.h server/kv/backup_stream.cc server/kv/backup_stream.h server/kv/caller.cc
-    server/kv/caller.h server/kv/client_core.h server/kv/contender.cc server/kv/contender.h server/kv/endpoints.cc
-    server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h server/kv/invoke.h server/kv/lease_keeper.cc
-    server/kv/lease_keeper.h server/kv/local_client.cc server/kv/local_client.h server/kv/local_reads.cc
-    server/kv/local_reads.h server/kv/messages.cc server/kv/messages.h server/kv/operations.cc server/kv/operations.h
-    server/kv/result.h server/kv/types.cc server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h
-    server/member/auth_token.cc server/member/auth_token.h server/member/auto_compaction.cc
-    server/member/auto_compaction.h server/member/backup_file.cc server/member/backup_file.h
-    server/member/bootstrap_monitor.cc server/member/bootstrap_monitor.h server/member/certificate_monitor.cc
-    server/member/certificate_monitor.h server/member/client_servers.cc server/member/client_servers.h
-    server/member/corrupt_leader.cc server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h
-    server/member/environment.h server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc
-    server/member/etcd_replay.h server/member/former_sessions.cc server/member/former_sessions.h
-    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/health_pages.cc
-    server/member/health_pages.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
-    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
+    server/etcd/service/prefetcher.h server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h
+    server/etcd/service/range_index.h server/etcd/service/range_stream.cc server/etcd/service/range_stream.h
+    server/etcd/service/request_checks.cc server/etcd/service/request_checks.h server/etcd/service/response_budget.cc
+    server/etcd/service/response_budget.h server/etcd/service/service_observer.h server/etcd/service/services.cc
+    server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
+    server/etcd/service/submitter.cc server/etcd/service/submitter.h server/etcd/service/watch_hub.cc
+    server/etcd/service/watch_hub.h server/etcd/service/watch_service.cc server/etcd/service/watch_service.h
+    server/etcd/service/znode_quota.cc server/etcd/service/znode_quota.h server/http/grpc_format.cc
+    server/http/grpc_format.h server/http/http1_parser.cc server/http/http1_parser.h server/http/http1_request.cc
+    server/http/http1_request.h server/http/http1_session.cc server/http/http1_session.h server/http/http2_call.cc
+    server/http/http2_call.h server/http/http2_client.cc server/http/http2_client.h server/http/http2_session.cc
+    server/http/http2_session.h server/http/http_access.cc server/http/http_access.h server/http/http_connection.cc
+    server/http/http_connection.h server/http/http_get.cc server/http/http_get.h server/http/http_options.h
+    server/http/http_pages.h server/http/http_server.cc server/http/http_server.h server/http/send_queue.cc
+    server/http/send_queue.h server/http/shared_port.cc server/http/shared_port.h server/http/websocket.cc
+    server/http/websocket.h server/kv/administration.cc server/kv/administration.h server/kv/backup_stream.cc
+    server/kv/backup_stream.h server/kv/caller.cc server/kv/caller.h server/kv/client_core.h server/kv/contender.cc
+    server/kv/contender.h server/kv/endpoints.cc server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h
+    server/kv/invoke.h server/kv/lease_keeper.cc server/kv/lease_keeper.h server/kv/local_client.cc
+    server/kv/local_client.h server/kv/local_reads.cc server/kv/local_reads.h server/kv/messages.cc
+    server/kv/messages.h server/kv/operations.cc server/kv/operations.h server/kv/result.h server/kv/types.cc
+    server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc
+    server/member/auth_token.h server/member/auto_compaction.cc server/member/auto_compaction.h
+    server/member/backup_file.cc server/member/backup_file.h server/member/bootstrap_monitor.cc
+    server/member/bootstrap_monitor.h server/member/certificate_monitor.cc server/member/certificate_monitor.h
+    server/member/client_servers.cc server/member/client_servers.h server/member/corrupt_leader.cc
+    server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
+    server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
+    server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
+    server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
+    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
+    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
     server/member/member_server.cc server/member/member_server.h server/member/members_page.cc

@@ -7,6 +7,7 @@
 
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/watch.pb.h"
+#include "nlohmann/json.hpp"
 #include "runtime/memory/memory_clock.h"
 
 namespace lockstep::runtime {
@@ -95,6 +96,14 @@ class JsonGatewayTest : public testing::Test {
   std::shared_ptr<RpcCall> kept;
   std::vector<std::string> log;
 };
+
+TEST_F(JsonGatewayTest, AnErrorThatQuotesAPartOfACharacterIsValidJson) {
+  std::string text;
+  for (int i = 0; i < 30; ++i) text += "\u65e5";
+  for (int shift = 0; shift < 3; ++shift, text.insert(0, "a")) {
+    EXPECT_TRUE(nlohmann::json::accept(Post("/v3/kv/range", R"({"key":"YQ==" ")" + text + R"("})")->body));
+  }
+}
 
 TEST_F(JsonGatewayTest, ACallIsAnsweredInProtobufsJson) {
   const auto client = Post("/v3/kv/range", R"({"key":"Zm9v","rangeEnd":"AA==","limit":"5","sort_order":"DESCEND","x":{}})");

@@ -101,26 +101,10 @@ void KvService::Reply(kvsm::Query& query, const Call& call) {
 
 // ---- Writes.
 
-bool KvService::Admit(RpcCall& call) {
-  if (context_.consensus == nullptr) return true;
-  const State& state = context_.consensus->state();
-  if (overload_.Admits(state.applied_index, state.log.last_index())) return true;
-  Refuse(call, Error::kTooManyRequests);
-  return false;
-}
-
 void KvService::Write(CommandKind kind, std::string_view bytes, Call call) {
-  if (!Admit(*call)) return;
-  overload_.OnSubmitted();
-  const kvsm::Asker asker = context_.access.Of(*call);
-  context_.submitter.SubmitAndKeep(
-      asker, kind, bytes,
-      [this, kind, call = std::move(call)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
-        if (call->ended() && context_.consensus != nullptr) {
-          overload_.OnWasted(context_.clock.ReadMonotonic().micros, context_.consensus->state().log.last_index());
-        } else {
-          overload_.OnAnswered();
-        }
+  context_.submitter.SubmitFor(
+      call, context_.access.Of(*call), kind, bytes,
+      [this, kind, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
         if (!status.ok()) return call->Finish(status);
         if (reply.body.size() > context_.options.Threshold(kvsm::Encoded::kPieceBytes)) {
           return ReplyInSlices(context_, kind, reply, kept, call);
@@ -167,7 +151,6 @@ void KvService::Txn(std::string_view bytes, Call call) {
   const Error error = Check(*request, context_.options.txn_operations_max);
   if (error != Error::kNone) return Refuse(*call, error);
   if (!kvsm::IsReadOnly(*request)) {
-    if (!Admit(*call)) return;
     const int64_t cost = CostOf(*request);
     if (cost != 0 && !HasRoom(cost, *call)) return;
     if (!WriteAndReadLater(context_, request, call)) Write(CommandKind::kTxn, bytes, std::move(call));

@@ -12,7 +12,6 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/query.h"
 #include "server/etcd/service/context.h"
-#include "server/etcd/service/overload_guard.h"
 
 namespace lockstep::runtime {
 
@@ -39,13 +38,10 @@ class KvService {
   void Reply(kvsm::Query& query, const Call& call);
   // Whether there is room for so much more. If not, says so to the cluster, and ends the call.
   bool HasRoom(int64_t cost, RpcCall& call);
-  // Returns false, and ends the call, if the member is overloaded.
-  bool Admit(RpcCall& call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call);
 
   ServiceContext& context_;
   etcdserverpb::PutRequest put_;  // Kept for its space.
-  OverloadGuard overload_{context_.options.election_timeout_micros};
   bool raising_alarm_ = false;
 };
 

@@ -124,21 +124,21 @@ void LeaseService::Grant(std::string_view bytes, Call call) {
   if (!ParseRequest(bytes, request, *call)) return;
   request.set_ttl(std::max(request.ttl(), context_.options.lease_ttl_min_seconds));
   if (request.id() == 0) request.set_id(context_.lease_ids.Next());
-  context_.submitter.Submit(context_.access.Of(*call), CommandKind::kLeaseGrant, request.SerializeAsString(),
-                            [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, reply.body));
-                            });
+  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kLeaseGrant, request.SerializeAsString(),
+                               [this, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+                                 if (!status.ok()) return call->Finish(status);
+                                 call->Reply(context_.Headed(reply.revision, reply.body));
+                               });
 }
 
 void LeaseService::Revoke(std::string_view bytes, Call call) {
   etcdserverpb::LeaseRevokeRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  context_.submitter.Submit(context_.access.Of(*call), CommandKind::kLeaseRevoke, bytes,
-                            [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, std::string_view()));
-                            });
+  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kLeaseRevoke, bytes,
+                               [this, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+                                 if (!status.ok()) return call->Finish(status);
+                                 call->Reply(context_.Headed(reply.revision, std::string_view()));
+                               });
 }
 
 void LeaseService::TimeToLive(std::string_view bytes, Call call) {
@@ -167,7 +167,12 @@ void LeaseService::KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keepe
   if (denied != kvsm::Error::kNone) return Refuse(*keeper->call, denied);
   if (keeper->open >= kUnansweredMax) return Refuse(*keeper->call, kvsm::Error::kTooManyRequests);
   ++keeper->open;
-  keep_.emplace_back(lease, keeper);
+  Enqueue({lease, keeper});
+}
+
+void LeaseService::Enqueue(Renewal renewal) {
+  if (renewal.keeper->call->ended()) return;
+  keep_.push_back(std::move(renewal));
   if (!flush_.is_set()) flush_.Set(0, [this] { Flush(); });
 }
 
@@ -181,25 +186,42 @@ void LeaseService::Flush() {
   }
   const auto asked = std::make_shared<const Kept>(std::move(kept));
   kvsm::proto::KeepAlive command;
-  for (const auto& [lease, keeper] : *asked) command.add_lease_ids(lease);
-  const auto told = [this, asked](const RpcStatus& status, const kvsm::Reply& reply) {
+  for (const Renewal& renewal : *asked) command.add_lease_ids(renewal.lease);
+  const int64_t begin = context_.clock.ReadMonotonic().micros;
+  const auto told = [this, asked, begin](const RpcStatus& status, const kvsm::Reply& reply) {
     kvsm::proto::KeepAliveReply ttls;
     const bool good = status.ok() && ttls.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
+    const bool has_lost_leader =
+        status == EtcdStatusOf(RequestError::kLeaderFailed) || status == EtcdStatusOf(RequestError::kLeaderChanged);
+    const int64_t age_seconds = (context_.clock.ReadMonotonic().micros - begin) / 1'000'000;
     for (size_t i = 0; i < asked->size(); ++i) {
-      const auto& [lease, keeper] = (*asked)[i];
-      --keeper->open;
-      if (!good || static_cast<int>(i) >= ttls.ttl_seconds_size()) {
-        keeper->call->Finish(status.ok() ? RpcStatus{RpcCode::kInternal, "a reply that no machine gives"} : status);
-        continue;
+      const Renewal& renewal = (*asked)[i];
+      if (has_lost_leader) {
+        Enqueue(renewal);
+      } else if (good && static_cast<int>(i) < ttls.ttl_seconds_size()) {
+        Answer(renewal, reply.revision, ttls.ttl_seconds(static_cast<int>(i)), age_seconds);
+      } else {
+        renewal.keeper->call->Finish(status.ok() ? RpcStatus{RpcCode::kInternal, "a reply that no machine gives"}
+                                                 : status);
       }
-      etcdserverpb::LeaseKeepAliveResponse response;
-      response.set_id(lease);
-      response.set_ttl(ttls.ttl_seconds(static_cast<int>(i)));
-      keeper->call->Send(context_.Headed(reply.revision, response));
-      if (keeper->half_closed && keeper->open == 0) keeper->call->Finish({});
     }
   };
   context_.submitter.Submit({}, CommandKind::kKeepAlive, command.SerializeAsString(), told);
+}
+
+// Clients count the TTL from the answer's arrival, so it must not include time that has passed already.
+void LeaseService::Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_seconds) {
+  Keeper& keeper = *renewal.keeper;
+  if (ttl_seconds > 0 && age_seconds > 0) {
+    if (!renewal.was_slow) return Enqueue({renewal.lease, renewal.keeper, /*was_slow=*/true});
+    ttl_seconds -= age_seconds;
+    if (ttl_seconds <= 0) return Refuse(*keeper.call, kvsm::Error::kTimeout);
+  }
+  etcdserverpb::LeaseKeepAliveResponse response;
+  response.set_id(renewal.lease);
+  response.set_ttl(ttl_seconds);
+  keeper.call->Send(context_.Headed(revision, response));
+  if (--keeper.open == 0 && keeper.half_closed) keeper.call->Finish({});
 }
 
 }  // namespace lockstep::runtime

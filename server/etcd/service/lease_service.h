@@ -28,15 +28,24 @@ class LeaseService {
     bool half_closed = false;
   };
 
+  struct Renewal {
+    int64_t lease = 0;
+    std::shared_ptr<Keeper> keeper;
+    bool was_slow = false;  // An earlier attempt has succeeded, but so late that it was repeated.
+  };
+
   void Grant(std::string_view bytes, Call call);
   void Revoke(std::string_view bytes, Call call);
   void TimeToLive(std::string_view bytes, Call call);
   void List(std::string_view bytes, Call call);
   void KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keeper);
+  void Enqueue(Renewal renewal);
   void Flush();
+  // Answers a renewal that was submitted `age_seconds` ago, or repeats it.
+  void Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_seconds);
 
   ServiceContext& context_;
-  using Kept = std::vector<std::pair<int64_t, std::shared_ptr<Keeper>>>;
+  using Kept = std::vector<Renewal>;
   Kept keep_;  // For the next command.
   Timer flush_;
 };

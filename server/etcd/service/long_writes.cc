@@ -94,7 +94,7 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
       Respond(context, write);
     });
   };
-  context.submitter.SubmitAndKeep(context.access.Of(*call), kvsm::CommandKind::kTxn, command, written);
+  context.submitter.SubmitFor(call, context.access.Of(*call), kvsm::CommandKind::kTxn, command, written);
   return true;
 }
 

@@ -65,6 +65,8 @@ struct ServiceOptions {
   uint64_t watch_unsent_bytes_max = 4 << 20;  // A client that has so much before it gets no more until it takes some.
   uint64_t watch_slice_bytes_max = 1 << 20;   // Of the past, read at a time for those that are behind.
   uint64_t watch_bytes_max = uint64_t{1} << 30;  // All watches of this member may take this much memory.
+  // Returns the size limit of the events that one watch receives together.
+  uint64_t watch_response_bytes_max() const { return std::max(watch_bytes_max, response_bytes_max); }
 
   // Tests and the simulator divide every threshold by this, so that small data takes the paths for large data.
   uint64_t threshold_divisor = 1;

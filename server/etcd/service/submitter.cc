@@ -28,6 +28,13 @@ Pieces::Limits PiecesLimits(const ServiceOptions& options) {
           std::clamp(3 * options.response_bytes_max, kUnfinishedBytesMin, Pieces::kUnfinishedBytesMax)};
 }
 
+void DeliverReply(const Submitter::KeepingDone& done, const RpcStatus& status, const SharedBytes& bytes) {
+  if (!status.ok()) return done(status, {}, {});
+  const auto reply = kvsm::DecodeReply(bytes.view());
+  if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {}, {});
+  done(StatusOf(reply->error), *reply, bytes);
+}
+
 }  // namespace
 
 Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
@@ -36,6 +43,7 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clo
       log_clock_(log_clock),
       responses_(responses),
       options_(options),
+      admission_(clock, scheduler, options),
       router_(clock, scheduler, *this,
               {.timeout_micros = options.request_timeout_micros,
                .limits = PiecesLimits(options),
@@ -54,17 +62,37 @@ void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::s
     scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), {}, {}); });
     return;
   }
+  router_.Route(MakeRequest(asker, kind, body), nullptr, std::bind_front(DeliverReply, std::move(done)));
+}
+
+void Submitter::SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, CommandKind kind,
+                          std::string_view body, KeepingDone done) {
+  if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
+  const AdmissionQueue::Ticket ticket = admission_.MakeTicket(*call, body.size());
+  if (admission_.TryStart(ticket)) return RouteAdmitted(call, ticket, MakeRequest(asker, kind, body), std::move(done));
+  if (!admission_.MayWait(*call, ticket)) return call->Finish(StatusOf(Error::kTooManyRequests));
+  auto start = [this, call, request = MakeRequest(asker, kind, body),
+                done = std::move(done)](const AdmissionQueue::Ticket& admitted) mutable {
+    RouteAdmitted(call, admitted, std::move(request), std::move(done));
+  };
+  admission_.Wait(call, ticket, std::move(start));
+}
+
+LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind, std::string_view body) const {
   LeaderRequest request{.body = std::string(body)};
   request.reply_bytes_max = std::min<uint64_t>(responses_.limit(), kForwardedBytesMax);
   kvsm::AddAsker(asker, kind, request.body);
   request.kind = static_cast<uint32_t>(kind);
-  router_.Route(std::move(request), nullptr,
-                [done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
-                  if (!status.ok()) return done(status, {}, {});
-                  const auto reply = kvsm::DecodeReply(bytes.view());
-                  if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {}, {});
-                  done(StatusOf(reply->error), *reply, bytes);
-                });
+  return request;
+}
+
+void Submitter::RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket,
+                              LeaderRequest request, KeepingDone done) {
+  auto routed = [this, call, ticket, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
+    admission_.Finish(ticket, /*is_delivered=*/status.ok() && !call->ended());
+    DeliverReply(done, status, bytes);
+  };
+  router_.Route(std::move(request), nullptr, std::move(routed), call.get());
 }
 
 void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::string_view request, CallDone done) {

@@ -16,6 +16,7 @@
 #include "runtime/driver/log_clock.h"
 #include "server/common/request_router.h"
 #include "server/common/side_channel.h"
+#include "server/etcd/service/admission_queue.h"
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/response_budget.h"
 #include "server/rpc/rpc.h"
@@ -44,6 +45,9 @@ class Submitter final : private RequestRouter::Protocol {
   // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
   using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
   void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
+  // Does the same for a client's `call`, through the AdmissionQueue. If that ends the call, `done` is not called.
+  void SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
+                 std::string_view body, KeepingDone done);
 
   // Calls a method where the leader is: here by `local`, or there. `response` lasts as long as the call.
   using CallDone = RequestRouter::CallDone;
@@ -63,6 +67,9 @@ class Submitter final : private RequestRouter::Protocol {
   uint64_t failed() const { return router_.failed(); }
 
  private:
+  LeaderRequest MakeRequest(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body) const;
+  void RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket, LeaderRequest request,
+                     KeepingDone done);
   SharedBytes EncodeCommand(const LeaderRequest& request) override;
   LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
                          uint64_t bytes_max) override;
@@ -76,6 +83,7 @@ class Submitter final : private RequestRouter::Protocol {
   const Consensus* consensus_ = nullptr;
   LocalCall local_call_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
+  AdmissionQueue admission_;
   RequestRouter router_;
 };
 

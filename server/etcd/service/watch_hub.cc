@@ -148,6 +148,7 @@ bool WatchHub::BeginPass() {
   if (pass_->is_past) {
     ++passes_;
     compacted_ = compacted;
+    past_pin_.emplace(keys_, compacted);
     wants_past_ = false;
     pass_->part = Pass::Part::kGather;
     pass_->to = told_;
@@ -180,6 +181,7 @@ bool WatchHub::GoOn(const kvsm::Slice& slice) {
     Pin(pass_->last);
   }
   pass_.reset();
+  past_pin_.reset();
   return false;
 }
 
@@ -222,16 +224,38 @@ EncodedEvent WatchHub::Encode(const VersionView& change, bool prev_kv) const {
   return std::make_shared<const std::string>(event.SerializeAsString());
 }
 
+EncodedEvent WatchHub::EncodingOf(const Event& event, bool prev_kv) const {
+  EncodedEvent encoded = prev_kv ? event.with_previous : event.plain;
+  if (encoded != nullptr) return encoded;
+  keys_->ScanChanges(event.position, event.position.revision, [&](const VersionView& change) {
+    encoded = Encode(change, prev_kv);
+    return false;
+  });
+  LOCKSTEP_CHECK(encoded != nullptr);
+  return encoded;
+}
+
+bool WatchHub::is_full() const {
+  constexpr uint64_t kSlicesPerPass = 64;
+  return pass_->encoded_bytes >
+         std::min(kSlicesPerPass * options_.watch_slice_bytes_max, options_.watch_response_bytes_max() / 4);
+}
+
 void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event& event) {
   const size_t previous = group->previous_wanted;
-  if (previous < group->watches.size() && event.plain == nullptr) event.plain = Encode(change, false);
-  if (previous > 0 && event.with_previous == nullptr) event.with_previous = Encode(change, true);
+  const auto share = [&](EncodedEvent& encoded, bool prev_kv) {
+    if (encoded != nullptr || is_full()) return;
+    encoded = Encode(change, prev_kv);
+    pass_->encoded_bytes += encoded->size();
+  };
+  if (previous < group->watches.size()) share(event.plain, false);
+  if (previous > 0) share(event.with_previous, true);
   if (group->events.empty()) pass_->touched.push_back(group);
   group->events.push_back(event);
   keys_->work().Spend(1);
 }
 
-// All the news; of the past whole revisions, until it is enough for one pass.
+// Matches whole revisions, until it is enough for one pass.
 bool WatchHub::Match(const kvsm::Slice& slice) {
   bool is_over = false;
   bool is_enough = false;
@@ -239,12 +263,12 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
   keys_->ScanChanges(pass_->next, pass_->to, [&](const VersionView& change) {
     const bool begins = change.mod_revision != pass_->next.revision || change.sub == 0;
     if (begins) pass_->last = change.mod_revision - 1;
-    is_enough = pass_->is_past && begins && pass_->bytes >= options_.watch_slice_bytes_max;
+    is_enough = begins && (is_full() || (pass_->is_past && pass_->bytes >= options_.watch_slice_bytes_max));
     is_over = !is_enough && slice.is_over();
     if (is_enough || is_over) return false;
     pass_->next = {change.mod_revision, change.sub + 1};
     pass_->bytes += static_cast<uint64_t>(kvsm::BytesOf(change));
-    Event event{change.mod_revision, change.is_deletion(), nullptr, nullptr};
+    Event event{{change.mod_revision, change.sub}, change.is_deletion(), nullptr, nullptr};
     const auto at = by_key_.find(change.key);
     if (at != by_key_.end()) AddEvent(at->second, change, event);
     by_range_.Visit(change.key, [&](const GroupLink& group) { AddEvent(group, change, event); });
@@ -257,7 +281,7 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
 // ---- Telling.
 
 bool WatchHub::Wants(const Watch& watch, const Event& event) {
-  return event.revision >= watch.next_ && (event.is_deletion ? watch.wish_.deletions : watch.wish_.puts);
+  return event.position.revision >= watch.next_ && (event.is_deletion ? watch.wish_.deletions : watch.wish_.puts);
 }
 
 bool WatchHub::Tell(const kvsm::Slice& slice) {
@@ -306,7 +330,7 @@ bool WatchHub::TellWatch(Watch& watch, const std::deque<Event>& events, const kv
   }
   std::vector<EncodedEvent> part;
   while (at < events.size() && (part.empty() || !slice.is_over())) {
-    part.push_back(watch.wish_.prev_kv ? events[at].with_previous : events[at].plain);
+    part.push_back(EncodingOf(events[at], watch.wish_.prev_kv));
     keys_->work().Spend(1);
     keys_->work().SpendBytes(part.back()->size());
     at = next_from(at + 1);

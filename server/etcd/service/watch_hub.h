@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "kvsm/engine.h"
+#include "kvsm/query.h"
 #include "runtime/clock.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
@@ -111,8 +112,9 @@ class WatchHub {
 
   // A change, for the watches of one group.
   struct Event {
-    kvsm::Revision revision = 0;
+    kvsm::ChangePosition position;
     bool is_deletion = false;
+    // Both encodings are null if the pass was full. Each watch then reads the change again.
     EncodedEvent plain;
     EncodedEvent with_previous;  // If any of them wants that.
   };
@@ -132,6 +134,7 @@ class WatchHub {
     kvsm::Revision to = 0;          // ... at most up to here.
     kvsm::Revision last = 0;        // Matched up to here, all of it.
     uint64_t bytes = 0;             // Matched so far.
+    uint64_t encoded_bytes = 0;     // Sums the sizes of the encoded events.
     uint64_t watch = 0;             // The last one that was gathered, told or released.
     std::deque<GroupLink> touched;  // With events, the first one being told.
     size_t event = 0;               // Of it: what its next watch hears next.
@@ -156,6 +159,9 @@ class WatchHub {
   static bool Wants(const Watch& watch, const Event& event);
   void AddEvent(const GroupLink& group, const kvsm::VersionView& change, Event& event);
   EncodedEvent Encode(const kvsm::VersionView& change, bool prev_kv) const;
+  EncodedEvent EncodingOf(const Event& event, bool prev_kv) const;
+  // Returns true if the pass may keep no further encoded events.
+  bool is_full() const;
   void FallBehind(Watch& watch, kvsm::Revision next);
   void CatchUp(Watch& watch);
 
@@ -174,6 +180,7 @@ class WatchHub {
   kvsm::Revision compacted_ = 0;  // As of the last pass through the past.
   bool wants_past_ = false;       // Somebody who is behind may be told more.
   std::optional<Pass> pass_;
+  std::optional<kvsm::PinnedRevision> past_pin_;  // A compaction must not remove what a pass has yet to read.
   uint64_t passes_ = 0;
   bool was_past_ = false;  // The last pass.
   Timer wake_;

@@ -13,12 +13,13 @@ using etcdserverpb::WatchResponse;
 
 class WatchServiceTest : public testing::Test {
  protected:
-  void Begin(uint32_t founders = 1) {
+  void Begin(uint32_t founders = 1, const std::function<void(ServiceOptions&)>& change = nullptr) {
     cluster = std::make_unique<ServiceCluster>(founders);
     cluster->options.progress_notify_micros = 5'000'000;
     cluster->options.watch_unsent_bytes_max = 2000;
     cluster->options.watch_slice_bytes_max = 500;
     cluster->options.threshold_divisor = 1024;
+    if (change != nullptr) change(cluster->options);
     cluster->StartAll();
     leader = cluster->cluster().AwaitLeader();
     ASSERT_NE(leader, 0u);
@@ -427,6 +428,49 @@ TEST_F(WatchServiceTest, RequestsThatWaitedForTheStartAreReplayedInSlicesAndInOr
     ASSERT_TRUE(cluster->Next(*stream, &response));
     ASSERT_EQ(response.watch_id(), id);
   }
+}
+
+TEST_F(WatchServiceTest, OnlyARevisionThatFitsNoResponseEndsItsWatch) {
+  Begin(1, [](ServiceOptions& options) { options.watch_bytes_max = options.response_bytes_max = 20'000; });
+  const std::string value(1000, 'v');
+  for (int i = 100; i < 180; ++i) Put(std::to_string(i), value);
+  for (int i = 100; i < 140; ++i) Delete(std::to_string(i));
+  Delete("1", "2");
+  WatchCreateRequest create = All(82);
+  create.set_prev_kv(true);
+  const auto wide = Stream(leader), narrow = Stream(leader);
+  Write(*wide, create);
+  create.set_key("179");
+  Write(*narrow, create);
+  int events = 0;
+  WatchResponse response;
+  while (cluster->Next(*wide, &response) && !response.canceled()) events += response.events_size();
+  EXPECT_EQ(events, 40);
+  EXPECT_EQ(response.compact_revision(), 123);
+  EXPECT_NE(response.cancel_reason().find("--max-watch-bytes"), std::string::npos);
+  EXPECT_EQ(Events(*narrow, 122), "122:179-(" + value + ")");
+}
+
+TEST_F(WatchServiceTest, ACompactionDuringTheCatchUpLeavesNoGap) {
+  Begin(1, [](ServiceOptions& options) {
+    options.slice = 4;
+    options.watch_slice_bytes_max = 1 << 20;
+  });
+  for (int i = 0; i < 100; ++i) Put("key", "value");
+  const auto stream = Stream(leader);
+  Write(*stream, All(2));
+  int tasks = 0;
+  cluster->clock().RunUntil([&] { return ++tasks > 5; }, 1'000'000);
+  etcdserverpb::CompactionRequest compact;
+  compact.set_revision(101);
+  kvsm::Machine& keys = cluster->mutable_keys(leader);
+  std::string reply;
+  keys.Apply(kvsm::EncodeCommand(kvsm::CommandKind::kCompact, keys.log_millis(), compact.SerializeAsString()), reply);
+  keys.Collect(1000);
+  WatchResponse response;
+  int events = 0;
+  while (cluster->Next(*stream, &response, 1'000'000)) events += response.events_size();
+  EXPECT_EQ(events, 100);
 }
 
 }  // namespace

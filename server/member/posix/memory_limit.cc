@@ -55,6 +55,11 @@ void ScaleLimitsToMemory(Settings& settings) {
       std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
 
+int64_t DefaultQuota(bool keeps_on_disk) {
+  constexpr uint64_t kEtcdQuota = uint64_t{2} << 30;
+  return static_cast<int64_t>(keeps_on_disk ? kEtcdQuota : std::min(kEtcdQuota, MemoryLimit() / 3));
+}
+
 void DeriveZooKeeperLimits(Settings& settings) {
   zookeeper::Options& options = settings.zookeeper.options;
   options.buffer_bytes_max = settings.client_buffer_bytes_max;

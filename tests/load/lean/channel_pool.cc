@@ -20,7 +20,6 @@
 namespace lockstep::lean_load {
 namespace {
 
-constexpr int kPollMillis = 100;
 constexpr int64_t kReconnectNanos = kNanosPerSecond / 10;
 
 [[noreturn]] void ThrowErrno(const char* call) { throw std::system_error(errno, std::generic_category(), call); }
@@ -77,8 +76,8 @@ void ChannelPool::Add(std::string_view endpoint, size_t slots, Connection::OnDon
   channel.address_bytes = Resolve(authority, channel.address);
 }
 
-void ChannelPool::SetMethod(std::string_view path) {
-  for (Channel& channel : channels_) channel.connection.SetMethod(path);
+void ChannelPool::SetMethod(std::string_view path, std::string_view timeout) {
+  for (Channel& channel : channels_) channel.connection.SetMethod(path, timeout);
 }
 
 void ChannelPool::Start(size_t channel, size_t slot, std::string_view message) {
@@ -90,7 +89,7 @@ void ChannelPool::FailAll(std::string_view error) {
   for (Channel& channel : channels_) Disconnect(channel, error);
 }
 
-void ChannelPool::Poll() {
+void ChannelPool::Poll(int wait_millis) {
   flushing_.swap(dirty_);
   bool has_failed = false;
   for (Channel* channel : flushing_) {
@@ -105,7 +104,7 @@ void ChannelPool::Poll() {
   }
   flushing_.clear();
   std::array<epoll_event, 256> events;
-  const int count = epoll_wait(epoll_, events.data(), events.size(), has_failed ? 0 : kPollMillis);
+  const int count = epoll_wait(epoll_, events.data(), events.size(), has_failed ? 0 : wait_millis);
   if (count < 0 && errno != EINTR) ThrowErrno("epoll_wait");
   if (count <= 0) now_nanos_ = NowNanos();
   for (int i = 0; i < count; ++i) Read(*static_cast<Channel*>(events[static_cast<size_t>(i)].data.ptr));

@@ -32,12 +32,12 @@ class ChannelPool {
   // Adds a channel to `endpoint`, which has the form [http://]HOST:PORT. Channels are numbered from 0. A name's IPv4
   // address is preferred. Throws std::runtime_error if the endpoint does not resolve.
   void Add(std::string_view endpoint, size_t slots, Connection::OnDone on_done);
-  void SetMethod(std::string_view path);
+  void SetMethod(std::string_view path, std::string_view timeout = "");
   // Queues a call. See Connection::Start.
   void Start(size_t channel, size_t slot, std::string_view message);
-  // Writes once to each socket that has output, waits for at most 100 ms, reads once from each ready socket, and runs
-  // the callbacks.
-  void Poll();
+  // Writes once to each socket that has output, waits for at most `wait_millis`, reads once from each ready socket, and
+  // runs the callbacks.
+  void Poll(int wait_millis = 100);
   void FailAll(std::string_view error);
 
   // Returns a cached time, which is refreshed after each socket read, idle poll and disconnect. Callbacks use it

@@ -68,9 +68,14 @@ void Connection::Reset() {
   WriteNumberFrame(NGHTTP2_WINDOW_UPDATE, 0, kReceiveWindowBytes - NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE);
 }
 
-void Connection::SetMethod(std::string_view path) {
+void Connection::SetMethod(std::string_view path, std::string_view timeout) {
   path_ = path;
   wire_.is_indexed = false;
+  timeout_field_.clear();
+  if (timeout.empty()) return;
+  timeout_field_.push_back('\0');
+  AppendLiteral(timeout_field_, "grpc-timeout");
+  AppendLiteral(timeout_field_, timeout);
 }
 
 void Connection::Start(size_t slot, std::string_view message) {
@@ -122,7 +127,8 @@ bool Connection::Write(size_t slot) {
 void Connection::WriteHeaders(uint32_t stream) {
   // These are ":method: POST" and ":scheme: http" of the static table, and then the four newest dynamic entries.
   constexpr std::string_view kIndexed = "\x83\x86\xc1\xc0\xbf\xbe";
-  if (wire_.is_indexed) return WriteFrame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, kIndexed);
+  if (wire_.is_indexed)
+    return WriteFrame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, std::string(kIndexed) + timeout_field_);
   std::string block;
   if (std::exchange(wire_.must_clear_table, false)) block.push_back('\x20');  // This sets the table's size to 0.
   block.append(kIndexed.substr(0, 2));
@@ -134,7 +140,7 @@ void Connection::WriteHeaders(uint32_t stream) {
     AppendLiteral(block, value);
   }
   wire_.is_indexed = wire_.may_index;
-  WriteFrame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, block);
+  WriteFrame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, block + timeout_field_);
 }
 
 void Connection::WriteFrame(uint8_t type, uint8_t flags, uint32_t stream, std::string_view payload) {

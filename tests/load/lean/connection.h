@@ -34,7 +34,8 @@ class Connection {
   Connection(std::string authority, size_t slots, OnDone on_done);
 
   // Sets the path of the calls whose headers are not yet written, such as "/etcdserverpb.KV/Put".
-  void SetMethod(std::string_view path);
+  // `timeout` is their grpc-timeout, such as "1S", or empty.
+  void SetMethod(std::string_view path, std::string_view timeout = "");
   // Queues a call. Requires: the slot is free.
   void Start(size_t slot, std::string_view message);
 
@@ -102,6 +103,7 @@ class Connection {
   const std::string authority_;
   const OnDone on_done_;
   std::string path_;
+  std::string timeout_field_;  // Holds the encoded header, which is not indexed.
   std::vector<Call> calls_;
   std::vector<size_t> unwritten_;  // These slots have headers or data to write, oldest first.
   absl::flat_hash_map<uint32_t, Call*> streams_;

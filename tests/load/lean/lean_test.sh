@@ -41,6 +41,7 @@ value="$(ctl get key0000000000000 --print-value-only)"
 [[ $value =~ ^[A-Za-z0-9+/]{256}$ ]] || fail "unexpected value: $value"
 check "$all_read" -do range -keys 1
 check "$all_put" -do put -keys 1000 -clients 100 -connections 3
+check 'operations <= revisions && revisions <= operations + failed && operations + failed <= 21' -do put -rate 100
 
 # Each value exceeds an HTTP/2 frame and a stream's flow-control window. Together, the first puts of the 16 clients
 # exceed the connection's window.

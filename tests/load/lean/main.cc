@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "tests/load/lean/closed_loop.h"
+#include "tests/load/lean/workload.h"
 
 namespace lockstep::lean_load {
 namespace {
@@ -20,6 +20,7 @@ constexpr const char* kUsage = R"(usage: lean [-FLAG VALUE | -FLAG=VALUE]...
   -clients 64                the number of operations in flight, at most 1000000
   -connections 0             the connections that they share; 0 means a tenth of the clients;
                              each endpoint gets at least one if there are enough clients
+  -rate 0                    if not 0, an open loop offers this many operations per second, with deadlines of 1 s
   -seconds 5                 the duration, at most 1000000
   -keys 100000               the number of keys, at most 10^13
   -bytes 256                 the size of a value, at most 32 MiB
@@ -32,6 +33,7 @@ bool ParseNumber(const std::string& text, size_t least, size_t most, size_t& num
 bool ParseFlag(const std::string& name, const std::string& value, LoadOptions& options) {
   if (name == "-clients") return ParseNumber(value, 1, 1'000'000, options.clients);
   if (name == "-connections") return ParseNumber(value, 0, 1'000'000, options.connections);
+  if (name == "-rate") return ParseNumber(value, 0, 100'000'000, options.rate);
   if (name == "-keys") return ParseNumber(value, 1, 10'000'000'000'000, options.keys);
   if (name == "-bytes") return ParseNumber(value, 0, 32 << 20, options.bytes);
   if (name == "-seconds") {
@@ -69,7 +71,7 @@ int Main(const std::vector<std::string>& arguments) {
     setrlimit(RLIMIT_NOFILE, &files);
   }
   try {
-    std::puts(RunClosedLoop(options).c_str());
+    std::puts(RunWorkload(options).c_str());
     return 0;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "lean: %s\n", error.what());

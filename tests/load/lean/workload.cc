@@ -1,4 +1,4 @@
-#include "tests/load/lean/closed_loop.h"
+#include "tests/load/lean/workload.h"
 
 #include <algorithm>
 #include <array>
@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <ctime>
+#include <deque>
 #include <random>
 #include <stdexcept>
 #include <string_view>
@@ -42,11 +43,11 @@ size_t ConnectionCount(const LoadOptions& options) {
   return std::max(count, options.clients >= endpoints ? endpoints : 1);
 }
 
-// ClosedLoop keeps one call in flight for each client. Client `i` uses gRPC channel `i % channels_`, and call slot
-// `i / channels_` of that channel.
-class ClosedLoop {
+// Workload keeps at most one call in flight for each client. Client `i` uses gRPC channel `i % channels_`, and call
+// slot `i / channels_` of that channel.
+class Workload {
  public:
-  explicit ClosedLoop(const LoadOptions& options) : options_(options), clients_(options.clients) {
+  explicit Workload(const LoadOptions& options) : options_(options), clients_(options.clients) {
     for (size_t channel = 0; channel < channels_; ++channel) {
       pool_.Add(EndpointOf(channel), options.clients / channels_ + 1,
                 [this, channel](size_t slot, std::string_view error, std::string_view message) {
@@ -67,11 +68,12 @@ class ClosedLoop {
     AwaitCalls(NowNanos() + kGraceNanos);
 
     is_measuring_ = true;
-    pool_.SetMethod(options_.is_put ? kPutMethod : kRangeMethod);
+    pool_.SetMethod(options_.is_put ? kPutMethod : kRangeMethod, is_open_loop() ? "1S" : "");
     const std::clock_t start_cpu = std::clock();
     const int64_t start_nanos = NowNanos();
     end_nanos_ = start_nanos + std::llround(options_.seconds * kNanosPerSecond);
-    for (size_t client = 0; client < clients_.size(); ++client) Send(client, start_nanos);
+    for (size_t client = 0; client < clients_.size(); ++client) Release(client, start_nanos);
+    if (is_open_loop()) Offer(start_nanos);
     AwaitCalls(end_nanos_ + kGraceNanos);
     const double seconds = static_cast<double>(pool_.now_nanos() - start_nanos) / kNanosPerSecond;
     const double cpu_micros = static_cast<double>(std::clock() - start_cpu) * 1e6 / CLOCKS_PER_SEC;
@@ -79,10 +81,10 @@ class ClosedLoop {
     const auto operations = static_cast<double>(operations_);
     return absl::StrFormat(
         "do=%s clients=%d operations=%d failed=%d seconds=%.3f rate=%.0f p50_ms=%.3f p99_ms=%.3f max_ms=%.3f "
-        "client_cpu_us=%.2f",
+        "client_cpu_us=%.2f unsent=%d",
         options_.is_put ? "put" : "range", clients_.size(), operations_, failed_, seconds, operations / seconds,
         PercentileMillis(0.5), PercentileMillis(0.99), static_cast<double>(latency_max_nanos_) / 1e6,
-        operations_ == 0 ? 0 : cpu_micros / operations);
+        operations_ == 0 ? 0 : cpu_micros / operations, unsent_);
   }
 
  private:
@@ -93,6 +95,30 @@ class ClosedLoop {
 
   const std::string& EndpointOf(size_t client) const {
     return options_.endpoints[client % channels_ % options_.endpoints.size()];
+  }
+
+  bool is_open_loop() const { return options_.rate != 0; }
+
+  void Release(size_t client, int64_t now_nanos) { is_open_loop() ? idle_.push_back(client) : Send(client, now_nanos); }
+
+  // An operation that is due while no client is idle fails without being sent.
+  void Offer(int64_t start_nanos) {
+    const double interval = static_cast<double>(kNanosPerSecond) / static_cast<double>(options_.rate);
+    for (size_t offered = 0; pool_.now_nanos() < end_nanos_;) {
+      const int64_t due = start_nanos + std::llround(static_cast<double>(offered) * interval);
+      if (due > pool_.now_nanos()) {
+        pool_.Poll(/*wait_millis=*/1);
+        continue;
+      }
+      ++offered;
+      if (idle_.empty()) {
+        ++failed_;
+        ++unsent_;
+        continue;
+      }
+      Send(idle_.front(), due);
+      idle_.pop_front();
+    }
   }
 
   void AwaitCalls(int64_t deadline_nanos) {
@@ -123,12 +149,14 @@ class ClosedLoop {
       error = "the response does not hold exactly the requested key; put all keys first";
     }
     const int64_t now_nanos = pool_.now_nanos();
+    const bool is_late = is_open_loop() && now_nanos - clients_[client].sent_nanos > kNanosPerSecond;
+    if (error.empty() && is_late) error = "the response has missed its deadline";
     if (error.empty()) {
       Count(now_nanos - clients_[client].sent_nanos);
-    } else if (++failed_ == 1) {
+    } else if (++failed_ == unsent_ + 1) {
       std::fprintf(stderr, "lean: first failure, at %s: %s\n", EndpointOf(client).c_str(), std::string(error).c_str());
     }
-    if (now_nanos < end_nanos_) Send(client, now_nanos);
+    if (now_nanos < end_nanos_) Release(client, now_nanos);
   }
 
   void Count(int64_t latency_nanos) {
@@ -160,12 +188,14 @@ class ClosedLoop {
   size_t in_flight_ = 0;
   size_t operations_ = 0;
   size_t failed_ = 0;
+  size_t unsent_ = 0;
+  std::deque<size_t> idle_;
   std::vector<int64_t> latencies_;
   int64_t latency_max_nanos_ = 0;
 };
 
 }  // namespace
 
-std::string RunClosedLoop(const LoadOptions& options) { return ClosedLoop(options).Run(); }
+std::string RunWorkload(const LoadOptions& options) { return Workload(options).Run(); }
 
 }  // namespace lockstep::lean_load

@@ -1,6 +1,6 @@
 // This is the workload of the C++ load generator. It is the same as that of ../load.go.
-#ifndef LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
-#define LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
+#ifndef LOCKSTEP_TESTS_LOAD_LEAN_WORKLOAD_H_
+#define LOCKSTEP_TESTS_LOAD_LEAN_WORKLOAD_H_
 
 #include <cstddef>
 #include <string>
@@ -13,6 +13,9 @@ struct LoadOptions {
   bool is_put = true;  // If false, each operation is a linearizable read of one key.
   size_t clients = 64;
   size_t connections = 0;  // If this is 0, one connection is opened for every ten clients.
+  // If this is not 0, idle clients start this many operations per second, whatever the responses do. An operation then
+  // fails unless it succeeds within a second of its due time.
+  size_t rate = 0;
   double seconds = 5;
   size_t keys = 100'000;
   size_t bytes = 256;
@@ -21,8 +24,8 @@ struct LoadOptions {
 // Keeps one operation of each client in flight for `seconds`, waits for the last ones, and returns the results as one
 // line of NAME=VALUE fields. Prints the reason for the first failed operation to stderr. Throws std::runtime_error if
 // an endpoint does not serve a read before the measurement.
-std::string RunClosedLoop(const LoadOptions& options);
+std::string RunWorkload(const LoadOptions& options);
 
 }  // namespace lockstep::lean_load
 
-#endif  // LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
+#endif  // LOCKSTEP_TESTS_LOAD_LEAN_WORKLOAD_H_

@@ -1,0 +1,91 @@
+#include "server/etcd/service/admission_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/etcd/service/errors.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// A write costs its bytes plus this number.
+constexpr int64_t kWriteCost = 16 << 10;
+// The window falls below its usual size only if callers give up, so that slow disks and links still get large batches.
+constexpr int64_t kWindowUsual = 1024 * kWriteCost;
+constexpr int64_t kWindowMin = 4 * kWriteCost;
+// An election timeout is at least ten round trips, so the target latency is at least one.
+constexpr int64_t kTargetsPerElectionTimeout = 10;
+constexpr uint64_t kWastedWritesMax = 16;
+constexpr size_t kLineMax = 1 << 17;
+constexpr uint64_t kWaitersPerTask = 1000;
+
+}  // namespace
+
+AdmissionQueue::AdmissionQueue(const Clock& clock, Scheduler& scheduler, const ServiceOptions& options)
+    : clock_(clock),
+      options_(options),
+      window_(std::max(kWindowMin, static_cast<int64_t>(options.Threshold(kWindowUsual)))),
+      timer_(scheduler) {}
+
+AdmissionQueue::Ticket AdmissionQueue::MakeTicket(const RpcCall& call, size_t bytes) const {
+  return {kWriteCost + static_cast<int64_t>(bytes),
+          call.metadata().timeout_micros.value_or(2 * options_.request_timeout_micros), clock_.ReadMonotonic().micros};
+}
+
+bool AdmissionQueue::TryStart(const Ticket& ticket) {
+  if (in_flight_ >= window_ || !lines_.empty()) return false;
+  in_flight_ += ticket.cost;
+  return true;
+}
+
+// The limit here is lower than that in StartWaiters, so that most refusals come at once.
+bool AdmissionQueue::MayWait(const RpcCall& call, const Ticket& ticket) const {
+  const auto line = lines_.find(call.metadata().connection);
+  if (line == lines_.end()) return true;
+  const int64_t delay = ticket.since_micros - line->second.front().ticket.since_micros;
+  return delay <= ticket.timeout_micros / 4 && line->second.size() < kLineMax;
+}
+
+void AdmissionQueue::Wait(std::shared_ptr<RpcCall> call, const Ticket& ticket,
+                          std::function<void(const Ticket&)> start) {
+  std::deque<Waiter>& line = lines_[call->metadata().connection];
+  line.push_back({std::move(call), ticket, std::move(start)});
+}
+
+void AdmissionQueue::Finish(const Ticket& ticket, bool is_delivered) {
+  const int64_t latency = clock_.ReadMonotonic().micros - ticket.since_micros;
+  const bool is_slow = latency > options_.election_timeout_micros / kTargetsPerElectionTimeout;
+  // One impatient caller must not close the window on the others.
+  wasted_in_a_row_ = is_slow && !is_delivered ? wasted_in_a_row_ + 1 : 0;
+  if (wasted_in_a_row_ > kWastedWritesMax) {
+    window_ = std::max(kWindowMin, std::min(window_, 2 * in_flight_) - ticket.cost);
+  } else if (is_slow && window_ > kWindowUsual) {
+    window_ -= ticket.cost / 2;
+  } else if (is_delivered && !lines_.empty() && latency <= ticket.timeout_micros / 4) {
+    window_ += ticket.cost / 2;
+  }
+  in_flight_ -= ticket.cost;
+  if (!lines_.empty() && !timer_.is_set()) timer_.Set(0, [this] { StartWaiters(); });
+}
+
+void AdmissionQueue::StartWaiters() {
+  const int64_t now = clock_.ReadMonotonic().micros;
+  for (uint64_t taken = 0; !lines_.empty() && in_flight_ < window_; ++taken) {
+    if (taken == options_.Threshold(kWaitersPerTask)) return timer_.Set(0, [this] { StartWaiters(); });
+    auto line = lines_.lower_bound(next_line_);
+    if (line == lines_.end()) line = lines_.begin();
+    next_line_ = line->first + 1;
+    Waiter waiter = std::move(line->second.front());
+    line->second.pop_front();
+    if (line->second.empty()) lines_.erase(line);
+    if (waiter.call->ended()) continue;
+    if (now - std::exchange(waiter.ticket.since_micros, now) > waiter.ticket.timeout_micros / 2) {
+      waiter.call->Finish(StatusOf(kvsm::Error::kTooManyRequests));
+      continue;
+    }
+    in_flight_ += waiter.ticket.cost;
+    waiter.start(waiter.ticket);
+  }
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,100 @@
+#include "server/etcd/service/admission_queue.h"
+
+#include <gtest/gtest.h>
+
+#include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "server/etcd/service/testing/service_cluster.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// A ModelLog commits a fixed number of writes per second, in order. Its callers give up after a second.
+class ModelLog {
+ public:
+  explicit ModelLog(int64_t rate) : write_micros_(1'000'000 / rate) {
+    methods_.Add("/test.Log/Write", RpcUnary([](auto, const auto&) {}));
+  }
+
+  void Write(uint64_t connection) {
+    const auto call =
+        MemoryRpc::Begin(methods_, "/test.Log/Write", {.timeout_micros = 1'000'000, .connection = connection});
+    const auto ticket = queue_.MakeTicket(*call, 100);
+    const auto start = [=, this](const AdmissionQueue::Ticket& admitted) {
+      busy_until_ = std::max(busy_until_, admitted.since_micros) + write_micros_;
+      clock.RunAfter(busy_until_ - admitted.since_micros, [=, this, latency = busy_until_ - ticket.since_micros] {
+        queue_.Finish(admitted, latency <= 1'000'000);
+        if (latency <= 1'000'000) ++answered[connection];
+      });
+    };
+    if (queue_.TryStart(ticket)) return start(ticket);
+    if (queue_.MayWait(*call, ticket)) queue_.Wait(call, ticket, start);
+  }
+
+  MemoryClock clock;
+  std::map<uint64_t, int64_t> answered;
+
+ private:
+  const int64_t write_micros_;
+  const ServiceOptions options_;
+  RpcMethods methods_;
+  AdmissionQueue queue_{clock, clock, options_};
+  int64_t busy_until_ = 0;
+};
+
+TEST(AdmissionQueueTest, TenfoldOverloadKeepsTheGoodputAndServesAQuietConnection) {
+  for (const int64_t rate : {200, 1000, 5000}) {
+    SCOPED_TRACE(rate);
+    ModelLog log(rate);
+    for (int millis = 0; millis < 25'000; ++millis) {
+      if (millis == 15'000) log.answered.clear();
+      for (int i = 0; i < rate / 100; ++i) log.Write(1);
+      if (millis % 100 == 0) log.Write(2);
+      log.clock.Advance(1000);
+    }
+    EXPECT_GE(log.answered[1], 9 * rate);
+    EXPECT_GE(log.answered[2], 95);
+  }
+}
+
+TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
+  ServiceCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t leader = cluster.cluster().AwaitLeader();
+  cluster.clock().Advance(1'000'000);
+  for (int i = 0; i < 2; ++i) cluster.Stop(cluster.Other(leader));
+  cluster.clock().Advance(10'000'000);
+  etcdserverpb::PutRequest put;
+  put.set_key("key");
+  for (int i = 0; i < 2000; ++i) {
+    const auto call = cluster.Begin(leader, "/etcdserverpb.KV/Put");
+    call->Write(put.SerializeAsString());
+    call->Cancel();
+  }
+  cluster.StartAll();
+  etcdserverpb::PutResponse response;
+  ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
+  EXPECT_EQ(response.header().revision(), 2);
+}
+
+TEST(RenewalTest, OutlastsAnElection) {
+  ServiceCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t leader = cluster.cluster().AwaitLeader(), follower = cluster.Other(leader);
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(30);
+  etcdserverpb::LeaseGrantResponse granted;
+  ASSERT_TRUE(cluster.Call(follower, "/etcdserverpb.Lease/LeaseGrant", grant, &granted).ok());
+  cluster.clock().Advance(1'000'000);
+  cluster.Stop(leader);
+  const auto stream = cluster.Begin(follower, "/etcdserverpb.Lease/LeaseKeepAlive");
+  etcdserverpb::LeaseKeepAliveRequest renewal;
+  renewal.set_id(granted.id());
+  stream->Write(renewal.SerializeAsString());
+  etcdserverpb::LeaseKeepAliveResponse renewed;
+  ASSERT_TRUE(cluster.Next(*stream, &renewed));
+  EXPECT_EQ(renewed.ttl(), 30);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
