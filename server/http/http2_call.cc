@@ -85,7 +85,7 @@ void Http2Call::BeginCall() {
   begun_micros_ = service_.clock.ReadMonotonic().micros;
   if (metadata_.timeout_micros.has_value()) {
     deadline_micros_ = std::max<int64_t>(1, begun_micros_ + *metadata_.timeout_micros);
-    session_->WatchDeadlines();
+    session_->WatchDeadline(deadline_micros_);
   }
   if (const auto* unary = std::get_if<RpcUnary>(method)) {
     kind_ = Kind::kUnary;

@@ -65,6 +65,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool is_page() const { return kind_ == Kind::kPage; }
   bool has_unsent() const { return !out_.empty(); }
   bool half_closed() const { return half_closed_; }
+  int64_t deadline_micros() const { return deadline_micros_; }
   bool has_deadline() const { return deadline_micros_ != 0; }
   const RpcStatus& status() const { return status_; }
   // Which web pages may read this page; empty: none.

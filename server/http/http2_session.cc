@@ -18,6 +18,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kDeadlineStepMicros = 20'000;
+constexpr int64_t kDeadlineWaitMicrosMax = 60'000'000;
 constexpr int32_t kStreamWindowBytes = 1 << 20;
 constexpr int32_t kConnectionWindowBytes = 16 << 20;
 constexpr size_t kQueuedFramesMax = 1000;
@@ -352,18 +353,21 @@ void Http2Session::Resume(Http2Call& call) {
   WantSend();
 }
 
-void Http2Session::WatchDeadlines() {
-  if (!deadline_timer_.is_set()) deadline_timer_.Set(kDeadlineStepMicros, [this] { CheckDeadlines(); });
+void Http2Session::WatchDeadline(int64_t micros) {
+  if (deadline_timer_.is_set() && next_check_micros_ - kDeadlineStepMicros <= micros) return;
+  const int64_t now = service_.clock.ReadMonotonic().micros;
+  const int64_t delay = std::clamp(micros - now, kDeadlineStepMicros, kDeadlineWaitMicrosMax);
+  if (deadline_timer_.is_set() && next_check_micros_ <= now + delay) return;
+  next_check_micros_ = now + delay;
+  deadline_timer_.Set(delay, [this] { CheckDeadlines(); });
 }
 
 void Http2Session::CheckDeadlines() {
   const int64_t now = service_.clock.ReadMonotonic().micros;
-  bool more = false;
   for (const auto& [id, call] : calls_) {
     call->OnTime(now);
-    more = more || (call->has_deadline() && !call->ended());
+    if (call->has_deadline() && !call->ended()) WatchDeadline(call->deadline_micros());
   }
-  if (more) WatchDeadlines();
 }
 
 void Http2Session::WantSend() {

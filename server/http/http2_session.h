@@ -63,7 +63,7 @@ class Http2Session {
   void SendStatusOnly(Http2Call& call);
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
   void Resume(Http2Call& call);
-  void WatchDeadlines();
+  void WatchDeadline(int64_t micros);
   // Lets the client send `bytes` more on the call's stream.
   void ReturnWindow(Http2Call& call, size_t bytes);
   // Track the bytes of the unary requests that the services are working on.
@@ -104,6 +104,7 @@ class Http2Session {
   std::vector<std::shared_ptr<Http2Call>> progressed_;
   std::vector<std::shared_ptr<Http2Call>> closed_;  // To be let go at the end of the turn.
   Timer deadline_timer_;
+  int64_t next_check_micros_ = 0;  // This is when deadline_timer_ fires.
   Timer page_turn_timer_;
   Timer shutdown_timer_;  // The timer is set from the first GOAWAY until the final one.
 };

@@ -6,7 +6,8 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kSpaceBytes = 64 << 10;
+// One read takes at most this much from a client, so that a flooding one soon yields to the others and to Raft.
+constexpr size_t kSpaceBytes = 16 << 10;
 
 }  // namespace
 

@@ -26,6 +26,8 @@ class AdmissionQueue {
     int64_t cost = 0;
     int64_t timeout_micros = 0;
     int64_t since_micros = 0;  // The write has been waiting, or in flight, since this time.
+    bool is_probe = false;     // Hardly any other write was in flight, so the latency is that of the disks and links.
+    bool overtakes = false;    // Connections without waiting writes may use an eighth of the window out of turn.
   };
 
   // All arguments outlive this object.
@@ -35,7 +37,7 @@ class AdmissionQueue {
   // Returns true if the write may start at once. It is then in flight until Finish.
   bool TryStart(const Ticket& ticket);
   // Returns false if a write that cannot start at once must be refused.
-  bool MayWait(const RpcCall& call, const Ticket& ticket) const;
+  bool MayWait(const RpcCall& call, const Ticket& ticket);
   // Calls `start` in a later task, unless the call ends first or this object refuses it.
   void Wait(std::shared_ptr<RpcCall> call, const Ticket& ticket, std::function<void(const Ticket&)> start);
   // `is_delivered` is false if the write has not committed, or its caller has gone.
@@ -54,6 +56,9 @@ class AdmissionQueue {
   const ServiceOptions& options_;
   int64_t window_;
   int64_t in_flight_ = 0;
+  int64_t overtaking_ = 0;  // This part of `in_flight_` has overtaken waiting writes.
+  int64_t idle_latency_micros_;
+  int64_t overloaded_until_micros_ = INT64_MIN;
   uint64_t wasted_in_a_row_ = 0;
   std::map<uint64_t, std::deque<Waiter>> lines_;  // The key is the connection. No line is empty.
   uint64_t next_line_ = 0;
