@@ -6,6 +6,14 @@
 
 namespace lockstep::kv {
 namespace internal {
+namespace {
+
+void RequireFirstCallback(bool is_first) {
+  if (is_first || Simulator::Current() == nullptr) return;
+  Simulator::Current()->ReportMisuse("gives a handle a second callback. Call Subscribe or OnLost only once");
+}
+
+}  // namespace
 
 bool HandleState::RunCallback(const std::function<void()>& callback) {
   return dispatcher->gates().Pass(gate, callback);
@@ -37,6 +45,7 @@ LeaseEvents LeaseState::Events() {
 
 void LeaseState::OnLost(std::function<void(const absl::Status&)> callback) {
   std::unique_lock lock(mutex);
+  RequireFirstCallback(on_lost == nullptr);
   on_lost = std::move(callback);
   ReportLoss(std::move(lock));
 }
@@ -95,6 +104,7 @@ Watcher::~Watcher() { internal::ReleaseHandle(state_.get()); }
 Future<WatchResponse> Watcher::NextAsync(Timeout timeout) { return internal::NextEvents(*state_, timeout); }
 
 void Watcher::Subscribe(std::function<void(Result<WatchResponse>)> callback) {
+  internal::RequireFirstCallback(state_->subscriber == nullptr);
   state_->subscriber = std::move(callback);
   internal::FeedSubscriber(state_);
 }

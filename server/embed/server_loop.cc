@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/posix/worker.h"
 #include "server/embed/exit_hook.h"
@@ -197,6 +198,11 @@ void ServerLoop::OnCaughtUp() {
   EnableAuth(core_->caller, options_.credentials.password, kNever, [this](const Result<Empty>& enabled) {
     if (is_stopping_ || is_halted_) return;
     if (enabled.ok()) return OnReady();
+    // The cluster version rises only once every founder is running. Each attempt waits for two election timeouts.
+    if (absl::StrContains(enabled.status().message(), "needs cluster version")) {
+      log_.Warn("authentication is not enabled yet", {{"why", std::string(enabled.status().message())}});
+      return core_->caller.RunLater(settings_.election_timeout_micros, [this] { OnCaughtUp(); });
+    }
     OnFailure({enabled.status().code(), "cannot enable authentication: " + std::string(enabled.status().message())});
   });
 }

@@ -48,11 +48,14 @@ class Simulation final : public Declaration {
     operator_->Heal();
     while (!world_.failed() && world_.now < std::max(operator_->calm_micros(), kernel_.calm_micros())) Step();
     Await({"OperatorFinishesProp", [this] { return operator_->CheckIdle(); }});
+    // A member that has quit during a replacement may have taken the majority with it, so no progress is owed.
+    if (operator_->is_busy()) return;
     have_faults_ended_ = true;
     // Until the leases of dead processes have expired, their keys could satisfy a condition.
     const int64_t settled = world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0);
     while (!world_.failed() && world_.now < settled) Step();
     for (const auto& condition : conditions_) Await(condition);
+    Await({"NoDeadlockProp", [this, now = world_.now] { return kernel_.CheckMutexWaits(now); }});
     Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
   }
 
@@ -202,8 +205,12 @@ class Simulation final : public Declaration {
       const absl::Status status = Evaluate(condition);
       if (status.ok()) return;
       if (world_.now - begin < scenario_.liveness_bound_micros) continue;
-      return Fail(condition.name, absl::StrCat("after ", (world_.now - begin) / 1'000'000, " seconds without faults: ",
-                                               status.message(), kernel_.lanes().DescribeOpenCalls()));
+      std::string why(status.message());
+      for (const absl::Status& other : {CheckStaysUp(), kernel_.CheckMutexWaits(begin)}) {
+        if (!other.ok() && other != status) absl::StrAppend(&why, "; ", other.message());
+      }
+      return Fail(condition.name, absl::StrCat("after ", (world_.now - begin) / 1'000'000,
+                                               " seconds without faults: ", why, kernel_.lanes().DescribeOpenCalls()));
     }
   }
 

@@ -40,6 +40,7 @@ struct FiberThreads::FiberThread {
   std::unique_ptr<Fiber> fiber = nullptr;
   const void* key = nullptr;
   ThreadId awaited = 0;
+  int64_t locking_since = INT64_MAX;
   runtime::TaskId wakeup = 0;
   bool is_loop = false;
   ExceptionState exceptions = {};
@@ -170,10 +171,20 @@ void FiberThreads::AwaitThread(ThreadId other, const void* key) {
 
 void FiberThreads::LockMutex(const void* mutex) {
   Yield();
+  if (running_ != nullptr) running_->locking_since = world_.now;
   while (mutexes_.try_emplace(mutex, Ownership{CurrentId()}).first->second.thread != CurrentId()) {
     AwaitThread(mutexes_[mutex].thread, mutex);
   }
+  if (running_ != nullptr) running_->locking_since = INT64_MAX;
   ++mutexes_[mutex].depth;
+}
+
+absl::Status FiberThreads::CheckMutexWaits(int64_t micros) const {
+  for (const auto& [id, thread] : threads_) {
+    if (thread->locking_since <= micros)
+      return absl::AbortedError("a thread of " + thread->actor.lane.name + " still waits for a Mutex");
+  }
+  return absl::OkStatus();
 }
 
 void FiberThreads::UnlockMutex(const void* mutex) {

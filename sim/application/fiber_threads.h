@@ -45,6 +45,8 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   void BecomeLoop();
   // Ends the calling process once its thread has returned or waits.
   void Exit(int status);
+  // Returns an error if a thread has been waiting for a Mutex since `micros` or earlier.
+  absl::Status CheckMutexWaits(int64_t micros) const;
   void AllowRealClock() { allows_real_clock_ = true; }
 
   absl::StatusOr<ThreadId> Start(std::function<void()> work) override;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "kvsm/cluster_version.h"
 #include "server/embed/this_process.h"
 #include "server/etcd/service/member_id.h"
 #include "sim/process/damage.h"
@@ -39,12 +40,14 @@ Operator::Operator(member::Context& context, Kernel& kernel, std::deque<Member>&
 
 int Operator::RunMember(Member& member) {
   kv::ServerOptions options = member.options;
-  if (member.is_old_release) {
-    options.configure = [this, own = options.configure](runtime::Settings& settings) {
-      settings.cluster_version_max = context_.tuning.old_release_version;
-      if (own != nullptr) own(settings);
-    };
-  }
+  options.configure = [this, &member, is_old = member.is_old_release](runtime::Settings& settings) {
+    // This is the cluster version of the first release that had kv::Server.
+    if (is_old) settings.cluster_version_max = kvsm::kClusterVersionZnodes;
+    if (mandate_ == Mandate::kDisasters && settings.data_dir != member.options.data_dir) {
+      kernel_.ReportMisuse("changes data_dir, so the operator cannot restore it. Set it through ConfigureServers");
+    }
+    if (member.options.configure != nullptr) member.options.configure(settings);
+  };
   if (member.needs_restore) {
     // FailedPrecondition means that an interrupted attempt has got far enough.
     const absl::Status status = kv::Server::Restore(kBackupPath, options);
@@ -61,9 +64,10 @@ int Operator::RunMember(Member& member) {
 
 absl::Status Operator::CheckIdle() const {
   const auto has_quit = [](const Member& member) { return member.host->has_finished() && !member.is_leaving; };
-  if (!host_.has_value() || host_->has_finished() || std::ranges::any_of(members_, has_quit)) return absl::OkStatus();
-  return absl::UnavailableError("the operator still " + progress_ +
-                                ". Start each member with the options that main receives, or call DisableOperator");
+  if (!is_busy() || std::ranges::any_of(members_, has_quit)) return absl::OkStatus();
+  return absl::UnavailableError(
+      "the operator still " + progress_ +
+      ". It needs members that keep running with the options that main receives; otherwise call DisableOperator");
 }
 
 void Operator::InjectOwnFaults() {
@@ -74,7 +78,7 @@ void Operator::InjectOwnFaults() {
     engine = engine == kv::StorageEngine::kDisk ? kv::StorageEngine::kMemory : kv::StorageEngine::kDisk;
     return true;
   });
-  if (host_.has_value() && !host_->has_finished()) return;
+  if (is_busy()) return;
   std::vector<Fault> faults;
   // The other members must form a majority without the one that is replaced.
   if (members_.size() >= 3)
@@ -101,7 +105,8 @@ void Operator::RestartOne(Fault fault, const std::function<bool(Member&)>& chang
 
 void Operator::RunProcedure(Fault fault, Member& target) {
   progress_ = "lists the members";
-  if (!Survey() || !world_.faults_on) return;
+  if (!Survey()) return kernel_.Log("does nothing, because not every member answers it with the declared member list");
+  if (!world_.faults_on) return;
   world_.Inject(fault, FaultPhase::kOnce, {target.host->number(), 0});
   if (fault == Fault::kRestore || fault == Fault::kForceNewCluster) {
     mandate_ = Mandate::kMaintenance;

@@ -35,6 +35,7 @@ class Operator final : public ProcessNemesis {
 
   // This is the main function of a member's process.
   int RunMember(Member& member);
+  bool is_busy() const { return host_.has_value() && !host_->has_finished(); }
   // Returns OK if no procedure is under way that can still end.
   absl::Status CheckIdle() const;
 

@@ -40,6 +40,17 @@ TEST(OperatorTest, OnlyDisastersLoseWritesAndTheClusterSurvivesThem) {
   EXPECT_THAT(fuzz(true, false), Passes());
 }
 
+TEST(OperatorTest, AuthenticationIsEnabledWhateverStrikesTheFounders) {
+  const auto deploy = [](Deployment& run) {
+    run.ConfigureServers([](kv::ServerOptions& options) {
+      options.credentials = {"root", "secret"};
+      options.enable_auth = true;
+    });
+    AddWriter(run, [&run] { run.Fail("LostWrite", ""); });
+  };
+  EXPECT_THAT(Fuzz(deploy, {.seeds = 150, .jobs = 1}), Passes());
+}
+
 TEST(OperatorTest, AProgramThatCannotJoinIsReportedUnlessTheOperatorIsDisabled) {
   const auto deploy = [](Deployment& run) {
     for (const char* name : {"a", "b", "c"}) {

@@ -103,6 +103,20 @@ TEST(ProcessTest, ReportsMisuse) {
   EXPECT_THAT(FailureOfCalls(keeps_client), HasSubstr("a client of another process"));
 }
 
+TEST(ProcessTest, ReportsACancellationThatWaitsForABlockedCallback) {
+  const auto cancels = [](auto&, kv::Client& client) {
+    this_process::Mutex mutex;
+    auto watcher = client.Watch("key");
+    if (!watcher.ok()) return;
+    watcher->Subscribe([&](const auto&) { const std::lock_guard lock(mutex); });
+    const std::lock_guard lock(mutex);
+    client.Put("key", "").IgnoreError();
+    this_process::Sleep(1s);
+    watcher->Cancel();
+  };
+  EXPECT_THAT(FailureOfCalls(cancels), HasSubstr("worker still waits for a Mutex"));
+}
+
 TEST(ProcessTest, AFailedConditionNamesTheOpenCalls) {
   const auto waits = [](auto&, kv::Client& client) { client.WaitForLeader("nobody").IgnoreError(); };
   EXPECT_THAT(FailureOfCalls(waits), HasSubstr("worker waits in WaitForLeader"));
