@@ -121,16 +121,17 @@ fi
 echo 'Ctrl-C stops them.'
 
 status=0
+# The loop polls, because `wait -n` misses a member that ended before it was called.
 while ((${#members[@]} > 0)); do
-  code=0
-  wait -n -p ended "${!members[@]}" || code=$?
-  [[ -z ${ended:-} ]] && continue # A signal came: the members are told, and waited for.
-  if ((code != 0)); then
-    echo "member m${members[$ended]} has ended with status $code: see $data/m${members[$ended]}.log" >&2
-    status=1
-  fi
-  unset "members[$ended]"
-  unset ended
+  sleep 0.2 || true
+  for ended in "${!members[@]}"; do
+    if kill -0 "$ended" 2>/dev/null; then continue; fi
+    wait "$ended" || {
+      echo "member m${members[$ended]} has ended with status $?: see $data/m${members[$ended]}.log" >&2
+      status=1
+    }
+    unset "members[$ended]"
+  done
 done
 echo 'stopped.'
 exit "$status"
