@@ -27,15 +27,6 @@ bool IsInternal(RpcCode code) {
          code == RpcCode::kUnimplemented;
 }
 
-// Returns true if `status` reports an I/O error of a kind that the run has injected.
-bool IsInjectedIoError(const World& world, const RpcStatus& status) {
-  const auto& faults = world.counters.faults;
-  const auto mentions = [&status](const char* text) { return status.text.find(text) != std::string::npos; };
-  return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
-         (faults[Fault::kWriteFailure] != 0 && mentions("cannot write: Input/output error")) ||
-         (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
-}
-
 // Adds the auth token to `call`. Browsers cannot set the Authorization header on a WebSocket, so a WebSocket request
 // has two additional ways to carry the token.
 void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
@@ -117,7 +108,7 @@ void Api::Start(const Host& host, const std::string& user, const Method& method,
     const bool is_refusal =
         may_be_invalid && (status.code == RpcCode::kUnknown || status.code == RpcCode::kUnimplemented);
     const bool is_alarm = context_.clients_raise_alarms && Is(status, kvsm::Error::kCorrupt);
-    if (IsInternal(status.code) && !is_refusal && !is_alarm && !IsInjectedIoError(context_.world, status)) {
+    if (IsInternal(status.code) && !is_refusal && !is_alarm && !context_.IsInjectedIoError(status.text)) {
       context_.world.Fail("WellFormedResponses", {host.number(), 0}, absl::StrCat(name, " fails with: ", status.text));
     }
     const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||

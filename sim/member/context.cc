@@ -44,4 +44,12 @@ Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices,
   world.counters.service.resize(kGoalNames.size());
 }
 
+bool Context::IsInjectedIoError(std::string_view message) const {
+  const auto& faults = world.counters.faults;
+  const auto mentions = [message](const char* text) { return message.find(text) != std::string::npos; };
+  return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
+         (faults[Fault::kWriteFailure] != 0 && mentions("cannot write: Input/output error")) ||
+         (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
+}
+
 }  // namespace lockstep::sim::member

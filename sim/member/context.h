@@ -74,6 +74,8 @@ struct Context : StackContext {
   explicit Context(World& run);
 
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
+  // Returns true if `message` reports an I/O error of a kind that the run has injected.
+  bool IsInjectedIoError(std::string_view message) const;
 
   const Tuning tuning;
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.

@@ -64,7 +64,8 @@ struct TypedContext {
       if (is_dead()) return;
       Require(!std::exchange(*has_ended, true), "DeadlineKept", std::string(what) + " has ended twice");
       const bool is_corrupt = absl::IsDataLoss(result.status()) && !context.clients_raise_alarms;
-      Require(!absl::IsInternal(result.status()) && !is_corrupt, "WellFormedResponses",
+      const bool is_internal = absl::IsInternal(result.status()) || is_corrupt;
+      Require(!is_internal || context.IsInjectedIoError(result.status().ToString()), "WellFormedResponses",
               std::string(what) + " fails with " + result.status().ToString());
       if (done != nullptr) done(std::move(result));
     };
