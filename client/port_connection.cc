@@ -33,7 +33,9 @@ PortConnection::PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& 
 PortConnection::~PortConnection() = default;
 
 void PortConnection::Send(runtime::ClientCall call, std::string_view prefix) {
-  connection_->Write(EncodeClientCall(call, prefix));
+  std::vector<runtime::SharedBytes> parts = EncodeClientCall(call, prefix);
+  for (const runtime::SharedBytes& part : parts) bytes_since_ping_ += static_cast<int64_t>(part.size());
+  connection_->Write(std::move(parts));
 }
 
 void PortConnection::Send(const runtime::ClientWatch& watch) { connection_->Write(EncodeClientMessage(watch)); }
@@ -50,6 +52,7 @@ void PortConnection::Connect() {
   reader_ = runtime::FrameReader(runtime::FrameLimits{});
   silent_micros_ = 0;
   unanswered_pings_ = 0;
+  bytes_since_ping_ = unconfirmed_bytes_ = 0;
   connection_ = network_.Connect(address_, *this);
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
@@ -64,7 +67,12 @@ void PortConnection::OnConnected() {
 // mistaken for an unresponsive member.
 void PortConnection::Ping() {
   silent_micros_ += options_.ping_micros;
-  const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;
+  // A ping may wait behind the data in the socket's buffer, which a slow link drains at 64 KB/s.
+  constexpr int64_t kBufferBytesMax = 1 << 20;
+  constexpr int64_t kMicrosPerByte = 16;
+  const int64_t drain_micros = std::min(unconfirmed_bytes_, kBufferBytesMax) * kMicrosPerByte;
+  const int64_t allowed =
+      stage_ == Stage::kUp ? options_.silence_micros + drain_micros : options_.connect_timeout_micros;
   if (silent_micros_ > allowed) {
     return End(absl::DeadlineExceededError(absl::StrCat("no response for ", silent_micros_ / 1000, " ms")));
   }
@@ -73,15 +81,17 @@ void PortConnection::Ping() {
   }
   if (stage_ == Stage::kUp) {
     ++unanswered_pings_;
+    unconfirmed_bytes_ += std::exchange(bytes_since_ping_, 0);
     connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
   }
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
 void PortConnection::OnProgress() {
-  silent_micros_ = 0;
   // A socket that takes all bytes at once may only have buffered them.
-  if (connection_ != nullptr && connection_->unsent_bytes() > 0) has_moved_data_ = true;
+  if (connection_ == nullptr || connection_->unsent_bytes() == 0) return;
+  silent_micros_ = 0;
+  has_moved_data_ = true;
 }
 
 void PortConnection::OnBytes(size_t count) {
@@ -98,7 +108,7 @@ void PortConnection::OnBytes(size_t count) {
 
 void PortConnection::HandleFrame(const runtime::Frame& frame) {
   if (frame.kind == FrameKind::kPing) {
-    if (unanswered_pings_ > 0) --unanswered_pings_;
+    if (unanswered_pings_ > 0 && --unanswered_pings_ == 0) unconfirmed_bytes_ = 0;
     return;
   }
   const auto message = runtime::DecodeClientMessage(frame);

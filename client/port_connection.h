@@ -72,8 +72,10 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
   int64_t reconnect_micros_;
   int64_t silent_micros_ = 0;
   int64_t unanswered_pings_ = 0;
-  bool has_moved_data_ = false;  // Data has arrived or left since the last ping.
-  runtime::Timer timer_;         // Schedules the next ping or the next connection attempt.
+  int64_t bytes_since_ping_ = 0;
+  int64_t unconfirmed_bytes_ = 0;  // Counts the calls ahead of the unanswered pings.
+  bool has_moved_data_ = false;    // Data has arrived or left since the last ping.
+  runtime::Timer timer_;           // Schedules the next ping or the next connection attempt.
 };
 
 }  // namespace lockstep::client

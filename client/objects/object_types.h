@@ -24,7 +24,7 @@ struct ObjectClientOptions {
   // Each transfer has at most this many chunks (1 to 1024) in flight or in memory. Raise it for a
   // network with a long round trip.
   size_t window_chunks = 8;
-  // A transfer fails if one of its requests takes longer than this. 0 means the default timeout of the client.
+  // A transfer fails if a request makes no progress for this long. 0 means the default timeout of the client.
   int64_t request_timeout_micros = 0;
   // A get fails after this many consecutive failed attempts, each at the next replica. Set it to the number of replicas
   // in a group plus one.

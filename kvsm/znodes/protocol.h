@@ -126,6 +126,7 @@ using Identities = std::span<const Id>;
 
 // A write may put the scheme "sasl" into an ACL only if this marker is among its identities. Servers add it from
 // cluster version 5 on, so a write in an older log still fails when it is replayed.
+// The marker also lets a setACL enlarge an ACL to at most 256 bytes on a full store.
 inline constexpr Id kSaslAllowed = {"allowed", "sasl"};
 
 struct Acl {

@@ -55,8 +55,8 @@ class State {
   // then keeps its remaining time.
 
   // Applies a batch with the log timestamp `log_millis`. If `no_space` or BatchHeader::no_space is set, every create
-  // and setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kNoSpace,
-  // unless the request would have failed anyway with another error. A malformed batch has no effect.
+  // and setData fails whatever its data, and so does a setACL that makes the ACL larger, except as kSaslAllowed
+  // permits. The error is kNoSpace, unless the request would have failed anyway. A malformed batch has no effect.
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                  Observer* observer);
 

@@ -39,8 +39,8 @@ struct ObjectOptions {
   // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Up to eight
   // requests are in flight at once.
   uint64_t fetch_batch_bytes = 1 << 20;
-  // A chunk request goes to the next peer if no response arrives within this time. Choose more than the time to
-  // read and send a batch.
+  // A chunk request goes to the next peer if the current one is silent for this long. Choose more than the time to read
+  // a batch from the disk. The time to send it does not count.
   int64_t fetch_timeout_micros = 2'000'000;
 };
 

@@ -11,6 +11,7 @@ namespace {
 // As much as this waits with a connection only if the network takes no more: that it moves on shows that the other side
 // receives it, though its answer may be behind much else.
 constexpr size_t kBacklogBytes = 64 << 10;
+constexpr int64_t kPatienceMax = 16;
 
 }  // namespace
 
@@ -88,6 +89,7 @@ void Outgoing::OnBytes(size_t count) {
       TakeReply(**frame);
     } else if (pinged_ && (*frame)->kind == FrameKind::kPing) {
       pinged_ = false;
+      confirmed_bytes_ = pinged_bytes_;
       silent_tests_ = 0;
     } else {
       return End(absl::InvalidArgumentError("the peer speaks out of its turn"));
@@ -108,11 +110,16 @@ void Outgoing::Test() {
       return End(absl::DeadlineExceededError("no connection within the time allowed"));
     }
   } else {
-    if (silent_micros > options_.silence_micros) {
+    const bool is_behind_data = pinged_bytes_ - confirmed_bytes_ >= kBacklogBytes;
+    if (silent_micros > options_.silence_micros * (is_behind_data ? patience_ : 1)) {
+      if (is_behind_data) patience_ = std::min(2 * patience_, kPatienceMax);
       return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros / 1000, " ms")));
     }
     backlogged_ = connection_->unsent_bytes() >= kBacklogBytes;
-    if (!std::exchange(pinged_, true)) connection_->Write({EncodeFrameHead(FrameKind::kPing, "", 0)});
+    if (!std::exchange(pinged_, true)) {
+      pinged_bytes_ = sent_bytes_;
+      connection_->Write({EncodeFrameHead(FrameKind::kPing, "", 0)});
+    }
   }
   timer_.Set(options_.ping_micros, [this] { Test(); });
 }
@@ -132,6 +139,7 @@ void Outgoing::TakeReply(const Frame& frame) {
   reconnect_micros_ = options_.reconnect_min_micros;
   silent_tests_ = 0;
   pinged_ = backlogged_ = false;
+  pinged_bytes_ = confirmed_bytes_ = sent_bytes_;
   // One of the first release says nothing more: its connections are TCP's to judge.
   if (reply->version < kProtocolVersionPings) timer_.Stop();
   callbacks_.connected();
@@ -159,6 +167,7 @@ void Outgoing::Pump() {
 void Outgoing::End(const absl::Status& why) {
   if (connection_ == nullptr) return;
   const bool was_up = stage_ == Stage::kUp;
+  if (!was_up) patience_ = 1;
   stage_ = Stage::kIdle;
   // This may be a call of the connection itself.
   ended_ = std::move(connection_);

@@ -108,6 +108,11 @@ class Outgoing final : private ConnectionHandler {
   int64_t silent_tests_ = 0;  // Since the peer was last known to be there, or the attempt began.
   bool pinged_ = false;       // And not answered yet.
   bool backlogged_ = false;   // At the last test much was waiting to leave.
+  uint64_t pinged_bytes_ = 0;     // This was sent_bytes_ at the last ping.
+  uint64_t confirmed_bytes_ = 0;  // This was sent_bytes_ at the last ping that has been answered.
+  // A ping behind much data may take this many times `silence_micros`. The factor doubles whenever that is not enough,
+  // and falls back to 1 if the peer is then unreachable, which shows that the link was cut rather than slow.
+  int64_t patience_ = 1;
 };
 
 }  // namespace lockstep::runtime

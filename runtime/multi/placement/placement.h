@@ -34,8 +34,8 @@ struct PlacementOptions {
   uint32_t transfers_max = 8;
   // MoveReplica polls the progress of a move at this interval.
   int64_t move_poll_micros = 100'000;
-  // MoveReplica fails with DeadlineExceeded after this long without progress. The value must exceed both the time
-  // that the new replica may be queued behind other catch-ups (CatchUpOptions) and the time to install a snapshot.
+  // MoveReplica fails with DeadlineExceeded after this long without progress. The value must exceed the time to send
+  // one message and the time to restore a snapshot. Waiting behind other catch-ups (CatchUpOptions) does not count.
   int64_t move_stall_micros = 120'000'000;
 };
 
