@@ -122,9 +122,9 @@ TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   if (now.slow != "Lookup") machine.AwaitCall();
   ASSERT_TRUE(read(answer).ok());
   if (now.slow == "Lookup") machine.AwaitCall();
+  const Index last = (*node)->status().commit_index + (now.slow == "Apply" ? 0 : 1);
   ASSERT_TRUE(propose("b=2", second).ok());
   // The node's thread keeps responding and writing the log while the state machine is blocked.
-  const Index last = (*node)->status().commit_index + (now.slow == "Apply" ? 0 : 1);
   while ((*node)->status().commit_index < last) {
   }
   for (int i = 0; i < 100; ++i) EXPECT_EQ((*node)->status().role, Role::kLeader);
