@@ -12,6 +12,7 @@
 #include "runtime/clock.h"
 #include "runtime/durations.h"
 #include "server/http/http_pages.h"
+#include "server/rpc/congestion.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -43,10 +44,6 @@ inline constexpr const char* kRequestRefused =
     "the server's client buffers are full; retry later, or raise --max-client-buffer-bytes";
 inline constexpr const char* kResponseDropped =
     "the server's client buffers are full, so the response was dropped; the request may have taken effect";
-
-// What RpcCall::unsent_bytes adds for an open call whose connection has no room for more responses. It exceeds every
-// service's threshold, so services pause until RpcStream::OnProgress.
-inline constexpr size_t kCongestedBytes = size_t{1} << 30;
 
 struct HttpCounters {
   uint64_t connections = 0;  // Open now.

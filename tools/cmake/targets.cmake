@@ -805,26 +805,27 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/shell_word.h
     server/member/space_guard.cc server/member/space_guard.h server/member/survivor.cc server/member/survivor.h
     server/member/ties.cc server/member/ties.h server/member/zookeeper_import.cc server/member/zookeeper_import.h
-    server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/health.cc server/rpc/health.h
-    server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
-    server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
-    server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
-    server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
-    server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
-    server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/round_trips.h
-    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h
-    server/telemetry/write_times.h server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc
-    server/zookeeper/channel.h server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
-    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
-    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc
-    server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
-    server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h server/zookeeper/kerberos.cc
-    server/zookeeper/kerberos.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
-    server/zookeeper/options.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
-    server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
-    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
-    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
-    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc
+    server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h
+    server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h
+    server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h
+    server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h
+    server/telemetry/log_rotation.h server/telemetry/metrics.h server/telemetry/peer_monitor.cc
+    server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc server/telemetry/process_metrics.h
+    server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
+    server/telemetry/timed_machine.h server/telemetry/write_times.h server/zookeeper/batcher.cc
+    server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
+    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
+    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
+    server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
+    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
+    server/zookeeper/hashes.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h
+    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
+    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
+    server/zookeeper/principal_rules.h server/zookeeper/replica.h server/zookeeper/request_queue.cc
+    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
+    server/zookeeper/traffic.h server/zookeeper/watch_table.cc server/zookeeper/watch_table.h
+    server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
     server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
     server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
     server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc

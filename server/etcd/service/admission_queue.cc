@@ -54,7 +54,7 @@ bool AdmissionQueue::TryStart(const Ticket& ticket) {
 bool AdmissionQueue::MayWait(const RpcCall& call, const Ticket& ticket) {
   const auto line = lines_.find(call.metadata().connection);
   if (line == lines_.end()) return true;
-  const int64_t delay = ticket.since_micros - line->second.front().ticket.since_micros;
+  const int64_t delay = busy_micros_ - line->second.front().busy_micros;
   const bool is_flooding = ticket.since_micros < overloaded_until_micros_ && line->second.size() > kQuietLineMax;
   const int64_t delay_max = ticket.timeout_micros / (is_flooding ? 32 : 4);
   if (delay <= delay_max && line->second.size() < kLineMax) return true;
@@ -65,11 +65,14 @@ bool AdmissionQueue::MayWait(const RpcCall& call, const Ticket& ticket) {
 void AdmissionQueue::Wait(std::shared_ptr<RpcCall> call, const Ticket& ticket,
                           std::function<void(const Ticket&)> start) {
   std::deque<Waiter>& line = lines_[call->metadata().connection];
-  line.push_back({std::move(call), ticket, std::move(start)});
+  line.push_back({std::move(call), ticket, std::move(start), busy_micros_});
 }
 
 void AdmissionQueue::Finish(const Ticket& ticket, bool is_delivered) {
-  const int64_t latency = clock_.ReadMonotonic().micros - ticket.since_micros;
+  const int64_t now = clock_.ReadMonotonic().micros;
+  const int64_t latency = now - ticket.since_micros;
+  const int64_t gap = std::min(latency, now - std::exchange(last_finish_micros_, now));
+  busy_micros_ += std::clamp<int64_t>(gap, 0, options_.election_timeout_micros / 2);
   // The estimate rises gradually, because one probe may have met an election.
   if (ticket.is_probe && is_delivered) idle_latency_micros_ = std::min(latency, idle_latency_micros_ * 5 / 4 + 1000);
   const bool is_slow =
@@ -99,7 +102,8 @@ void AdmissionQueue::StartWaiters() {
     line->second.pop_front();
     if (line->second.empty()) lines_.erase(line);
     if (waiter.call->ended()) continue;
-    if (now - std::exchange(waiter.ticket.since_micros, now) > waiter.ticket.timeout_micros / 2) {
+    const bool has_expired = now - std::exchange(waiter.ticket.since_micros, now) >= waiter.ticket.timeout_micros;
+    if (has_expired || busy_micros_ - waiter.busy_micros > waiter.ticket.timeout_micros / 2) {
       waiter.call->Finish(StatusOf(kvsm::Error::kTooManyRequests));
       continue;
     }

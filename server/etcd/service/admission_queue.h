@@ -48,6 +48,7 @@ class AdmissionQueue {
     std::shared_ptr<RpcCall> call;
     Ticket ticket;
     std::function<void(const Ticket&)> start;
+    int64_t busy_micros;  // This was `busy_micros_` at its arrival.
   };
 
   void StartWaiters();
@@ -57,6 +58,9 @@ class AdmissionQueue {
   int64_t window_;
   int64_t in_flight_ = 0;
   int64_t overtaking_ = 0;  // This part of `in_flight_` has overtaken waiting writes.
+  // Waits are measured on this clock, which runs only while writes finish. An outage is therefore no overload.
+  int64_t busy_micros_ = 0;
+  int64_t last_finish_micros_ = 0;
   int64_t idle_latency_micros_;
   int64_t overloaded_until_micros_ = INT64_MIN;
   uint64_t wasted_in_a_row_ = 0;

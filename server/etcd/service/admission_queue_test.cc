@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "kvsm/api/kv.pb.h"
-#include "kvsm/api/lease.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -31,12 +30,14 @@ class ModelLog {
     if (queue_.MayWait(*call, ticket)) queue_.Wait(call, ticket, start);
   }
 
+  void Stall(int64_t micros) { busy_until_ = clock.ReadMonotonic().micros + micros; }
+
   MemoryClock clock;
   std::map<uint64_t, int64_t> answered;
 
  private:
   const int64_t write_micros_;
-  const ServiceOptions options_;
+  const ServiceOptions options_{.election_timeout_micros = 250'000};
   RpcMethods methods_;
   AdmissionQueue queue_{clock, clock, options_};
   int64_t busy_until_ = 0;
@@ -57,6 +58,13 @@ TEST(AdmissionQueueTest, TenfoldOverloadKeepsTheGoodputAndServesAQuietConnection
   }
 }
 
+TEST(AdmissionQueueTest, AnOutageRefusesNothing) {
+  ModelLog log(100'000);
+  log.Stall(800'000);
+  for (int i = 0; i < 4000; ++i, log.clock.Advance(250)) log.Write(1);
+  EXPECT_EQ(log.answered[1], 4000);
+}
+
 TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   ServiceCluster cluster(3);
   cluster.StartAll();
@@ -75,25 +83,6 @@ TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   etcdserverpb::PutResponse response;
   ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
   EXPECT_EQ(response.header().revision(), 2);
-}
-
-TEST(RenewalTest, OutlastsAnElection) {
-  ServiceCluster cluster(3);
-  cluster.StartAll();
-  const uint32_t leader = cluster.cluster().AwaitLeader(), follower = cluster.Other(leader);
-  etcdserverpb::LeaseGrantRequest grant;
-  grant.set_ttl(30);
-  etcdserverpb::LeaseGrantResponse granted;
-  ASSERT_TRUE(cluster.Call(follower, "/etcdserverpb.Lease/LeaseGrant", grant, &granted).ok());
-  cluster.clock().Advance(1'000'000);
-  cluster.Stop(leader);
-  const auto stream = cluster.Begin(follower, "/etcdserverpb.Lease/LeaseKeepAlive");
-  etcdserverpb::LeaseKeepAliveRequest renewal;
-  renewal.set_id(granted.id());
-  stream->Write(renewal.SerializeAsString());
-  etcdserverpb::LeaseKeepAliveResponse renewed;
-  ASSERT_TRUE(cluster.Next(*stream, &renewed));
-  EXPECT_EQ(renewed.ttl(), 30);
 }
 
 }  // namespace

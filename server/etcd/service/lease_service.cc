@@ -35,20 +35,30 @@ void TellTimeToLive(ServiceContext& context, const etcdserverpb::LeaseTimeToLive
   if (lease == nullptr || !request.keys()) return call->Reply(context.Headed(keys.revision(), response));
   const kvsm::Error denied = keys.auth().MayReadAll(context.access.Of(*call), lease->keys);
   if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
-  kvsm::Encoded body;
-  response.AppendToString(&body.End());
+  const auto body = std::make_shared<kvsm::Encoded>();
+  response.AppendToString(&body->End());
   const auto reader = std::make_shared<kvsm::LeaseKeys>(keys.leases(), request.id());
-  context.turns.Later([=, &context, &keys, revision = keys.revision()](const kvsm::Slice& slice) mutable {
-    if (call->ended()) return false;
+  const auto step = [=, &context, &keys, revision = keys.revision()](const kvsm::Slice& slice) {
     if (reader->is_lost()) {
       context.WhenWhole([=, &context] { TellTimeToLive(context, request, call); });
       return false;
     }
-    const auto add = [&body](std::string_view key) { body.AppendField(Response::kKeysFieldNumber, key); };
-    if (reader->Read(slice, keys.work(), add)) return true;
-    context.Reply(*call, revision, std::move(body));
+    const auto add = [&body](std::string_view key) { body->AppendField(Response::kKeysFieldNumber, key); };
+    const bool has_more = reader->Read(slice, keys.work(), add);
+    if (body->size() > context.responses.limit()) {
+      call->Finish(context.responses.TooLarge());
+      return false;
+    }
+    if (has_more) return true;
+    context.Reply(*call, revision, std::move(*body));
+    context.responses.CountUnsent(call);
     return false;
-  });
+  };
+  context.responses.Build({.keys = context.machine.state(),
+                           .call = call,
+                           .step = step,
+                           .bytes = [body] { return body->size(); },
+                           .give_up = [&context, call] { call->Finish(context.responses.Exhausted()); }});
 }
 
 // The same.

@@ -9,6 +9,7 @@
 
 #include "kvsm/api/watch.pb.h"
 #include "kvsm/encoded.h"
+#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -68,8 +69,8 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
     // Whether its client may have it, and by which state that was judged.
     kvsm::Error refusal = kvsm::Error::kNone;
     std::pair<uint64_t, uint64_t> judged;
-    kvsm::Encoded events;         // Of the next response, while it is not whole.
-    uint64_t response_bytes = 0;  // Counts those events, and the fragments of the same response that have been sent.
+    kvsm::Encoded events;        // Of the next response, while it is not whole.
+    kvsm::Revision skipped = 0;  // The events of this revision were too large.
   };
 
   kvsm::Revision now() const { return context_.keys().revision(); }
@@ -198,7 +199,7 @@ void WatchService::Session::EndRefused(int64_t id, const Watch* ended) {
   response.set_cancel_reason(PrintedInGo(at->second.refusal));
   if (at->second.refusal == kvsm::Error::kResponseTooLarge) {
     // Clients answer a compaction by reading the keys again. After any other error, they would ask for the same events.
-    response.set_compact_revision(now() + 1);
+    response.set_compact_revision(at->second.skipped + 1);
     response.set_cancel_reason(
         "the events of one revision exceed this member's --max-watch-bytes and --max-response-bytes");
   }
@@ -243,12 +244,13 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
                                      bool more) {
   const int64_t id = watch.wish().id;
   Watching& watching = watches_.at(id);
-  for (const EncodedEvent& event : events) watching.response_bytes += event->size();
-  // Fragments take no memory as long as the client keeps up with them.
-  if (watching.response_bytes > context_.options.watch_response_bytes_max() && !(watching.fragment && Accepts())) {
+  // Fragments take no memory once the client has read them.
+  uint64_t held_bytes = watching.events.size() + (watching.fragment ? OwnUnsentBytes(*call_) : 0);
+  for (const EncodedEvent& event : events) held_bytes += event->size();
+  if (held_bytes > context_.options.watch_response_bytes_max() && Judge(watching) == kvsm::Error::kNone) {
     watching.refusal = kvsm::Error::kResponseTooLarge;
+    if (mvccpb::Event last; last.ParseFromString(*events.back())) watching.skipped = last.kv().mod_revision();
   }
-  if (!more) watching.response_bytes = 0;
   if (Judge(watching) != kvsm::Error::kNone) {
     watching.events = {};
     context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = &watch] { self->EndRefused(id, ended); });

@@ -436,6 +436,7 @@ TEST_F(WatchServiceTest, OnlyARevisionThatFitsNoResponseEndsItsWatch) {
   for (int i = 100; i < 180; ++i) Put(std::to_string(i), value);
   for (int i = 100; i < 140; ++i) Delete(std::to_string(i));
   Delete("1", "2");
+  Put("0", "later");
   WatchCreateRequest create = All(82);
   create.set_prev_kv(true);
   const auto wide = Stream(leader), narrow = Stream(leader);

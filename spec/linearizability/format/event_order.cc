@@ -37,7 +37,7 @@ bool NamesKey(const History& history, const Operation& operation) {
     case OperationKind::kDeleteRange:
       return false;
     default:
-      return history.key_count() > 1 || history.key_count() > 1 || !history.key_name(operation.key).empty();
+      return history.key_count() > 1 || !history.key_name(operation.key).empty();
   }
 }
 
