@@ -22,7 +22,7 @@ constexpr size_t kPiecesMax = IOV_MAX;
 constexpr size_t kTlsRecordBytes = 16 << 10;
 // Others have their turn after so many reads, or once these have taken so long: each may bring a thousand requests.
 constexpr int kReadsMax = 16;
-constexpr int64_t kReadMicrosMax = 250;
+constexpr int64_t kReadMicrosMax = 2'000;
 
 absl::Status SocketStatus(int error, std::string_view what) {
   const absl::Status status = ErrnoStatus(error, "connection", what);
