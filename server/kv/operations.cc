@@ -122,7 +122,12 @@ void RepeatableTxn(Caller& caller, Transaction txn, int64_t deadline, Done<TxnRe
 void Compact(Caller& caller, int64_t revision, int64_t deadline, Done<Empty> done) {
   pb::CompactionRequest request;
   request.set_revision(revision);
-  InvokeForEffect(caller, {"/etcdserverpb.KV/Compact", kWrite}, request, deadline, std::move(done));
+  InvokeForEffect(caller, {"/etcdserverpb.KV/Compact", kWrite}, request, deadline,
+                  [done = std::move(done)](const Result<Empty>& result) {
+                    // The server's own compaction may have come first.
+                    IsError(std::string(result.status().message()), kvsm::Error::kCompacted) ? done(Empty())
+                                                                                             : done(result);
+                  });
 }
 
 // ---- Leases.

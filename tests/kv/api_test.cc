@@ -74,7 +74,7 @@ TEST_P(ApiTest, ReadsAndWritesKeys) {
   }
   EXPECT_EQ(Must(store().Delete(KeyRange::Between("", "c"), {.return_previous = true})).previous.size(), 2u);
 
-  Must(store().Compact(5));
+  for (const int64_t revision : {5, 5, 4}) Must(store().Compact(revision));
   EXPECT_TRUE(absl::IsOutOfRange(store().Get("a", {.revision = 4}).status()));
 
   const TxnResponse txn =
