@@ -137,10 +137,11 @@ bool TypedModel::Accepts(const kv::KeyRange& keys, const kv::WatchOptions& optio
     return revision < options.start_revision || revision > response.revision || !Covers(keys, event.record.key) ||
            (event.is_delete ? options.skip_deletes : options.skip_puts);
   });
-  return std::ranges::equal(expected, response.events, [&options](const kv::Event& own, const kv::Event& given) {
-    // A compaction may have removed the previous value.
+  return std::ranges::equal(expected, response.events, [&](const kv::Event& own, const kv::Event& given) {
+    // The previous value is that before the whole revision, as in etcd. A compaction may have removed it.
+    const std::vector<kv::Record> before = Within(At(own.record.mod_revision - 1), own.record.key);
     const bool has_right_previous =
-        !given.previous.has_value() || (options.return_previous && given.previous == own.previous);
+        !given.previous.has_value() || (options.return_previous && std::vector{*given.previous} == before);
     return own.is_delete == given.is_delete && own.record == given.record && has_right_previous;
   });
 }

@@ -43,6 +43,7 @@ struct GroupRecord : GroupChecks {
   std::string kind;
   bool is_idle = false;  // Clients write to an idle group once, and then leave it alone until the faults end.
   bool is_written = false;
+  bool is_awaited = false;  // A check waits for writes, so clients must not spend all their time on other groups.
   const GroupRecord* origin = nullptr;  // The group was restored from a backup of this one.
   // The group's first replica has started with a snapshot up to `first_snapshot_index`, and a log up to the other.
   Index first_snapshot_index = 0;

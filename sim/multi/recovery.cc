@@ -146,7 +146,8 @@ bool Recovery::ServeWithoutServer() {
     steps_.Await(absl::StrCat("group ", group->id, " commits without server ", host.number()),
                  [group, index = group->monitor.committed_index()] {
                    group->is_written = false;
-                   return group->monitor.committed_index() > index + kEntriesOfProgress;
+                   group->is_awaited = group->monitor.committed_index() <= index + kEntriesOfProgress;
+                   return !group->is_awaited;
                  });
     steps_.Do([this] { context_.Reach(Goal::kMajorityServed); });
   }

@@ -62,6 +62,7 @@ GroupRecord* Workload::DrawGroup() {
   const bool includes_destroyed = world_.faults_on && world_.choices.Below(16) == 15;
   std::vector<GroupRecord*> groups;
   for (auto& [id, group] : context_.groups) {
+    if (group.is_awaited && world_.choices.Below(4) != 3) return &group;
     const bool rests = group.is_idle && group.is_written;
     if (group.is_open && !rests && (includes_destroyed || !group.is_destroyed)) groups.push_back(&group);
   }
