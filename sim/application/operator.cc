@@ -133,13 +133,13 @@ bool Operator::Survey() {
 }
 
 void Operator::DamageFile(Fault fault, Member& target) {
-  const Member& neighbour = members_[target.host->number() % members_.size()];
-  const runtime::MemoryDisk copy = (fault == Fault::kForeignCopy ? neighbour : target).host->disk().Clone();
+  const bool uses_copy = fault == Fault::kForeignCopy || fault == Fault::kOlderCopy;
+  const Member& source = fault == Fault::kForeignCopy ? members_[target.host->number() % members_.size()] : target;
+  const runtime::MemoryDisk copy = uses_copy ? source.host->disk().Clone() : runtime::MemoryDisk();
   Linger();
-  RunOutside([&] {
+  ActOnHosts([&] {
     if (target.host->process() != nullptr) target.host->Crash();
     runtime::MemoryDisk& disk = target.host->disk();
-    const bool uses_copy = fault == Fault::kForeignCopy || fault == Fault::kOlderCopy;
     std::vector<std::string> files = (uses_copy ? copy : disk).Paths();
     // Another copy of these files can lose data (docs/limits.md).
     std::erase_if(files, [&](const std::string& file) {
@@ -147,9 +147,8 @@ void Operator::DamageFile(Fault fault, Member& target) {
     });
     if (files.empty()) return;
     const std::string file = DrawFile(context_, files);
-    const runtime::MemoryDisk empty;
-    const Damage damage = fault == Fault::kTruncatedFile ? Damage::Truncate(context_, file, disk)
-                                                         : Damage(fault, file, disk, uses_copy ? copy : empty);
+    const Damage damage =
+        fault == Fault::kTruncatedFile ? Damage::Truncate(context_, file, disk) : Damage(fault, file, disk, copy);
     kernel_.lanes().Log(host_->lane(), "damages " + target.options.name + ": " + damage.description());
     for (auto& [cluster, checks] : context_.checks) checks.monitor.DiskLost(world_.step, runtime::NodeOf(target.id));
   });
@@ -187,7 +186,7 @@ void Operator::ForceNewCluster(Member& survivor) {
   for (Member& member : members_) {
     if (&member != &survivor) Dismantle(member);
   }
-  RunOutside([&] {
+  ActOnHosts([&] {
     survivor.options.force_new_cluster = true;
     if (survivor.host->process() != nullptr) survivor.host->Crash();
   });
@@ -216,7 +215,7 @@ void Operator::Restore() {
 void Operator::Dismantle(Member& member) {
   if (std::exchange(member.is_dismantled, true)) return;
   kernel_.Log("empties the disk of " + member.options.name);
-  RunOutside([&] { member.host->Dismantle(); });
+  ActOnHosts([&] { member.host->Dismantle(); });
 }
 
 void Operator::Reinstall(Member& member) {
@@ -240,7 +239,7 @@ void Operator::Repeat(const std::string& step, const std::function<absl::Status(
   }
 }
 
-void Operator::RunOutside(const std::function<void()>& action) {
+void Operator::ActOnHosts(const std::function<void()>& action) {
   context_.tasks.RunAfter(0, [&] {
     action();
     kernel_.Unpark(&action);

@@ -30,7 +30,7 @@ enum class Mandate : uint8_t { kNothing, kMaintenance, kDisasters };
 
 class Operator final : public ProcessNemesis {
  public:
-  // All arguments outlive this object, and `members` are complete but for their hosts.
+  // All arguments outlive this object. The members need their options and hosts before Start.
   Operator(member::Context& context, Kernel& kernel, std::deque<Member>& members, Mandate mandate);
 
   // This is the main function of a member's process.
@@ -57,7 +57,7 @@ class Operator final : public ProcessNemesis {
   // Tries `attempt` on one member after another, until it returns OK.
   void Repeat(const std::string& step, const std::function<absl::Status(kv::Client&)>& attempt);
   // Runs `action` outside all processes, where it may crash one.
-  void RunOutside(const std::function<void()>& action);
+  void ActOnHosts(const std::function<void()>& action);
   void Linger();
 
   member::Context& context_;

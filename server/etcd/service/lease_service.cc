@@ -201,8 +201,8 @@ void LeaseService::Flush() {
   const auto told = [this, asked, begin](const RpcStatus& status, const kvsm::Reply& reply) {
     kvsm::proto::KeepAliveReply ttls;
     const bool good = status.ok() && ttls.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
-    const bool has_lost_leader =
-        status == EtcdStatusOf(RequestError::kLeaderFailed) || status == EtcdStatusOf(RequestError::kLeaderChanged);
+    const bool has_lost_leader = !status.ok() && (status == EtcdStatusOf(RequestError::kLeaderFailed) ||
+                                                  status == EtcdStatusOf(RequestError::kLeaderChanged));
     const int64_t age_seconds = (context_.clock.ReadMonotonic().micros - begin) / 1'000'000;
     for (size_t i = 0; i < asked->size(); ++i) {
       const Renewal& renewal = (*asked)[i];
