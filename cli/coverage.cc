@@ -10,7 +10,7 @@
 
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
-#include "cli/campaign_report.h"
+#include "cli/campaign/report.h"
 #include "cli/coverage_table.h"
 #include "cli/interrupt.h"
 #include "cli/operation_counts.h"

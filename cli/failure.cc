@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/campaign_report.h"
+#include "cli/campaign/report.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
 #include "traces/application.h"

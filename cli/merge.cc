@@ -1,6 +1,8 @@
 // The subcommand `merge` combines the result files of a fuzzing campaign's shards. Its report is the one that a
 // single process would have produced for all seeds.
 
+#include "cli/campaign/merge.h"
+
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -10,9 +12,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_replace.h"
 #include "cli/arguments.h"
-#include "cli/campaign_merge.h"
-#include "cli/campaign_output.h"
-#include "cli/campaign_plan.h"
+#include "cli/campaign/output.h"
+#include "cli/campaign/plan.h"
 #include "cli/program.h"
 #include "cli/verbs.h"
 

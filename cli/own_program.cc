@@ -14,7 +14,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/campaign_report.h"
+#include "cli/campaign/report.h"
 #include "cli/failure.h"
 #include "cli/isolation/isolated_runner.h"
 #include "cli/program.h"

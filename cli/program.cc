@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cli/campaign_report.h"
+#include "cli/campaign/report.h"
 #include "cli/version.h"
 #include "runtime/crc32c.h"
 #include "sim/recording/build_fingerprint.h"

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/arguments.h"
-#include "cli/campaign_report.h"
+#include "cli/campaign/report.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
 #include "cli/safe_output.h"

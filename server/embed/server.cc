@@ -12,7 +12,7 @@
 #include "server/embed/server_loop.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
-#include "server/member/restore.h"
+#include "server/member/restore/restore.h"
 
 namespace lockstep::kv {
 
@@ -36,7 +36,7 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenSimulatedBackup(con
   const auto backup = backups.find(runtime::paths::AbsolutePath(path));
   if (backup == backups.end())
     return absl::NotFoundError(path + ": no process of this simulated run has written such a backup");
-  return runtime::ReadBackup(path, runtime::BboltInput::Of(backup->second), skip_hash_check, context);
+  return runtime::ReadBackup(path, runtime::FileInput::Of(backup->second), skip_hash_check, context);
 }
 
 }  // namespace

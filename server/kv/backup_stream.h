@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/etcd/restore/sha256.h"
+#include "server/common/sha256.h"
 #include "server/kv/caller.h"
 #include "server/kv/types.h"
 

@@ -31,7 +31,7 @@
 #include "server/lockstepd/zookeeper_flags.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
-#include "server/member/restore.h"
+#include "server/member/restore/restore.h"
 
 // The allocator's, where it is linked (BUILD.bazel): gives back to the system what is free.
 extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));

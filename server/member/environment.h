@@ -21,7 +21,7 @@
 #include "runtime/entropy.h"
 #include "runtime/files.h"
 #include "runtime/network.h"
-#include "server/etcd/files/bbolt_reader.h"
+#include "server/common/file_input.h"
 #include "server/http/http_pages.h"
 #include "server/member/settings.h"
 #include "server/telemetry/process_metrics.h"
@@ -140,7 +140,7 @@ class MemberEnvironment {
   // Returns the content of a small file. Errors: NotFound if there is none.
   virtual absl::StatusOr<std::string> ReadFile(const std::string& path) = 0;
   // Opens a file that another program wrote, for random-access reads. The file is not modified.
-  virtual absl::StatusOr<BboltInput> OpenInput(const std::string& path) = 0;
+  virtual absl::StatusOr<FileInput> OpenInput(const std::string& path) = 0;
   // Replaces a file atomically and durably. It creates `directory` if that is missing.
   virtual absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) = 0;
   // Serves an HTTP request to list or download the recording files in `directory` (posix/recording_page.h).

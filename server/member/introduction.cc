@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/member/etcd_advice.h"
 #include "server/member/join.h"
+#include "server/member/restore/etcd_advice.h"
 
 namespace lockstep::runtime {
 namespace {

@@ -5,7 +5,7 @@
 #include "server/member/auth_token.h"
 #include "server/member/daemon.h"
 #include "server/member/introduction.h"
-#include "server/member/restore_finish.h"
+#include "server/member/restore/restore_finish.h"
 
 namespace lockstep::runtime {
 

@@ -150,9 +150,9 @@ absl::StatusOr<std::string> Process::ReadFile(const std::string& path) {
   return runtime::ReadWholeFile(files_, path, UINT64_MAX);
 }
 
-absl::StatusOr<runtime::BboltInput> Process::OpenInput(const std::string& path) {
+absl::StatusOr<runtime::FileInput> Process::OpenInput(const std::string& path) {
   if (!disk_->Exists(path)) return absl::NotFoundError(path + ": no such file");
-  return runtime::BboltInput::Of(disk_->Content(path));
+  return runtime::FileInput::Of(disk_->Content(path));
 }
 
 absl::Status Process::WriteFile(const std::string& directory, const std::string& name, std::string_view content) {

@@ -56,7 +56,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   absl::Status RemoveTree(const std::string& path) override;
   void RemoveIfEmpty(const std::string& path) override { files_.RemoveDirectory(path).IgnoreError(); }
   absl::StatusOr<std::string> ReadFile(const std::string& path) override;
-  absl::StatusOr<runtime::BboltInput> OpenInput(const std::string& path) override;
+  absl::StatusOr<runtime::FileInput> OpenInput(const std::string& path) override;
   absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) override;
   runtime::HttpResponse ServeRecordingPage(const std::string& directory, const runtime::HttpRequest& request) override;
   absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenEngine(kvsm::DiskOptions options) override;

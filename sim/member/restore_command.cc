@@ -4,9 +4,9 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "server/etcd/restore/sha256.h"
-#include "server/member/etcd_replay.h"
-#include "server/member/restore.h"
+#include "server/common/sha256.h"
+#include "server/member/restore/etcd_replay.h"
+#include "server/member/restore/restore.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/process.h"
 #include "sim/member/zookeeper_import.h"
@@ -19,7 +19,7 @@ namespace {
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
                                                                            const runtime::RestoreContext& context) {
   const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
-  const auto database = runtime::ReadEtcdDatabase("db", runtime::BboltInput::Of(bytes), context);
+  const auto database = runtime::ReadEtcdDatabase("db", runtime::FileInput::Of(bytes), context);
   if (!database.ok()) return database.status();
   runtime::EtcdReplay replay{.wal_directory = "wal"};
   for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
@@ -56,7 +56,7 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
     const auto open = [&](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
       if (backup.zookeeper.has_value()) return OpenZooKeeperFiles(context_, server_, *backup.zookeeper, context);
       if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
-      return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
+      return runtime::ReadBackup(path, runtime::FileInput::Of(backup.bytes), skip_hash_check, context);
     };
     return runtime::RestoreBackup(process, "backup", open, settings, log, backup.options);
   };

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/etcd/restore/restored_image.h"
-#include "server/member/zookeeper_import.h"
+#include "server/member/restore/zookeeper_import.h"
 
 namespace lockstep::sim::member {
 namespace {

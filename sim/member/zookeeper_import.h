@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kvsm/znodes/model/model.h"
-#include "server/member/backup_file.h"
+#include "server/member/restore/backup_file.h"
 #include "server/zookeeper/files/testing/ensemble.h"
 #include "sim/choices.h"
 #include "sim/member/context.h"

@@ -52,12 +52,11 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"runtime/service/", {"server/etcd/service/"}, {}, {}, false},
       {"runtime/", {"runtime/", "core/", "traces/"}, {"absl/", "google/protobuf/", "nlohmann/", "openssl/"}, {}, true},
       // These three are independent of the client protocol.
-      {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
+      {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, false},
       {"server/http/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, true},
       {"server/rpc/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
-      // The readers of ZooKeeper's files take the same input type as those of etcd's.
       {"server/zookeeper/files/",
-       {"server/zookeeper/files/", "server/etcd/files/bbolt_reader.h", "core/check.h", "kvsm/znodes/"},
+       {"server/zookeeper/files/", "server/common/file_input.h", "core/check.h", "kvsm/znodes/"},
        {"absl/", "snappy.h", "zlib.h"},
        {},
        false},
@@ -81,7 +80,11 @@ const std::vector<IncludeRule>& IncludeRules() {
        {"runtime/node", "runtime/posix"},
        true},
       // It replaces the operating system below server/embed.
-      {"sim/application/", {"sim/", "kvsm/", "runtime/", "server/"}, {"absl/"}, {"runtime/node", "runtime/posix"}, true},
+      {"sim/application/",
+       {"sim/", "kvsm/", "runtime/", "server/"},
+       {"absl/"},
+       {"runtime/node", "runtime/posix"},
+       true},
       {"sim/member/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},

@@ -65,7 +65,10 @@ bool IsForwardingHeader(std::string_view path) {
 bool IsLayered(std::string_view path) { return TopFolder(path) == "runtime" || TopFolder(path) == "server"; }
 
 std::optional<size_t> FindLayer(std::string_view path) {
-  const auto layer = std::ranges::find(kLayers, path.substr(0, path.rfind('/')));
+  std::string_view directory = path.substr(0, path.rfind('/'));
+  // These two directories are parts of their parent's library.
+  if (directory == "server/member/monitoring" || directory == "server/member/restore") directory = "server/member";
+  const auto layer = std::ranges::find(kLayers, directory);
   if (layer == kLayers.end()) return std::nullopt;
   return static_cast<size_t>(layer - kLayers.begin());
 }

@@ -302,7 +302,7 @@ lockstep_library(lockstep.server.etcd.files.files
   DIRECTORY server/etcd/files
   SOURCES bbolt_reader.cc bbolt_writer.cc etcd_backup.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.runtime.runtime
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.runtime.runtime
     lockstep.server.etcd.files.etcd_files_proto)
 lockstep_library(lockstep.server.etcd.restore.restore
   DIRECTORY server/etcd/restore
@@ -384,16 +384,17 @@ lockstep_library(lockstep.server.zookeeper.files.files
   SOURCES compatibility.cc conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc
     transaction.cc
   PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.kvsm.znodes.znodes
-    lockstep.server.etcd.files.files pkg:snappy pkg:zlib)
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes
+    pkg:snappy pkg:zlib)
 lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
-  SOURCES auth_token.cc auto_compaction.cc backup_file.cc bootstrap_monitor.cc certificate_monitor.cc
-    client_servers.cc corrupt_leader.cc daemon.cc etcd_advice.cc etcd_replay.cc former_sessions.cc full_disk_batch.cc
-    health_pages.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc
-    member_monitor.cc member_server.cc members_page.cc metrics_page.cc networks.cc node_monitor.cc pages.cc
-    publication.cc refusals.cc restore.cc restore_finish.cc service_monitor.cc service_options.cc space_guard.cc
-    survivor.cc ties.cc zookeeper_import.cc zookeeper_port.cc
+  SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc former_sessions.cc
+    full_disk_batch.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc
+    member_monitor.cc member_server.cc members_page.cc monitoring/bootstrap_monitor.cc
+    monitoring/certificate_monitor.cc monitoring/health_pages.cc monitoring/metrics_page.cc monitoring/node_monitor.cc
+    monitoring/pages.cc monitoring/service_monitor.cc networks.cc publication.cc refusals.cc restore/backup_file.cc
+    restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc
+    restore/zookeeper_import.cc service_options.cc space_guard.cc survivor.cc ties.cc zookeeper_port.cc
   PARTS 4
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -729,22 +730,22 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
     runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_read.cc
     runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
-    runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h
+    runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h server/common/file_input.h
     server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h server/common/peer_calls.cc
     server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
     server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
-    server/common/request_router.h server/common/side_channel.h server/etcd/files/bbolt_format.h
-    server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc
-    server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h
-    server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto
-    server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h
-    server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc
-    server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h
-    server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h server/etcd/gateway/paths.cc
-    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
-    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
-    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
-    server/etcd/restore/sha256.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
+    server/common/request_router.h server/common/sha256.h server/common/side_channel.h
+    server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
+    server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
+    server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h
+    server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc
+    server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h
+    server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc
+    server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h
+    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
+    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
+    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
+    server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
     server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admission_queue.cc
     server/etcd/service/admission_queue.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
     server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
@@ -784,37 +785,40 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/kv/messages.h server/kv/operations.cc server/kv/operations.h server/kv/result.h server/kv/types.cc
     server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc
     server/member/auth_token.h server/member/auto_compaction.cc server/member/auto_compaction.h
-    server/member/backup_file.cc server/member/backup_file.h server/member/bootstrap_monitor.cc
-    server/member/bootstrap_monitor.h server/member/certificate_monitor.cc server/member/certificate_monitor.h
     server/member/client_servers.cc server/member/client_servers.h server/member/corrupt_leader.cc
     server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
-    server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
     server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
-    server/member/full_disk_batch.h server/member/health_pages.cc server/member/health_pages.h
-    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
-    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/member/full_disk_batch.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
+    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
     server/member/member_server.cc server/member/member_server.h server/member/members_page.cc
-    server/member/members_page.h server/member/metrics_page.cc server/member/metrics_page.h server/member/networks.cc
-    server/member/networks.h server/member/node_monitor.cc server/member/node_monitor.h server/member/pages.cc
-    server/member/pages.h server/member/publication.cc server/member/publication.h server/member/refusals.cc
-    server/member/refusals.h server/member/restore.cc server/member/restore.h server/member/restore_finish.cc
-    server/member/restore_finish.h server/member/restore_options.h server/member/restore_progress.h
-    server/member/service_monitor.cc server/member/service_monitor.h server/member/service_options.cc
+    server/member/members_page.h server/member/monitoring/bootstrap_monitor.cc
+    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/certificate_monitor.cc
+    server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
+    server/member/monitoring/health_pages.h server/member/monitoring/metrics_page.cc
+    server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
+    server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
+    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h server/member/networks.cc
+    server/member/networks.h server/member/publication.cc server/member/publication.h server/member/refusals.cc
+    server/member/refusals.h server/member/restore/backup_file.cc server/member/restore/backup_file.h
+    server/member/restore/etcd_advice.cc server/member/restore/etcd_advice.h server/member/restore/etcd_replay.cc
+    server/member/restore/etcd_replay.h server/member/restore/restore.cc server/member/restore/restore.h
+    server/member/restore/restore_finish.cc server/member/restore/restore_finish.h
+    server/member/restore/restore_progress.h server/member/restore/zookeeper_import.cc
+    server/member/restore/zookeeper_import.h server/member/restore_options.h server/member/service_options.cc
     server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/shell_word.h
     server/member/space_guard.cc server/member/space_guard.h server/member/survivor.cc server/member/survivor.h
-    server/member/ties.cc server/member/ties.h server/member/zookeeper_import.cc server/member/zookeeper_import.h
-    server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc
-    server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h
-    server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h
-    server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h
-    server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h
-    server/telemetry/log_rotation.h server/telemetry/metrics.h server/telemetry/peer_monitor.cc
-    server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc server/telemetry/process_metrics.h
-    server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
-    server/telemetry/timed_machine.h server/telemetry/write_times.h server/zookeeper/batcher.cc
-    server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
+    server/member/ties.cc server/member/ties.h server/member/zookeeper_port.cc server/member/zookeeper_port.h
+    server/rpc/congestion.h server/rpc/health.cc server/rpc/health.h server/rpc/health.proto
+    server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h
+    server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
+    server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
+    server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
+    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
+    server/telemetry/process_metrics.h server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc
+    server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h server/telemetry/write_times.h
+    server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
     server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
     server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
     server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
@@ -938,7 +942,7 @@ lockstep_library(lockstep.traces.readers
     lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES campaign_report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc safe_output.cc
+  SOURCES campaign/report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc safe_output.cc
     terminal.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
@@ -981,8 +985,8 @@ lockstep_library(lockstep.traces.view.view
     lockstep.traces.view.page_template_cc pkg:nlohmann_json)
 lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
-  SOURCES campaign_file.cc campaign_html.cc campaign_merge.cc campaign_output.cc campaign_plan.cc campaign_shard.cc
-    campaign_summary.cc campaign_verdict.cc fuzz.cc hang_guard.cc merge.cc
+  SOURCES campaign/file.cc campaign/html.cc campaign/merge.cc campaign/output.cc campaign/plan.cc campaign/shard.cc
+    campaign/summary.cc campaign/verdict.cc fuzz.cc hang_guard.cc merge.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)

@@ -34,13 +34,6 @@ size_t PageBytesAt(std::string_view bytes, size_t at) {
 
 // ---- Opening a bbolt file and finding its buckets.
 
-BboltInput BboltInput::Of(std::string_view bytes) {
-  return {bytes.size(), [bytes](uint64_t offset, std::span<char> out) {
-            bytes.copy(out.data(), out.size(), offset);
-            return absl::OkStatus();
-          }};
-}
-
 bool BboltReader::IsOne(std::string_view bytes) {
   // Either of the file's two meta pages may be damaged, so one valid meta page is enough.
   if (PageBytesAt(bytes, 0) != 0) return true;
@@ -50,7 +43,7 @@ bool BboltReader::IsOne(std::string_view bytes) {
   return false;
 }
 
-absl::StatusOr<BboltReader> BboltReader::Open(BboltInput input) {
+absl::StatusOr<BboltReader> BboltReader::Open(FileInput input) {
   const uint64_t file_bytes = input.size;
   std::string bytes(std::min<uint64_t>(file_bytes, kProbeBytes), '\0');
   if (absl::Status status = input.read(0, bytes); !status.ok()) return status;

@@ -18,18 +18,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/common/file_input.h"
 
 namespace lockstep::runtime {
 
-// BboltInput gives random access to the first `size` bytes of a file.
-struct BboltInput {
-  // Returns an input that reads `bytes`, which must outlive it.
-  static BboltInput Of(std::string_view bytes);
-
-  uint64_t size = 0;
-  // Fills all of `out` from `offset` on. It is never asked for bytes beyond `size`.
-  std::function<absl::Status(uint64_t offset, std::span<char> out)> read;
-};
+using BboltInput = FileInput;
 
 class BboltReader {
  public:
@@ -82,20 +75,20 @@ class BboltReader {
   // Returns true if `bytes` begin like a bbolt file.
   static bool IsOne(std::string_view bytes);
   // Opens a file that is in memory. `bytes` must outlive the reader. Errors: DataLoss.
-  static absl::StatusOr<BboltReader> Open(std::string_view bytes) { return Open(BboltInput::Of(bytes)); }
+  static absl::StatusOr<BboltReader> Open(std::string_view bytes) { return Open(FileInput::Of(bytes)); }
   // Opens the file that `input` reads. Errors: DataLoss; any error from reading `input`.
-  static absl::StatusOr<BboltReader> Open(BboltInput input);
+  static absl::StatusOr<BboltReader> Open(FileInput input);
 
   // Returns a cursor over the entries of a bucket. The cursor is empty if the bucket does not exist.
   Cursor Bucket(std::string_view name) const;
   Cursor Buckets() const;
 
  private:
-  BboltReader(BboltInput input, size_t page_bytes) : input_(std::move(input)), page_bytes_(page_bytes) {}
+  BboltReader(FileInput input, size_t page_bytes) : input_(std::move(input)), page_bytes_(page_bytes) {}
   // Uses the meta page `page` (0 or 1) if it is valid and not older than the meta page that is already in use.
   void TakeHeader(std::string_view front, uint64_t page);
 
-  BboltInput input_;
+  FileInput input_;
   size_t page_bytes_;
   bool has_header_ = false;
   uint64_t transaction_ = 0;

@@ -50,7 +50,7 @@ absl::StatusOr<std::shared_ptr<kvsm::Machine>> Restore(const std::string& databa
   DiskFaults faults;
   MemoryFiles files(disk, clock, faults);
   // The tiny buffer makes the external sort of the keys spill many sorted runs to disk.
-  const auto state = EtcdState::Open(BboltInput::Of(database), {.files = &files, .path = "sort", .buffer_bytes = 200});
+  const auto state = EtcdState::Open(FileInput::Of(database), {.files = &files, .path = "sort", .buffer_bytes = 200});
   if (!state.ok()) return state.status();
   kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());
   while (true) {
@@ -195,7 +195,7 @@ TEST(EtcdFilesTest, AFailedReadNeverYieldsAShorterImage) {
   for (int failing = 0;; ++failing) {
     int reads = 0;
     const auto read = [&](uint64_t offset, std::span<char> out) {
-      return reads++ == failing ? absl::UnavailableError("EIO") : BboltInput::Of(database).read(offset, out);
+      return reads++ == failing ? absl::UnavailableError("EIO") : FileInput::Of(database).read(offset, out);
     };
     const auto state = EtcdState::Open({database.size(), read}, {});
     const absl::Status status = state.ok() ? (*state)->Read(database.size()).status() : state.status();

@@ -59,17 +59,17 @@ bool ParseKeyValue(std::string_view bytes, VersionView& version) {
 absl::StatusOr<std::unique_ptr<EtcdState>> EtcdState::Open(std::string database) {
   std::unique_ptr<EtcdState> state(new EtcdState(SpillOptions()));
   state->database_ = std::move(database);
-  if (absl::Status status = state->Load(BboltInput::Of(state->database_)); !status.ok()) return status;
+  if (absl::Status status = state->Load(FileInput::Of(state->database_)); !status.ok()) return status;
   return state;
 }
 
-absl::StatusOr<std::unique_ptr<EtcdState>> EtcdState::Open(BboltInput database, SpillOptions spill) {
+absl::StatusOr<std::unique_ptr<EtcdState>> EtcdState::Open(FileInput database, SpillOptions spill) {
   std::unique_ptr<EtcdState> state(new EtcdState(std::move(spill)));
   if (absl::Status status = state->Load(std::move(database)); !status.ok()) return status;
   return state;
 }
 
-absl::Status EtcdState::Load(BboltInput database) {
+absl::Status EtcdState::Load(FileInput database) {
   auto file = BboltReader::Open(std::move(database));
   if (!file.ok()) return file.status();
   file_ = *std::move(file);

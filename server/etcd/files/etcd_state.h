@@ -40,7 +40,7 @@ class EtcdState final : public SnapshotSource {
   static absl::StatusOr<std::unique_ptr<EtcdState>> Open(std::string database);
   // Opens a database of any size. `spill` configures the external sort of its keys. Errors: DataLoss; any error from
   // reading `database` or from the sort's temporary file.
-  static absl::StatusOr<std::unique_ptr<EtcdState>> Open(BboltInput database, SpillOptions spill);
+  static absl::StatusOr<std::unique_ptr<EtcdState>> Open(FileInput database, SpillOptions spill);
 
   // Returns the index of the last log entry that was applied to the database.
   uint64_t log_index() const { return log_index_; }
@@ -51,7 +51,7 @@ class EtcdState final : public SnapshotSource {
   enum class Part : uint8_t { kHead, kZnodes, kBase, kChanges, kEnd };
 
   explicit EtcdState(SpillOptions spill) : base_(std::move(spill)) {}
-  absl::Status Load(BboltInput database);
+  absl::Status Load(FileInput database);
   absl::Status ReadMeta();
   absl::Status ReadLeases();
   absl::Status ReadAuth();

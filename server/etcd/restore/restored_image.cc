@@ -6,7 +6,7 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/members.h"
 #include "kvsm/znodes/row_format.h"
-#include "server/etcd/restore/sha256.h"
+#include "server/common/sha256.h"
 
 namespace lockstep::runtime {
 namespace {

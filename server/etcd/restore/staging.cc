@@ -11,8 +11,8 @@
 #include "runtime/group/data_directory.h"
 #include "runtime/group/offline_files.h"
 #include "runtime/storage/snapshots/file_snapshot_store.h"
+#include "server/common/sha256.h"
 #include "server/etcd/restore/restored_image.h"
-#include "server/etcd/restore/sha256.h"
 
 namespace lockstep::runtime {
 namespace {

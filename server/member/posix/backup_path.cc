@@ -14,9 +14,9 @@
 #include "kvsm/disk/database.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/staging.h"
-#include "server/member/etcd_advice.h"
-#include "server/member/etcd_replay.h"
-#include "server/member/zookeeper_import.h"
+#include "server/member/restore/etcd_advice.h"
+#include "server/member/restore/etcd_replay.h"
+#include "server/member/restore/zookeeper_import.h"
 #include "server/zookeeper/files/snapshot_reader.h"
 
 namespace lockstep::runtime {
@@ -26,7 +26,7 @@ constexpr size_t kPieceBytes = 1 << 20;
 constexpr uint64_t kScratchCacheBytes = 64 << 20;
 
 // Copies a pipe to an unlinked temporary file, because a backup is read more than once.
-absl::StatusOr<BboltInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
+absl::StatusOr<FileInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
   const std::string name = absl::StrCat(kRestoreDirectory, "/input");
   const std::string place = context.files.PlaceOf(name);
   auto copy = OpenDescriptor(SystemCalls::Kernel(), place, O_RDWR | O_CREAT | O_TRUNC);
@@ -107,7 +107,7 @@ absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& direct
   return names;
 }
 
-absl::StatusOr<BboltInput> OpenForReading(const std::string& path) {
+absl::StatusOr<FileInput> OpenForReading(const std::string& path) {
   std::error_code error;
   if (const auto status = std::filesystem::status(path, error); !error && !is_regular_file(status)) {
     return absl::DataLossError(path + ": this is not a regular file");
@@ -134,14 +134,14 @@ absl::StatusOr<zookeeper::files::Recovered> RecoverLive(const std::string& path,
 
 }  // namespace
 
-absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
+absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
   const auto size = SizeOf(*file, path);
   if (!size.ok()) return size.status();
-  return BboltInput{*size, [file = std::move(file), path](uint64_t offset, std::span<char> out) {
-                      const auto read = ReadAll(*file, path, offset, out);
-                      if (!read.ok() || *read == out.size()) return read.status();
-                      return absl::UnavailableError(absl::StrCat(path, " shrank while it was being read"));
-                    }};
+  return FileInput{*size, [file = std::move(file), path](uint64_t offset, std::span<char> out) {
+                     const auto read = ReadAll(*file, path, offset, out);
+                     if (!read.ok() || *read == out.size()) return read.status();
+                     return absl::UnavailableError(absl::StrCat(path, " shrank while it was being read"));
+                   }};
 }
 
 absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,

@@ -8,13 +8,13 @@
 
 #include "absl/status/statusor.h"
 #include "runtime/posix/file_calls.h"
-#include "server/member/backup_file.h"
+#include "server/member/restore/backup_file.h"
 #include "server/member/restore_options.h"
 
 namespace lockstep::runtime {
 
 // Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
-absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
+absl::StatusOr<FileInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
 
 // Opens the input at `path`, and returns its content as a snapshot.
 // Errors: FailedPrecondition with advice for the operator; DataLoss with the location of the damage; file errors.

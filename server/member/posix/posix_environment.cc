@@ -133,7 +133,7 @@ absl::StatusOr<std::string> PosixEnvironment::ReadFile(const std::string& path) 
   return ReadWhole(loop_.calls(), path);
 }
 
-absl::StatusOr<BboltInput> PosixEnvironment::OpenInput(const std::string& path) {
+absl::StatusOr<FileInput> PosixEnvironment::OpenInput(const std::string& path) {
   auto file = OpenDescriptor(loop_.calls(), path, O_RDONLY);
   if (!file.ok()) return file.status();
   return InputOfFile(*std::move(file), path);

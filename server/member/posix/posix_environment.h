@@ -38,7 +38,7 @@ class PosixEnvironment final : public MemberEnvironment {
   absl::Status RemoveTree(const std::string& path) override;
   void RemoveIfEmpty(const std::string& path) override;
   absl::StatusOr<std::string> ReadFile(const std::string& path) override;
-  absl::StatusOr<BboltInput> OpenInput(const std::string& path) override;
+  absl::StatusOr<FileInput> OpenInput(const std::string& path) override;
   absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) override;
   HttpResponse ServeRecordingPage(const std::string& directory, const HttpRequest& request) override;
 

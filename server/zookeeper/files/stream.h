@@ -9,11 +9,11 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "server/etcd/files/bbolt_reader.h"
+#include "server/common/file_input.h"
 
 namespace lockstep::zookeeper::files {
 
-using FileInput = runtime::BboltInput;
+using runtime::FileInput;
 
 // A field or transaction of more bytes than this is treated as damage. ZooKeeper's own limit, jute.maxbuffer, is 1 MiB
 // by default.

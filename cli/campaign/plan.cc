@@ -1,0 +1,53 @@
+#include "cli/campaign/plan.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "cli/campaign/report.h"
+
+namespace lockstep::cli {
+namespace {
+
+std::vector<std::string> OptionPhrases(const CampaignPlan& plan) {
+  return {absl::StrCat("--stack=", plan.stack),
+          absl::StrCat("--start-seed=", plan.start_seed),
+          plan.seeds > 0 ? absl::StrCat("--seeds=", plan.seeds) : absl::StrCat("--minutes=", plan.minutes),
+          plan.nodes > 0 ? absl::StrCat("--nodes=", plan.nodes) : "no --nodes",
+          absl::StrCat("--faults=", plan.faults),
+          plan.disk_engine ? "--disk-engine" : "no --disk-engine",
+          absl::StrCat("--shard=I/", plan.shards)};
+}
+
+}  // namespace
+
+std::string BuildName(uint64_t fingerprint) { return absl::StrCat(absl::Hex(fingerprint, absl::kZeroPad16)); }
+
+SeedRange SeedsOfShard(const CampaignPlan& plan, uint32_t index) {
+  if (plan.seeds == 0) return {plan.start_seed + index * kSeedsPerTimedShard, kSeedsPerTimedShard};
+  const uint64_t share = plan.seeds / plan.shards, rest = plan.seeds % plan.shards;
+  return {plan.start_seed + index * share + std::min<uint64_t>(index, rest), share + (index < rest ? 1 : 0)};
+}
+
+std::vector<std::string> PlanDifferences(const CampaignPlan& found, const CampaignPlan& expected) {
+  std::vector<std::string> differences;
+  if (found.build != expected.build) {
+    differences.push_back(absl::StrCat("build ", found.build, " (", found.version, ") instead of build ",
+                                       expected.build, " (", expected.version, ")"));
+  }
+  const std::vector<std::string> has = OptionPhrases(found), wants = OptionPhrases(expected);
+  for (size_t i = 0; i < has.size(); ++i) {
+    if (has[i] != wants[i]) differences.push_back(absl::StrCat(has[i], " instead of ", wants[i]));
+  }
+  return differences;
+}
+
+std::string FuzzCommand(const CampaignPlan& plan, SeedRange seeds) {
+  std::string command = absl::StrCat(plan.command, " fuzz", plan.is_own ? "" : " --stack=" + ShellWord(plan.stack),
+                                     " --start-seed=", seeds.first, " --seeds=", seeds.count);
+  if (plan.disk_engine) absl::StrAppend(&command, " --disk-engine");
+  if (plan.nodes > 0) absl::StrAppend(&command, " --nodes=", plan.nodes);
+  if (plan.faults != "all") absl::StrAppend(&command, " --faults=", ShellWord(plan.faults));
+  return command;
+}
+
+}  // namespace lockstep::cli

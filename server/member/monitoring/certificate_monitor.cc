@@ -1,0 +1,30 @@
+#include "server/member/monitoring/certificate_monitor.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kDaySeconds = 24 * 3600;
+constexpr int64_t kWarnedDays = 14;
+
+}  // namespace
+
+void CertificateMonitor::Begin() {
+  timer_.Set(kDaySeconds * 1'000'000, [this] { Begin(); });
+  for (const auto& [whom, expiry] : certificates_) {
+    if (expiry == nullptr) continue;
+    const int64_t left = expiry() - env_.clock().ReadWallMillis() / 1000;
+    if (left > kWarnedDays * kDaySeconds) continue;
+    log_.Warn("a certificate expires soon", {{"shown-to", whom}, {"days", absl::StrCat(left / kDaySeconds)}});
+  }
+}
+
+void CertificateMonitor::AddMetrics(MetricsText& metrics) const {
+  metrics.Gauge("lockstep_certificate_expiry_timestamp_seconds", "When this member's certificate expires.");
+  for (const auto& [whom, expiry] : certificates_) {
+    if (expiry != nullptr) metrics.Value(static_cast<double>(expiry()), {{"to", whom}});
+  }
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,117 @@
+#include "server/member/monitoring/health_pages.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "server/member/space_guard.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kCheckMicros = 1'000'000;
+constexpr std::string_view kReading = "linearizable_read";
+
+// Returns true if the query has the parameter `name` with the value `value`. An empty `value` matches any value.
+bool HasQueryParameter(const HttpRequest& request, std::string_view name, std::string_view value = "") {
+  for (const absl::string_view part : absl::StrSplit(request.query, '&')) {
+    const std::string_view parameter(part.data(), part.size());
+    const size_t equals = std::min(parameter.find('='), parameter.size());
+    if (parameter.substr(0, equals) != name) continue;
+    if (value.empty() || (equals < parameter.size() && parameter.substr(equals + 1) == value)) return true;
+  }
+  return false;
+}
+
+void Respond(const std::map<std::string, std::string, std::less<>>& checks, bool is_verbose, HttpReply& reply) {
+  bool ok = true;
+  std::string text;
+  for (const auto& [name, why] : checks) {
+    ok = ok && why.empty();
+    absl::StrAppend(&text, why.empty() ? "[+]" : "[-]", name, why.empty() ? " ok" : " failed: ", why, "\n");
+  }
+  if (ok && !is_verbose) text.clear();
+  reply.Respond({.status = ok ? 200 : 503, .body = ok ? text + "ok\n" : text});
+}
+
+}  // namespace
+
+void HealthPages::CheckRead(std::function<void(bool fresh)> done) {
+  auto once = std::make_shared<std::function<void(bool)>>(std::move(done));
+  const auto end = [once](bool fresh) {
+    const auto callback = std::exchange(*once, nullptr);
+    if (callback) callback(fresh);
+  };
+  scheduler_.RunAfter(kCheckMicros, lifetime_.Guard([end] { end(false); }));
+  const auto asked = node_.Read("", ReadLevel::kLinearizable,
+                                lifetime_.Guard([end](const Answer& answer) { end(answer.status.ok()); }));
+  if (!asked.ok()) end(false);
+}
+
+void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
+  const auto answer = [this, reply](const std::string& reason) {
+    ++(reason.empty() ? successes_ : failures_);
+    reply->Respond({.status = reason.empty() ? 200 : 503,
+                    .content_type = "application/json",
+                    .body = absl::StrCat(R"({"health":")", reason.empty() ? "true" : "false", R"(","reason":")", reason,
+                                         R"("})")});
+  };
+  for (const auto& [member, type] : machine_.state()->alarms()) {
+    const std::string& name = etcdserverpb::AlarmType_Name(type);
+    if (!HasQueryParameter(request, "exclude", name)) return answer("ALARM " + name);
+  }
+  if (!HasQueryParameter(request, "exclude", "NOSPACE") && !CheckSpace(node_, machine_).ok()) {
+    return answer("NOSPACE: the disk is full");
+  }
+  if (HasQueryParameter(request, "serializable", "true")) return answer("");
+  if (!services_.figures().has_leader) return answer("RAFT NO LEADER");
+  CheckRead([answer](bool fresh) { answer(fresh ? "" : "RANGE ERROR: no fresh read within a second"); });
+}
+
+HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
+  const NodeStatus node = node_.status();
+  Checks checks;
+  checks["serializable_read"] = std::string(node.stopped.message());
+  if (is_live) return checks;
+  checks[std::string(kReading)] = "";  // Serve does this linearizable read check later, asynchronously.
+  checks["data_corruption"] = "";
+  for (const auto& [member, type] : machine_.state()->alarms()) {
+    if (type == etcdserverpb::AlarmType::CORRUPT) checks["data_corruption"] = "alarm activated: CORRUPT";
+  }
+  checks["non_learner"] =
+      node.configuration.configuration.learners.contains(node.id) ? "not supported for learner" : "";
+  checks["published"] = publication_.is_done() ? "" : "this member's URLs are not published yet";
+  return checks;
+}
+
+bool HealthPages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
+  const std::string_view path = request.path;
+  if (path == "/health") {
+    ServeHealth(request, reply);
+    return true;
+  }
+  const size_t end = std::min(path.find('/', 1), path.size());
+  const bool is_live = path.substr(0, end) == "/livez";
+  if (!is_live && path.substr(0, end) != "/readyz") return false;
+  Checks checks = RunChecks(is_live);
+  if (end < path.size()) {
+    const std::string_view wanted = path.substr(end + 1);
+    if (!checks.contains(wanted)) return false;
+    std::erase_if(checks, [wanted](const auto& check) { return check.first != wanted; });
+  }
+  std::erase_if(checks, [&request](const auto& check) { return HasQueryParameter(request, "exclude", check.first); });
+  const bool is_verbose = HasQueryParameter(request, "verbose");
+  if (!checks.contains(kReading)) {
+    Respond(checks, is_verbose, *reply);
+    return true;
+  }
+  CheckRead([checks = std::move(checks), is_verbose, reply](bool fresh) mutable {
+    if (!fresh) checks.find(kReading)->second = "no fresh read within a second";
+    Respond(checks, is_verbose, *reply);
+  });
+  return true;
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,60 @@
+// HealthPages serves the liveness and readiness endpoints, in etcd's format.
+//
+//     /livez    the process works. It ignores the quorum, because a failed probe causes a restart, which cannot help.
+//     /readyz   this member can serve clients
+//     /health   the older endpoint, which combines both
+#ifndef LOCKSTEP_SERVER_MEMBER_MONITORING_HEALTH_PAGES_H_
+#define LOCKSTEP_SERVER_MEMBER_MONITORING_HEALTH_PAGES_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "runtime/clock.h"
+#include "runtime/group/group.h"
+#include "runtime/lifetime.h"
+#include "server/etcd/service/kv_machine.h"
+#include "server/etcd/service/services.h"
+#include "server/http/http_pages.h"
+#include "server/member/publication.h"
+
+namespace lockstep::runtime {
+
+class HealthPages {
+ public:
+  // All references must outlive this object.
+  HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
+              Group& node)
+      : scheduler_(scheduler), machine_(machine), services_(services), publication_(publication), node_(node) {}
+
+  // Returns false if the path is not a health endpoint. Otherwise responds, possibly later, and returns true.
+  bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
+
+  // The next two methods return the numbers of successful and of failed /health requests.
+  uint64_t successes() const { return successes_; }
+  uint64_t failures() const { return failures_; }
+
+ private:
+  // Maps the name of each check to the reason for its failure, which is empty if the check passes.
+  using Checks = std::map<std::string, std::string, std::less<>>;
+
+  void ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
+  Checks RunChecks(bool is_live) const;
+  // Calls `done` with true if a linearizable read succeeds within a second, and with false otherwise.
+  void CheckRead(std::function<void(bool fresh)> done);
+
+  Scheduler& scheduler_;
+  const KvMachine& machine_;
+  const Services& services_;
+  const Publication& publication_;
+  Group& node_;
+  Lifetime lifetime_;
+  uint64_t successes_ = 0;
+  uint64_t failures_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_HEALTH_PAGES_H_

@@ -1,0 +1,69 @@
+#include "server/member/monitoring/node_monitor.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/member/networks.h"
+
+namespace lockstep::runtime {
+
+NodeMonitor::NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
+                         Services& services, BootstrapMonitor& founding,
+                         std::function<void(const absl::Status&)> stopped)
+    : env_(env),
+      log_(log),
+      seldom_(seldom),
+      services_(services),
+      founding_(founding),
+      stopped_(std::move(stopped)),
+      peers_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }),
+      write_times_(env.clock()),
+      round_trips_(env.clock()),
+      snapshots_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }) {}
+
+void NodeMonitor::OnStep(const Input& input, const State&, const EffectSink& effects) {
+  write_times_.OnStep(input, effects);
+  round_trips_.OnStep(input, effects);
+  snapshots_.OnStep(input, effects);
+}
+
+void NodeMonitor::OnRoleChanged(const effect::RoleChanged& changed) {
+  if (changed.leader != leader_ && changed.leader != kNoNode) {
+    ++leader_changes_;
+    log_.Info("leader", {{"leader", ToString(changed.leader)}, {"term", absl::StrCat(changed.term)}});
+  }
+  if (changed.leader != kNoNode) leader_ = changed.leader;
+  services_.OnRoleChanged();
+}
+
+void NodeMonitor::OnConfigurationChanged(const ConfigurationEntry& configuration) {
+  log_.Info("configuration",
+            {{"index", absl::StrCat(configuration.index)}, {"members", ToString(configuration.configuration)}});
+}
+
+void NodeMonitor::OnStorage(const absl::Status& status) {
+  if (status.ok()) return log_.Info("the disk works again");
+  log_.Error("disk error", {{"why", std::string(status.message())}});
+}
+
+void NodeMonitor::OnStopped(const absl::Status& status) {
+  env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { stopped_(status); }));
+}
+
+void NodeMonitor::OnConnected(NodeId peer, Channel channel) {
+  if (channel == Channel::kMessages) peers_.OnConnected(peer);
+}
+
+void NodeMonitor::OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) {
+  if (channel == Channel::kMessages) peers_.OnDisconnected(peer, why, was_up);
+}
+
+void NodeMonitor::OnTrouble(const std::string& whom, const absl::Status& why) {
+  if (!absl::IsPermissionDenied(why)) {
+    return log_.Debug("peer connection error", {{"member", whom}, {"why", std::string(why.message())}});
+  }
+  ++refused_;
+  LogRefusal(seldom_, "member", whom, why);
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,70 @@
+// NodeMonitor observes the member's Raft node. It logs the node's events, collects metrics from them, and forwards
+// them to the components that must react.
+#ifndef LOCKSTEP_SERVER_MEMBER_MONITORING_NODE_MONITOR_H_
+#define LOCKSTEP_SERVER_MEMBER_MONITORING_NODE_MONITOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/group/observer.h"
+#include "runtime/lifetime.h"
+#include "server/etcd/service/services.h"
+#include "server/member/environment.h"
+#include "server/member/member_book.h"
+#include "server/member/monitoring/bootstrap_monitor.h"
+#include "server/telemetry/log_lines.h"
+#include "server/telemetry/peer_monitor.h"
+#include "server/telemetry/round_trips.h"
+#include "server/telemetry/snapshot_monitor.h"
+#include "server/telemetry/write_times.h"
+
+namespace lockstep::runtime {
+
+class NodeMonitor final : public NodeObserver {
+ public:
+  // `stopped` is called from a later task with the reason why the node has stopped permanently. All references must
+  // outlive this object.
+  NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
+              Services& services, BootstrapMonitor& founding, std::function<void(const absl::Status&)> stopped);
+
+  // The Raft node invokes the following callbacks, which must not call back into it.
+  void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
+  void OnRoleChanged(const effect::RoleChanged& changed) override;
+  void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
+  void OnStorage(const absl::Status& status) override;
+  void OnFounding(const absl::Status& status) override { founding_.OnFounding(status); }
+  void OnStopped(const absl::Status& status) override;
+  void OnConnected(NodeId peer, Channel channel) override;
+  void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
+  void OnTrouble(const std::string& whom, const absl::Status& why) override;
+
+  PeerMonitor& peers() { return peers_; }
+  const PeerMonitor& peers() const { return peers_; }
+  const WriteTimes& write_times() const { return write_times_; }
+  const RoundTrips& round_trips() const { return round_trips_; }
+  uint64_t leader_changes() const { return leader_changes_; }
+  // Returns the number of peer connections whose certificate was refused.
+  uint64_t refused() const { return refused_; }
+
+ private:
+  MemberEnvironment& env_;
+  const LogLines& log_;
+  SeldomLines& seldom_;
+  Services& services_;
+  BootstrapMonitor& founding_;
+  const std::function<void(const absl::Status&)> stopped_;
+  Lifetime lifetime_;
+  PeerMonitor peers_;
+  WriteTimes write_times_;
+  RoundTrips round_trips_;
+  SnapshotMonitor snapshots_;
+  NodeId leader_;  // Identifies the last known leader.
+  uint64_t leader_changes_ = 0;
+  uint64_t refused_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_NODE_MONITOR_H_

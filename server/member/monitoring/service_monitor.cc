@@ -1,0 +1,47 @@
+#include "server/member/monitoring/service_monitor.h"
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/cluster_version.h"
+#include "server/etcd/service/member_id.h"
+
+namespace lockstep::runtime {
+
+void ServiceMonitor::OnAlarm(uint64_t member, const std::string& type, bool is_active) {
+  const std::string id = absl::StrCat(absl::Hex(member));
+  const std::string name = member == 0 ? "unknown" : book_.NameOf(NodeOf(member));
+  if (!is_active) return log_.Info("alarm cleared", {{"alarm", type}, {"member", id}, {"name", name}});
+  const char* const remedy =
+      type == "CORRUPT"
+          ? "replace the member, then run 'etcdctl alarm disarm'"
+          : "delete znodes, delete keys and compact, or raise --quota-backend-bytes, then run "
+            "'etcdctl alarm disarm'. An embedded server has ServerOptions::quota_bytes, and disarms the alarm itself";
+  log_.Warn("alarm raised", {{"alarm", type}, {"member", id}, {"name", name}, {"remedy", remedy}});
+}
+
+void ServiceMonitor::OnClusterVersion(uint32_t version, bool is_downgraded) {
+  if (!is_downgraded) return log_.Info("cluster version", {{"version", absl::StrCat(version)}});
+  log_.Warn(version >= kvsm::kClusterVersionChecks
+                ? "the cluster is downgraded"
+                : "the cluster is downgraded, and members do not compare their states until the downgrade is cancelled",
+            {{"version", absl::StrCat(version)}});
+}
+
+void ServiceMonitor::OnStatesDiffer(const std::string& description) {
+  log_.Error("the members' states differ", {{"hashes", description}});
+}
+
+void ServiceMonitor::OnHasUsers() {
+  const absl::Status status = book_.KeepHasUsers();
+  if (status.ok()) return;
+  log_.Warn("cannot record that the cluster has users; after a restart, status requests may be served without login",
+            {{"why", std::string(status.message())}});
+}
+
+void ServiceMonitor::OnHasZnodes() {
+  const absl::Status status = book_.KeepHasZnodes();
+  if (status.ok()) return;
+  log_.Warn("cannot record that the cluster has znodes; never start an older release on this data directory",
+            {{"why", std::string(status.message())}});
+}
+
+}  // namespace lockstep::runtime

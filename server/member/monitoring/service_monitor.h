@@ -1,0 +1,39 @@
+// ServiceMonitor logs the events of the etcd services. When the cluster first has authentication users or znodes,
+// it records that in member.json, for later starts to read. (Older versions that do not support znodes then refuse
+// the file.) It stops the member if the Raft log contains a command that this version does not support.
+#ifndef LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_
+#define LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "server/etcd/service/service_observer.h"
+#include "server/member/member_book.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+class ServiceMonitor final : public ServiceObserver {
+ public:
+  // All arguments must outlive this object.
+  ServiceMonitor(const LogLines& log, MemberBook& book, const std::function<void(const absl::Status&)>& stop)
+      : log_(log), book_(book), stop_(stop) {}
+
+  void OnAlarm(uint64_t member, const std::string& type, bool is_active) override;
+  void OnClusterVersion(uint32_t version, bool is_downgraded) override;
+  void OnStatesDiffer(const std::string& description) override;
+  void OnHasUsers() override;
+  void OnHasZnodes() override;
+  void OnUnsupportedCommand(const absl::Status& why) override { stop_(why); }
+
+ private:
+  const LogLines& log_;
+  MemberBook& book_;
+  const std::function<void(const absl::Status&)>& stop_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_

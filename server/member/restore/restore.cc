@@ -1,0 +1,139 @@
+#include "server/member/restore/restore.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "server/etcd/restore/restored_image.h"
+#include "server/etcd/restore/staging.h"
+#include "server/member/restore/etcd_advice.h"
+#include "server/member/restore/restore_finish.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr const char* kMemberFile = "member.json";
+
+// Returns true if the directory holds a restore that may be replaced, and false if it is unused.
+// Errors: FailedPrecondition if it holds anything that a restore would destroy.
+absl::StatusOr<bool> CheckDirectory(MemberEnvironment& env, Files& files, const std::string& directory) {
+  const auto plan = ReadPlan(files);
+  if (plan.ok() && plan->members.size() > 1) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " holds a restored member: start it, or remove the directory and restore again"));
+  }
+  // The command was interrupted while it installed a single member, which has never run.
+  if (plan.ok()) return true;
+  const bool is_interrupted = absl::IsAborted(plan.status()) || absl::IsDataLoss(plan.status());
+  if (!is_interrupted && !absl::IsNotFound(plan.status())) return plan.status();
+  const std::vector<const char*> names =
+      is_interrupted ? std::vector{kMemberFile, "keys"} : std::vector{kMemberFile, "keys", "member", kRestoreDirectory};
+  for (const char* name : names) {
+    const auto is_used = env.HasContent(absl::StrCat(directory, "/", name));
+    if (!is_used.ok()) return is_used.status();
+    if (*is_used) {
+      return absl::FailedPreconditionError(absl::StrCat(directory, " holds a member's files (", name,
+                                                        "): restore elsewhere, or move the directory away first"));
+    }
+  }
+  return is_interrupted;
+}
+
+// Removes the member file that an interrupted restore may have written. This must precede BeginRestore.
+absl::Status RemoveMemberFile(Files& files) {
+  const absl::Status status = files.Remove(kMemberFile);
+  return status.ok() || absl::IsNotFound(status) ? files.SyncDirectory("") : status;
+}
+
+RestorePlan PlanOf(const Settings& settings, const RestoreOptions& options) {
+  RestorePlan plan{.token = settings.token, .bump_revision = options.bump_revision};
+  for (const auto& [name, urls] : settings.initial_cluster) {
+    plan.members.push_back({name, urls});
+    if (name == settings.name) plan.self = {static_cast<uint32_t>(plan.members.size()), 0};
+  }
+  return plan;
+}
+
+// Removes the temporary database of an import from etcd. A later attempt removes whatever stays.
+void RemoveScratchKeys(MemberEnvironment& env, const Settings& settings) {
+  env.RemoveTree(absl::StrCat(settings.data_dir, "/", kRestoreDirectory, "/keys")).IgnoreError();
+}
+
+absl::StatusOr<RestorePlan> Stage(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
+                                  const Settings& settings, const RestoreOptions& options,
+                                  const RestoreContext& context, bool& is_complete) {
+  if (absl::Status status = BeginRestore(context.files); !status.ok()) return status;
+  RemoveScratchKeys(env, settings);
+  const auto backup = open(path, options.skip_hash_check, context);
+  if (!backup.ok()) return backup.status();
+  const auto* const foreign = dynamic_cast<const ForeignImage*>(backup->get());
+  is_complete = foreign != nullptr && foreign->is_complete();
+  auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options),
+                           [&context](uint64_t bytes) { context.progress.Report("writing the snapshot", bytes); });
+  if (!absl::IsDataLoss(plan.status())) return plan;
+  return absl::DataLossError(absl::StrCat(path, ": ", std::string(plan.status().message())));
+}
+
+}  // namespace
+
+absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
+                           const Settings& settings, const LogLines& log, const RestoreOptions& options) {
+  if (absl::Status status = CheckInitialCluster(settings); !status.ok()) return status;
+  const std::string& directory = settings.data_dir;
+  if (env.Exists(EtcdDatabasePath(directory)).value_or(false)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " holds the files of an etcd member: give another --data-dir to restore into"));
+  }
+  const bool existed = env.Exists(directory).value_or(true);
+  const auto lock = env.LockDirectory(directory);
+  if (!lock.ok()) return lock.status();
+  const auto opened = env.OpenDirectory(directory);
+  if (!opened.ok()) return opened.status();
+  Files& files = **opened;
+  const auto was_interrupted = CheckDirectory(env, files, directory);
+  if (!was_interrupted.ok()) return was_interrupted.status();
+  if (*was_interrupted) {
+    if (absl::Status status = RemoveMemberFile(files); !status.ok()) return status;
+  }
+
+  RestoreProgress progress(env.clock(), log);
+  // A complete import has all writes of a stopped ensemble, and continues above its zxids.
+  bool is_complete = false;
+  const auto plan = Stage(env, path, open, settings, options,
+                          {files, progress, log, options.zookeeper_data_log_dir, &settings}, is_complete);
+  RemoveScratchKeys(env, settings);
+  if (!plan.ok()) {
+    // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.
+    if (!*was_interrupted && BeginRestore(files).ok() && EndRestore(files).ok()) {
+      files.Remove(absl::StrCat(kRestoreStateFile, ".new")).IgnoreError();
+      env.RemoveIfEmpty(absl::StrCat(directory, "/", kRestoreDirectory));
+      if (!existed) env.RemoveIfEmpty(directory);
+    }
+    return plan.status();
+  }
+
+  std::vector<LogLines::Field> fields = {{"backup", path},
+                                         {"data-dir", directory},
+                                         {"revision", absl::StrCat(plan->revision)},
+                                         {"digest", plan->digest.substr(0, 16)}};
+  if (plan->founding.formed) {
+    if (absl::Status status = InstallMember(env, files, directory, *plan, progress); !status.ok()) return status;
+    fields.emplace_back("cluster", absl::StrFormat("%x", RestoredClusterId(*plan)));
+    if (!settings.names_cluster && ReadEtcdMembers(env, path).size() > 1) {
+      log.Warn(
+          "this member is now a cluster of its own. Add the other members with 'etcdctl member add' and empty "
+          "directories. Importing their directories in the same way would create separate clusters");
+    }
+  } else {
+    fields.emplace_back("next", "restore the same backup on the other members, and start all of them");
+  }
+  if (options.bump_revision <= 0 && !is_complete) {
+    log.Warn(
+        "the revision is that of the backup. If the old cluster accepted later writes, revisions and fencing tokens go "
+        "back; to prevent that, restore again with --bump-revision and --mark-compacted");
+  }
+  log.Write(LogLevel::kInfo, "restored", fields);
+  return absl::OkStatus();
+}
+
+}  // namespace lockstep::runtime
