@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/byte_reader.h"
 #include "core/varint.h"
 
 namespace lockstep::kvsm {
@@ -20,10 +21,11 @@ inline void AppendSized(std::string& to, std::string_view bytes) {
 }
 
 inline bool TakeSized(std::string_view& rest, std::string_view& bytes) {
-  uint64_t size = 0;
-  if (!TakeVarint(rest, size) || size > rest.size()) return false;
-  bytes = rest.substr(0, size);
-  rest.remove_prefix(size);
+  ByteReader in(rest);
+  const std::string_view taken = in.Sized();
+  if (!in.ok()) return false;
+  bytes = taken;
+  rest = in.rest();
   return true;
 }
 

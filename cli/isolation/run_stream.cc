@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "core/byte_reader.h"
 #include "core/start.h"
 #include "core/step.h"
 #include "core/varint.h"
@@ -139,7 +140,7 @@ void RunWriter::OnResult(const sim::RunResult& result) {
 // Fields parses values from the front of a message. Each function returns false if its value is missing.
 class RunReader::Fields {
  public:
-  explicit Fields(std::string_view bytes) : rest_(bytes) {}
+  explicit Fields(std::string_view bytes) : in_(bytes) {}
 
   template <typename... Values>
   bool Get(Values&... values) {
@@ -149,17 +150,12 @@ class RunReader::Fields {
  private:
   template <PlainValue T>
   bool GetOne(T& value) {
-    if (rest_.size() < sizeof(value)) return false;
-    std::memcpy(&value, rest_.data(), sizeof(value));
-    rest_.remove_prefix(sizeof(value));
-    return true;
+    std::memcpy(&value, in_.Array<sizeof(T)>().data(), sizeof(T));
+    return in_.ok();
   }
   bool GetOne(std::string_view& bytes) {
-    uint64_t size = 0;
-    if (!TakeVarint(rest_, size) || size > rest_.size()) return false;
-    bytes = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return true;
+    bytes = in_.Sized();
+    return in_.ok();
   }
   bool GetOne(std::string& text) {
     std::string_view bytes;
@@ -169,7 +165,7 @@ class RunReader::Fields {
   }
   bool GetOne(std::vector<uint64_t>& numbers) {
     size_t count = 0;
-    if (!GetOne(count) || count > rest_.size() / sizeof(uint64_t)) return false;
+    if (!GetOne(count) || count > in_.rest().size() / sizeof(uint64_t)) return false;
     numbers.resize(count);
     for (uint64_t& number : numbers) GetOne(number);
     return true;
@@ -206,7 +202,7 @@ class RunReader::Fields {
     return true;
   }
 
-  std::string_view rest_;
+  ByteReader in_;
 };
 
 void RunReader::Take(std::string_view bytes) {

@@ -1,5 +1,6 @@
 #include "kvsm/disk/records.h"
 
+#include "core/big_endian.h"
 #include "kvsm/varint.h"
 
 namespace lockstep::kvsm {
@@ -11,20 +12,6 @@ constexpr size_t kStateBytes = 4;
 constexpr char kZeroInKey = '\xff';
 constexpr char kEndOfKey = '\x01';
 constexpr size_t kEndBytes = 2;
-
-template <typename Number>
-void AppendBig(std::string& to, Number number) {
-  for (size_t i = sizeof number; i-- > 0;) to.push_back(static_cast<char>(number >> (8 * i)));
-}
-
-template <typename Number>
-Number LoadBig(std::string_view bytes) {
-  Number number = 0;
-  for (size_t i = 0; i < sizeof number; ++i) {
-    number = static_cast<Number>(number << 8 | static_cast<unsigned char>(bytes[i]));
-  }
-  return number;
-}
 
 bool TakeNumber(std::string_view& rest, int64_t& number) {
   uint64_t bits = 0;

@@ -1,35 +1,11 @@
 #include "kvsm/znodes/jute.h"
 
-#include <algorithm>
-#include <array>
-#include <bit>
-#include <cstring>
+#include "core/big_endian.h"
 
 namespace lockstep::znodes {
 namespace {
 
 constexpr int32_t kNullLength = -1;
-
-static_assert(std::endian::native == std::endian::little);
-
-template <typename Integer>
-Integer SwapBytes(Integer value) {
-  if constexpr (sizeof(Integer) == 4) return static_cast<Integer>(__builtin_bswap32(static_cast<uint32_t>(value)));
-  return static_cast<Integer>(__builtin_bswap64(static_cast<uint64_t>(value)));
-}
-
-template <typename Integer>
-auto ToBigEndian(Integer value) {
-  return std::bit_cast<std::array<char, sizeof(Integer)>>(SwapBytes(value));
-}
-
-// Decodes a big-endian integer. Returns 0 if `bytes` is empty.
-template <typename Integer>
-Integer FromBigEndian(std::string_view bytes) {
-  Integer value = 0;
-  if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(value));
-  return SwapBytes(value);
-}
 
 }  // namespace
 
@@ -39,12 +15,12 @@ JuteWriter& JuteWriter::Bool(bool value) {
 }
 
 JuteWriter& JuteWriter::Int(int32_t value) {
-  out_.append(ToBigEndian(value).data(), 4);
+  AppendBig(out_, value);
   return *this;
 }
 
 JuteWriter& JuteWriter::Long(int64_t value) {
-  out_.append(ToBigEndian(value).data(), 8);
+  AppendBig(out_, value);
   return *this;
 }
 
@@ -82,39 +58,24 @@ JuteWriter& JuteWriter::NodeStat(const Stat& stat) {
   return Long(stat.ephemeral_owner).Int(stat.data_length).Int(stat.child_count).Long(stat.pzxid);
 }
 
-void JuteWriter::PatchInt(size_t offset, int32_t value) { std::ranges::copy(ToBigEndian(value), out_.data() + offset); }
+void JuteWriter::PatchInt(size_t offset, int32_t value) { StoreBig(out_.data() + offset, value); }
 
-void JuteReader::Fail() {
-  ok_ = false;
-  rest_ = {};
-}
+bool JuteReader::Bool() { return Big<uint8_t>() != 0; }
 
-std::string_view JuteReader::Take(size_t count) {
-  if (count > rest_.size()) {
-    Fail();
-    return {};
-  }
-  const std::string_view taken = rest_.substr(0, count);
-  rest_.remove_prefix(count);
-  return taken;
-}
+int32_t JuteReader::Int() { return Big<int32_t>(); }
 
-bool JuteReader::Bool() { return Take(1).find_first_not_of('\0') != std::string_view::npos; }
-
-int32_t JuteReader::Int() { return FromBigEndian<int32_t>(Take(4)); }
-
-int64_t JuteReader::Long() { return FromBigEndian<int64_t>(Take(8)); }
+int64_t JuteReader::Long() { return Big<int64_t>(); }
 
 std::optional<std::string_view> JuteReader::Buffer() {
   const int32_t length = Int();
-  if (length >= 0) return Take(static_cast<size_t>(length));
+  if (length >= 0) return Bytes(static_cast<size_t>(length));
   if (length != kNullLength) Fail();
   return std::nullopt;
 }
 
 size_t JuteReader::Count(size_t element_bytes_min) {
   const int32_t count = Int();
-  if (count >= 0 && static_cast<size_t>(count) <= rest_.size() / element_bytes_min) return static_cast<size_t>(count);
+  if (count >= 0 && static_cast<size_t>(count) <= rest().size() / element_bytes_min) return static_cast<size_t>(count);
   if (count != kNullLength) Fail();
   return 0;
 }

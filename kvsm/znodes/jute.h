@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/byte_reader.h"
 #include "kvsm/znodes/protocol.h"
 
 namespace lockstep::znodes {
@@ -37,15 +38,10 @@ class JuteWriter {
   std::string& out_;
 };
 
-// JuteReader takes values from the front of its input. The views that it returns point into the input. After the first
-// malformed or missing value, ok() is false and every further value is zero or empty.
-class JuteReader {
+// JuteReader reads the values that JuteWriter writes.
+class JuteReader : public ByteReader {
  public:
-  explicit JuteReader(std::string_view input) : rest_(input) {}
-
-  bool ok() const { return ok_; }
-  std::string_view rest() const { return rest_; }
-  void Fail();
+  using ByteReader::ByteReader;
 
   bool Bool();
   int32_t Int();
@@ -60,12 +56,6 @@ class JuteReader {
   std::vector<Id> Ids();
   std::vector<Acl> Acls();
   Stat NodeStat();
-
- private:
-  std::string_view Take(size_t count);
-
-  std::string_view rest_;
-  bool ok_ = true;
 };
 
 }  // namespace lockstep::znodes

@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <limits>
 
+#include "core/byte_reader.h"
 #include "core/varint.h"
 #include "kvsm/znodes/acl.h"
 #include "kvsm/znodes/jute.h"
@@ -22,34 +23,18 @@ void SetVarints(std::initializer_list<int64_t> numbers, std::string& value) {
 }
 
 // FieldReader parses the fields of a row's value in order. Once a field is missing or out of range, ok() is false.
-class FieldReader {
+class FieldReader : public ByteReader {
  public:
-  explicit FieldReader(std::string_view value) : rest_(value) {}
-
-  bool ok() const { return ok_; }
-  bool is_done() const { return ok_ && rest_.empty(); }
-  std::string_view rest() const { return rest_; }
+  using ByteReader::ByteReader;
 
   int64_t Between(int64_t min, int64_t max) {
-    uint64_t bits = 0;
-    ok_ = ok_ && TakeVarint(rest_, bits) && static_cast<int64_t>(bits) >= min && static_cast<int64_t>(bits) <= max;
-    return ok_ ? static_cast<int64_t>(bits) : min;
+    const auto number = static_cast<int64_t>(Varint());
+    return Require(number >= min && number <= max) ? number : min;
   }
   int64_t Long() { return Between(std::numeric_limits<int64_t>::min(), std::numeric_limits<int64_t>::max()); }
   int32_t Int() {
     return static_cast<int32_t>(Between(std::numeric_limits<int32_t>::min(), std::numeric_limits<int32_t>::max()));
   }
-  std::string_view Sized() {
-    const auto size = static_cast<size_t>(Long());
-    ok_ = ok_ && size <= rest_.size();
-    const std::string_view bytes = rest_.substr(0, size);
-    rest_.remove_prefix(bytes.size());
-    return bytes;
-  }
-
- private:
-  std::string_view rest_;
-  bool ok_ = true;
 };
 
 }  // namespace
@@ -99,7 +84,7 @@ std::optional<HeadRow> DecodeHeadRow(std::string_view name, std::string_view val
   head.zxid = in.Between(0, kCounterMax);
   head.clock_millis = in.Between(0, kClockMillisMax);
   head.log_millis = in.Between(0, kClockMillisMax + 1) - 1;
-  if (!in.is_done()) return std::nullopt;
+  if (!in.done()) return std::nullopt;
   return head;
 }
 
@@ -108,7 +93,7 @@ void SetLeaseValue(int64_t deadline_millis, std::string& value) { SetVarints({de
 std::optional<int64_t> ParseLeaseValue(std::string_view value) {
   FieldReader in(value);
   const int64_t deadline_millis = in.Between(0, kDeadlineMax);
-  if (!in.is_done()) return std::nullopt;
+  if (!in.done()) return std::nullopt;
   return deadline_millis;
 }
 
@@ -157,7 +142,7 @@ std::optional<NodeValue> ParseNodeValue(std::string_view value) {
   node.acl = in.Sized();
   if (node.acl.empty()) node.acl = OpenAclEncoding();
   if (!is_data_null) node.data = in.rest();
-  if (is_data_null ? !in.is_done() : !in.ok()) return std::nullopt;
+  if (is_data_null ? !in.done() : !in.ok()) return std::nullopt;
   return node;
 }
 
@@ -171,7 +156,7 @@ std::optional<BranchValue> ParseBranchValue(std::string_view value) {
   branch.children_created = in.Int();
   branch.pzxid = in.Long();
   branch.due_millis = in.Between(0, kDeadlineMax);
-  if (!in.is_done()) return std::nullopt;
+  if (!in.done()) return std::nullopt;
   return branch;
 }
 

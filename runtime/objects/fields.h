@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 
+#include "core/byte_reader.h"
 #include "core/varint.h"
 #include "runtime/data_store.h"
 #include "runtime/little_endian.h"
@@ -27,40 +27,16 @@ inline void AppendReference(std::string& to, const DataReference& entry) {
 }
 
 // FieldReader reads fields in sequence. After a truncated field, ok() is false and all results are zero or empty.
-class FieldReader {
+class FieldReader : public ByteReader {
  public:
-  explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
+  using ByteReader::ByteReader;
 
-  uint64_t Number() {
-    uint64_t number = 0;
-    ok_ = ok_ && TakeVarint(rest_, number);
-    return ok_ ? number : 0;
-  }
-  uint32_t Size() {
-    const uint64_t number = Number();
-    ok_ = ok_ && number <= UINT32_MAX;
-    return ok_ ? static_cast<uint32_t>(number) : 0;
-  }
+  uint64_t Number() { return Varint(); }
+  uint32_t Size() { return static_cast<uint32_t>(Varint(UINT32_MAX)); }
   DataReference Reference() { return {{Number(), Number()}, Size(), Checksum()}; }
-  uint32_t Checksum() {
-    const std::string_view bytes = Bytes(sizeof(uint32_t));
-    return ok_ ? LoadLittle<uint32_t>(bytes.data()) : 0;
-  }
-  std::string_view Text() { return Bytes(Number()); }
-  std::string_view Bytes(uint64_t count) {
-    ok_ = ok_ && count <= rest_.size();
-    if (!ok_) return {};
-    return std::exchange(rest_, rest_.substr(count)).substr(0, count);
-  }
-  std::string_view Rest() { return Bytes(rest_.size()); }
-
-  bool ok() const { return ok_; }
-  // Returns true if all fields were complete and no bytes are left.
-  bool done() const { return ok_ && rest_.empty(); }
-
- private:
-  std::string_view rest_;
-  bool ok_ = true;
+  uint32_t Checksum() { return LoadLittle<uint32_t>(Array<sizeof(uint32_t)>().data()); }
+  std::string_view Text() { return Sized(); }
+  std::string_view Rest() { return Bytes(rest().size()); }
 };
 
 }  // namespace lockstep::runtime::objects

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/big_endian.h"
 #include "runtime/crc32c.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_folders.h"
@@ -60,7 +61,7 @@ rocksdb::Status StateCopy::Add(const rocksdb::LiveFileStorageInfo& file) {
   }
   if (!status.ok()) return status;
   if (file.file_checksum_func_name == kChecksum && file.file_checksum.size() == 4) {
-    for (const char byte : file.file_checksum) part.crc32c = part.crc32c << 8 | static_cast<unsigned char>(byte);
+    part.crc32c = LoadBig<uint32_t>(file.file_checksum);
   } else {
     std::string content;
     status = rocksdb::ReadFileToString(env_, to, &content);

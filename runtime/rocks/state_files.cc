@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "core/big_endian.h"
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
 #include "runtime/rocks/options_file_system.h"
@@ -52,7 +53,7 @@ std::string RowOfNoState(std::string_view name) { return StatePrefix(0).append(n
 
 std::string StatePrefix(StateNumber state) {
   std::string prefix;
-  for (int shift = 24; shift >= 0; shift -= 8) prefix.push_back(static_cast<char>(state >> shift));
+  AppendBig<uint32_t>(prefix, state);
   return prefix;
 }
 

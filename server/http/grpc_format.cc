@@ -2,12 +2,13 @@
 
 #include <array>
 
+#include "core/big_endian.h"
+
 namespace lockstep::runtime {
 
 void AppendGrpcPrefix(size_t message_bytes, std::string& out) {
-  const auto size = static_cast<uint32_t>(message_bytes);
-  const std::array<char, kGrpcPrefixBytes> prefix = {0, static_cast<char>(size >> 24), static_cast<char>(size >> 16),
-                                                     static_cast<char>(size >> 8), static_cast<char>(size)};
+  std::array<char, kGrpcPrefixBytes> prefix{};
+  StoreBig(&prefix[1], static_cast<uint32_t>(message_bytes));
   out.append(prefix.data(), prefix.size());
 }
 
@@ -80,11 +81,10 @@ std::string PercentDecode(std::string_view text) {
 }
 
 RpcStatus GrpcMessageReader::ReadPrefix(std::string_view bytes, size_t& size) const {
-  const auto at = [bytes](size_t i) { return static_cast<uint32_t>(static_cast<unsigned char>(bytes[i])); };
-  if (at(0) != 0) {
+  if (bytes[0] != 0) {
     return {RpcCode::kUnimplemented, "grpc: compressed messages are not understood here; send them as they are"};
   }
-  size = at(1) << 24 | at(2) << 16 | at(3) << 8 | at(4);
+  size = LoadBig<uint32_t>(bytes.substr(1));
   if (size <= message_bytes_max_) return {};
   return {RpcCode::kResourceExhausted, "grpc: received message larger than max (" + std::to_string(size) + " vs. " +
                                            std::to_string(message_bytes_max_) + ")"};

@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "core/big_endian.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -32,10 +33,6 @@ bool IsKnown(WebSocketOpcode opcode) {
   return opcode <= WebSocketOpcode::kBinary || (IsControl(opcode) && opcode <= WebSocketOpcode::kPong);
 }
 
-void AppendBigEndian(uint64_t value, int bytes, std::string& out) {
-  for (int i = bytes - 1; i >= 0; --i) out += static_cast<char>(value >> (8 * i));
-}
-
 }  // namespace
 
 std::optional<std::string> WebSocketAccept(const std::string& key) {
@@ -53,10 +50,10 @@ std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes) {
     header += static_cast<char>(payload_bytes);
   } else if (payload_bytes <= UINT16_MAX) {
     header += static_cast<char>(kLength16);
-    AppendBigEndian(payload_bytes, 2, header);
+    AppendBig(header, static_cast<uint16_t>(payload_bytes));
   } else {
     header += static_cast<char>(kLength64);
-    AppendBigEndian(payload_bytes, 8, header);
+    AppendBig<uint64_t>(header, payload_bytes);
   }
   return header;
 }
@@ -64,7 +61,7 @@ std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes) {
 std::string WebSocketCloseFrame(WebSocketCloseCode code, std::string_view reason) {
   reason = reason.substr(0, kControlBytesMax - 2);
   std::string frame = WebSocketFrameHeader(WebSocketOpcode::kClose, 2 + reason.size());
-  AppendBigEndian(static_cast<uint16_t>(code), 2, frame);
+  AppendBig(frame, static_cast<uint16_t>(code));
   return frame.append(reason);
 }
 
@@ -83,10 +80,9 @@ absl::Status WebSocketReader::ReadHeader(std::string_view& input) {
   if (length == kLength64) length_bytes = 8;
   const size_t header_bytes = 2 + length_bytes + frame.mask.size();
   if (input.size() < header_bytes) return absl::OkStatus();
-  frame.payload_bytes = length_bytes == 0 ? length : 0;
-  for (const char byte : input.substr(2, length_bytes)) {
-    frame.payload_bytes = frame.payload_bytes << 8 | static_cast<uint8_t>(byte);
-  }
+  frame.payload_bytes = length;
+  if (length == kLength16) frame.payload_bytes = LoadBig<uint16_t>(input.substr(2));
+  if (length == kLength64) frame.payload_bytes = LoadBig<uint64_t>(input.substr(2));
   input.copy(frame.mask.data(), frame.mask.size(), 2 + length_bytes);
   if (IsControl(frame.opcode)) {
     if (!frame.is_final || frame.payload_bytes > kControlBytesMax) {

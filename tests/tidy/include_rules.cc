@@ -33,11 +33,15 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"kvsm/kvsm_benchmark", {"kvsm/", "core/check.h"}, {"absl/", "google/protobuf/"}, {}, true},  // memory in use
       {"kvsm/disk/",
        {"kvsm/", "runtime/checkpoint.h", "runtime/rocks/state_files.h", "runtime/rocks/sorted_files.h",
-        "runtime/rocks/rocksdb_versions.h", "core/check.h"},
+        "runtime/rocks/rocksdb_versions.h", "core/big_endian.h", "core/check.h"},
        {"absl/", "rocksdb/"},
        {},
        false},
-      {"kvsm/", {"kvsm/", "core/check.h", "core/varint.h"}, {"absl/", "google/protobuf/"}, {}, false},
+      {"kvsm/",
+       {"kvsm/", "core/big_endian.h", "core/byte_reader.h", "core/check.h", "core/varint.h"},
+       {"absl/", "google/protobuf/"},
+       {},
+       false},
       {"spec/model", {"spec/", "core/types.h", "core/varint.h"}, {"absl/"}, {}, false},
       // Files of histories: mapped, and one of the formats is protobuf.
       {"spec/linearizability/check_benchmark", {"spec/linearizability/"}, {"absl/"}, {}, true},  // peak memory

@@ -112,14 +112,14 @@ digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 ]==])
 lockstep_generated(lockstep.runtime.recording.make_core_build
   OUTPUT runtime/recording/core_build.h
-  INPUTS core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h core/configuration.cc
-    core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc
-    core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h
-    core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
-    core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc
-    core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc
-    core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc
-    core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h)
+  INPUTS core/action.cc core/action.h core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc
+    core/check.h core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc
+    core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
+    core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
+    core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
+    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h
+    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
+    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h)
 lockstep_protos(lockstep.traces.core_proto
   PROTOS traces/core.proto
   LINKS lockstep.runtime.protos.protos)
@@ -587,48 +587,49 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     client/progress_clock.h client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
     client/objects/object_channel.cc client/objects/object_channel.h client/objects/object_client.cc
     client/objects/object_client.h client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc
-    core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h core/configuration.cc
-    core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc
-    core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h
-    core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
-    core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc
-    core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc
-    core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc
-    core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h kvsm/auth.cc kvsm/auth.h
-    kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h kvsm/command.proto
-    kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h kvsm/errors.cc
-    kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h kvsm/keys_of.cc
-    kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc kvsm/machine.h
-    kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc kvsm/query.cc
-    kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc
-    kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h
-    kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc
-    kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto
-    kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto
-    kvsm/api/permission.proto kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto
-    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h
-    kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc
-    kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h
-    kvsm/disk/key_cache.cc kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc
-    kvsm/disk/loader.h kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc
-    kvsm/disk/rows.h kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
-    kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
-    kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
-    kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
-    kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
-    kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
-    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc
-    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
-    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
-    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
-    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
-    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
-    kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
-    kvsm/znodes/model/rules.h runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h
-    runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc
-    runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h
-    runtime/lifetime.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
-    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/snapshot_store.h
+    core/action.cc core/action.h core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc
+    core/check.h core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc
+    core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
+    core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
+    core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
+    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h
+    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
+    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h
+    kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h
+    kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h
+    kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
+    kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
+    kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h
+    kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/sorter.cc
+    kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc
+    kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc
+    kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto
+    kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto
+    kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/reflection.proto
+    kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto kvsm/disk/batches.cc
+    kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h
+    kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
+    kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
+    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/prefetch.cc
+    kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h kvsm/disk/tombstones.cc
+    kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h kvsm/memory/memory_engine.cc
+    kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc
+    kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h kvsm/znodes/batch.cc kvsm/znodes/batch.h
+    kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc kvsm/znodes/journal.h kvsm/znodes/jute.cc
+    kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h kvsm/znodes/observer.h kvsm/znodes/path.cc
+    kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h kvsm/znodes/protocol.h kvsm/znodes/quota.h
+    kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc kvsm/znodes/request.h kvsm/znodes/row_format.cc
+    kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h kvsm/znodes/rows.h
+    kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h kvsm/znodes/state.cc
+    kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h kvsm/znodes/transaction.cc
+    kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h kvsm/znodes/model/generator.cc
+    kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc kvsm/znodes/model/log_model.h
+    kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc kvsm/znodes/model/rules.h
+    runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h
+    runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc
+    runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/lifetime.h
+    runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h runtime/payload.h
+    runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/snapshot_store.h
     runtime/task_queue.h runtime/version.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
     runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
     runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h

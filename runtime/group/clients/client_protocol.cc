@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "core/byte_reader.h"
 #include "runtime/crc32c.h"
 #include "runtime/little_endian.h"
 
@@ -37,38 +38,25 @@ class Writer {
   std::string& to_;
 };
 
-// Reader decodes the fields of a message. A missing field reads as zero, and makes `complete` return false.
-class Reader {
+// Reader decodes the fields of a message.
+class Reader : public ByteReader {
  public:
-  explicit Reader(std::string_view from) : from_(from) {}
+  using ByteReader::ByteReader;
+
   template <typename Number>
   Number Take() {
-    if (from_.size() < sizeof(Number)) {
-      complete_ = false;
-      return 0;
-    }
-    const auto number = LoadLittle<Number>(from_.data());
-    from_.remove_prefix(sizeof number);
-    return number;
+    return LoadLittle<Number>(Array<sizeof(Number)>().data());
   }
   std::string TakeText() {
     const auto size = Take<uint32_t>();
-    complete_ = complete_ && size <= kTextBytesMax && size <= from_.size();
-    if (!complete_) return "";
-    std::string text(from_.substr(0, size));
-    from_.remove_prefix(size);
-    return text;
+    Require(size <= kTextBytesMax);
+    return std::string(Bytes(size));
   }
   absl::Status TakeStatus() {
     const auto code = static_cast<absl::StatusCode>(Take<uint8_t>());
-    complete_ = complete_ && code <= absl::StatusCode::kUnauthenticated;
+    Require(code <= absl::StatusCode::kUnauthenticated);
     return {code, TakeText()};
   }
-  bool complete() const { return complete_; }
-
- private:
-  std::string_view from_;
-  bool complete_ = true;
 };
 
 // Lists the message types on the wire. A call or reply that names a group has its own type, because a peer that speaks
@@ -197,7 +185,7 @@ absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame) {
     announcement.leads = read.Take<uint8_t>() != 0;
     const auto count = read.Take<uint32_t>();
     is_known = count <= kMembersMax;
-    for (uint32_t i = 0; i < count && is_known && read.complete(); ++i) announcement.members.push_back(read.TakeText());
+    for (uint32_t i = 0; i < count && is_known && read.ok(); ++i) announcement.members.push_back(read.TakeText());
     message = std::move(announcement);
   } else if (type == Type::kCall || type == Type::kGroupCall) {
     ClientCall call;
@@ -233,7 +221,7 @@ absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame) {
   } else {
     return Malformed();
   }
-  if (!is_known || !read.complete() || sum != Crc32c(frame.payload.view())) return Malformed();
+  if (!is_known || !read.ok() || sum != Crc32c(frame.payload.view())) return Malformed();
   return message;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/big_endian.h"
 #include "core/check.h"
 #include "kvsm/encoded.h"
 #include "kvsm/varint.h"
@@ -21,7 +22,7 @@ constexpr uint64_t kUnitsPerSortStep = 4;
 
 std::string Big(uint64_t number) {
   std::string bytes;
-  etcd::AppendBig(bytes, number);
+  AppendBig<uint64_t>(bytes, number);
   return bytes;
 }
 

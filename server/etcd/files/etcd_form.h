@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "core/big_endian.h"
+
 namespace lockstep::runtime::etcd {
 
 inline constexpr std::string_view kAlarms = "alarm";
@@ -34,22 +36,11 @@ inline constexpr std::string_view kCompactionEnded = "finishedCompactRev";
 inline constexpr size_t kVersionPlaceBytes = 17;
 inline constexpr char kDeletionMark = 't';
 
-// Appends `number` in big-endian order, so that keys sort in numeric order.
-inline void AppendBig(std::string& to, uint64_t number) {
-  for (int shift = 56; shift >= 0; shift -= 8) to.push_back(static_cast<char>(number >> shift));
-}
-// Decodes a big-endian number. Requires: `bytes` has at least 8 bytes.
-inline uint64_t LoadBig(std::string_view bytes) {
-  uint64_t number = 0;
-  for (int i = 0; i < 8; ++i) number = number << 8 | static_cast<unsigned char>(bytes[i]);
-  return number;
-}
-
 inline std::string VersionPlace(int64_t revision, uint32_t sub, bool is_deletion = false) {
   std::string place;
   AppendBig(place, static_cast<uint64_t>(revision));
   place.push_back('_');
-  AppendBig(place, sub);
+  AppendBig<uint64_t>(place, sub);
   if (is_deletion) place.push_back(kDeletionMark);
   return place;
 }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "core/big_endian.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/api/permission.pb.h"
 #include "kvsm/fields.h"
@@ -87,12 +88,12 @@ absl::Status EtcdState::ReadMeta() {
   return ForEach(*file_, etcd::kMeta, [this](std::string_view key, std::string_view value) {
     if (key == etcd::kLogIndex) {
       if (value.size() != 8) return false;
-      log_index_ = etcd::LoadBig(value);
+      log_index_ = LoadBig<uint64_t>(value);
     }
     // Treat a scheduled compaction as finished, because etcd already refuses to read the versions that it will remove.
     if (key == etcd::kCompactionBegun || key == etcd::kCompactionEnded) {
       if (value.size() < 8) return false;
-      const auto revision = static_cast<int64_t>(etcd::LoadBig(value));
+      const auto revision = static_cast<int64_t>(LoadBig<uint64_t>(value));
       if (revision < 0) return false;
       head_.set_compact_revision(std::max(head_.compact_revision(), revision));
     }
@@ -119,7 +120,7 @@ absl::Status EtcdState::ReadAuth() {
     if (key == etcd::kAuthEnabled) auth.set_enabled(value == std::string_view("\1", 1));
     if (key == etcd::kAuthRevision) {
       if (value.size() != 8) return false;
-      auth.set_revision(std::max<uint64_t>(1, etcd::LoadBig(value)));
+      auth.set_revision(std::max<uint64_t>(1, LoadBig<uint64_t>(value)));
     }
     return true;
   });
@@ -155,8 +156,8 @@ absl::Status EtcdState::ReadAlarms() {
 absl::Status EtcdState::ParseVersion(std::string_view place, std::string_view record, VersionView& version) const {
   const bool is_deletion = place.size() == etcd::kVersionPlaceBytes + 1 && place.back() == etcd::kDeletionMark;
   if (place.size() != etcd::kVersionPlaceBytes && !is_deletion) return Damaged(etcd::kKeys, place);
-  const auto revision = static_cast<int64_t>(etcd::LoadBig(place));
-  const uint64_t sub = etcd::LoadBig(place.substr(9));
+  const auto revision = static_cast<int64_t>(LoadBig<uint64_t>(place));
+  const uint64_t sub = LoadBig<uint64_t>(place.substr(9));
   version = {};
   const bool is_one = revision > 0 && sub <= std::numeric_limits<uint32_t>::max() && ParseKeyValue(record, version);
   // `etcdutl snapshot restore --bump-revision` records the raised revision as a key-value record with an empty key.
@@ -209,7 +210,8 @@ absl::Status EtcdState::AppendZnodeRow(std::string& image) {
   }
   std::string_view name;
   std::string_view value = znodes_->value();
-  if (znodes_->key().size() != 8 || etcd::LoadBig(znodes_->key()) != znode_rows_++ || !kvsm::TakeSized(value, name)) {
+  if (znodes_->key().size() != 8 || LoadBig<uint64_t>(znodes_->key()) != znode_rows_++ ||
+      !kvsm::TakeSized(value, name)) {
     return Damaged(etcd::kZnodes, znodes_->key());
   }
   kvsm::AppendImageZnodeRow(image, name, value);
