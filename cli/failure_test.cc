@@ -50,7 +50,7 @@ TEST(Failure, TellsAllThatIsNeededToReplayIt) {
 
 TEST(Failure, APathWithBlanksIsQuoted) {
   EXPECT_THAT(RecordFailure(Failure(), Folder("two words"), kRun, {}),
-              AllOf(HasSubstr("replay '"), HasSubstr("two words/seed-17.trace'\n")));
+              AllOf(HasSubstr("replay "), HasSubstr("two\\ words/seed-17.trace\n")));
 }
 
 TEST(Failure, ATraceThatCannotBeWrittenIsSaid) {

@@ -9,28 +9,12 @@
 #include <optional>
 #include <string_view>
 
+#include "core/rpc_code.h"
+
 namespace lockstep::kvsm {
 
 // gRPC's codes, with their numbers on the wire.
-enum class Code : uint8_t {
-  kOk = 0,
-  kCanceled = 1,
-  kUnknown = 2,
-  kInvalidArgument = 3,
-  kDeadlineExceeded = 4,
-  kNotFound = 5,
-  kAlreadyExists = 6,
-  kPermissionDenied = 7,
-  kResourceExhausted = 8,
-  kFailedPrecondition = 9,
-  kAborted = 10,
-  kOutOfRange = 11,
-  kUnimplemented = 12,
-  kInternal = 13,
-  kUnavailable = 14,
-  kDataLoss = 15,
-  kUnauthenticated = 16,
-};
+using Code = RpcCode;
 
 enum class Error : uint8_t {
   kNone,

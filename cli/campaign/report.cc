@@ -153,10 +153,4 @@ std::string FailureReport(uint64_t seed, const sim::Violation& violation, const 
   return report;
 }
 
-std::string ShellWord(const std::string& path) {
-  constexpr std::string_view kPlain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./=:,+@%";
-  if (!path.empty() && path.find_first_not_of(kPlain) == std::string::npos) return path;
-  return absl::StrCat("'", absl::StrReplaceAll(path, {{"'", "'\\''"}}), "'");
-}
-
 }  // namespace lockstep::cli

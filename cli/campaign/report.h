@@ -11,6 +11,7 @@
 
 #include "cli/coverage_table.h"
 #include "cli/terminal.h"
+#include "runtime/shell_word.h"
 #include "sim/faults.h"
 #include "sim/run.h"
 
@@ -54,8 +55,7 @@ std::string PassVerdict(const CampaignSize& size, const std::vector<std::string>
 std::string FailureReport(uint64_t seed, const sim::Violation& violation, const std::vector<std::string>& last_lines,
                           const Palette& palette);
 
-// `path` as one word of a shell's command line.
-std::string ShellWord(const std::string& path);
+using runtime::ShellWord;
 
 }  // namespace lockstep::cli
 

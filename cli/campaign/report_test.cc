@@ -103,9 +103,9 @@ TEST(CampaignReport, AFailureNamesPropertySeedStepNodeTimeAndEvidence) {
 
 TEST(CampaignReport, PathsAreQuotedForTheShell) {
   EXPECT_EQ(ShellWord("out/seed-12.trace"), "out/seed-12.trace");
-  EXPECT_EQ(ShellWord("my traces/a"), "'my traces/a'");
-  EXPECT_EQ(ShellWord("it's"), "'it'\\''s'");
-  EXPECT_EQ(ShellWord(""), "''");
+  EXPECT_EQ(ShellWord("my traces/a"), "my\\ traces/a");
+  EXPECT_EQ(ShellWord("it's"), "it\\'s");
+  EXPECT_EQ(ShellWord(""), "\"\"");
 }
 
 }  // namespace

@@ -23,9 +23,7 @@ using runtime::RpcCall;
 using runtime::RpcCode;
 using runtime::RpcStatus;
 
-RpcStatus StatusOf(kvsm::Error error) {
-  return {static_cast<RpcCode>(kvsm::InfoOf(error).code), std::string(kvsm::InfoOf(error).text)};
-}
+RpcStatus StatusOf(kvsm::Error error) { return {kvsm::InfoOf(error).code, std::string(kvsm::InfoOf(error).text)}; }
 
 class CallerTest : public testing::Test {
  protected:

@@ -58,7 +58,7 @@ RpcStatus ParseCancelReason(std::string_view reason) {
     reason.remove_prefix(at + kDescription.size());
   }
   const std::optional<Error> error = kvsm::ErrorOfText(reason);
-  return {error.has_value() ? static_cast<RpcCode>(kvsm::InfoOf(*error).code) : RpcCode::kFailedPrecondition,
+  return {error.has_value() ? kvsm::InfoOf(*error).code : RpcCode::kFailedPrecondition,
           std::string(reason.empty() ? "the server has cancelled the watch" : reason)};
 }
 

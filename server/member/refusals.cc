@@ -27,7 +27,7 @@ std::optional<RpcStatus> RefusalOf(const Refusals& refusals, const std::string& 
   }
   if (!refusals.is_learner() || IsSupportedByLearners(method, request)) return std::nullopt;
   const kvsm::ErrorInfo& info = kvsm::InfoOf(kvsm::Error::kNotSupportedForLearner);
-  return RpcStatus{static_cast<RpcCode>(info.code), std::string(info.text)};
+  return RpcStatus{info.code, std::string(info.text)};
 }
 
 }  // namespace

@@ -20,28 +20,11 @@
 #include <variant>
 #include <vector>
 
+#include "core/rpc_code.h"
+
 namespace lockstep::runtime {
 
-// gRPC's codes, by its names and numbers.
-enum class RpcCode : uint8_t {
-  kOk = 0,
-  kCancelled = 1,
-  kUnknown = 2,
-  kInvalidArgument = 3,
-  kDeadlineExceeded = 4,
-  kNotFound = 5,
-  kAlreadyExists = 6,
-  kPermissionDenied = 7,
-  kResourceExhausted = 8,
-  kFailedPrecondition = 9,
-  kAborted = 10,
-  kOutOfRange = 11,
-  kUnimplemented = 12,
-  kInternal = 13,
-  kUnavailable = 14,
-  kDataLoss = 15,
-  kUnauthenticated = 16,
-};
+using lockstep::RpcCode;
 
 // How a call ended.
 struct RpcStatus {

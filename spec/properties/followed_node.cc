@@ -66,32 +66,12 @@ FollowedNode::FollowedNode(const State& state) {
 
 void FollowedNode::ResetTo(const State& state) {
   NodeShadow& shadow = node();
-  shadow.start = state.start;
-  shadow.role = state.role;
-  shadow.leader = state.leader;
-  shadow.term = state.current_term;
-  shadow.voted_for = state.voted_for;
-  shadow.commit_index = state.commit_index;
-  shadow.apply_index = state.apply_index;
-  shadow.applied_index = state.applied_index;
-  shadow.snapshot = state.snapshot.last_included;
-  shadow.configuration_index = state.log.configuration().index;
-  shadow.electorate = watch_.history.ElectorateOf(state.configuration());
-  shadow.failing = state.storage.failing;
+  shadow.CopyFrom(state, watch_.history);
   shadow.waiting = state.storage.waiting;
   shadow.halted = state.halted;
-  shadow.log = TermRuns::Of(state.log);
-  shadow.peers.clear();
-  for (const Peer& peer : state.leading.peers) {
-    watch_.history.SlotOf(peer.id);
-    shadow.peers.push_back({peer.id, peer.progress.mode, peer.progress.match_index});
-  }
-  shadow.uncommitted_bytes = state.leading.uncommitted_bytes;
-  shadow.confirmed_round = state.leading.confirmed_round;
   shadow.round = state.leading.round;
   shadow.round_began_micros = state.leading.round_began_micros;
   shadow.lease_until_micros = state.leading.lease_until_micros;
-  shadow.verified_index = state.following.verified_index;
   shadow.chunks = {};
   if (const auto& incoming = state.incoming; incoming.has_value()) {
     shadow.chunks = {incoming->last_included, std::max(incoming->next_offset, incoming->storing_end),

@@ -70,7 +70,7 @@ LoneNode::LoneNode(const State& state, const DiskView& disk) {
   node().id = state.id;
   node().started = node().alive = true;
   node().disk.Reset(disk);
-  Know(state);
+  node().CopyFrom(state, watch_.history);
 }
 
 void LoneNode::Asked(const Effect& write) {
@@ -78,32 +78,6 @@ void LoneNode::Asked(const Effect& write) {
   if (const auto* append = std::get_if<effect::AppendLog>(&write)) node().disk.Ask(*append);
   if (const auto* truncate = std::get_if<effect::TruncateLog>(&write)) node().disk.Ask(*truncate);
   if (const auto* install = std::get_if<effect::InstallSnapshot>(&write)) node().disk.Ask(*install);
-}
-
-// The shadow is what the state says.
-void LoneNode::Know(const State& state) {
-  NodeShadow& shadow = node();
-  shadow.start = state.start;
-  shadow.role = state.role;
-  shadow.leader = state.leader;
-  shadow.term = state.current_term;
-  shadow.voted_for = state.voted_for;
-  shadow.commit_index = state.commit_index;
-  shadow.apply_index = state.apply_index;
-  shadow.applied_index = state.applied_index;
-  shadow.snapshot = state.snapshot.last_included;
-  shadow.configuration_index = state.log.configuration().index;
-  shadow.electorate = watch_.history.ElectorateOf(state.configuration());
-  shadow.failing = state.storage.failing;
-  shadow.log = TermRuns::Of(state.log);
-  shadow.peers.clear();
-  for (const Peer& peer : state.leading.peers) {
-    watch_.history.SlotOf(peer.id);
-    shadow.peers.push_back({peer.id, peer.progress.mode, peer.progress.match_index});
-  }
-  shadow.uncommitted_bytes = state.leading.uncommitted_bytes;
-  shadow.confirmed_round = state.leading.confirmed_round;
-  shadow.verified_index = state.following.verified_index;
 }
 
 std::optional<Violation> LoneNode::Stepped(const State& before, const Input& input, const EffectSink& effects,
@@ -116,7 +90,7 @@ std::optional<Violation> LoneNode::Stepped(const State& before, const Input& inp
   }
   // What a halted node's state is does not matter any more.
   const bool holds = (after.halted ? TakeCompletions(view) : Check(view)) && CheckRequests(view, before);
-  if (holds) Know(after);
+  if (holds) node().CopyFrom(after, watch_.history);
   return watch_.violation;
 }
 

@@ -37,7 +37,6 @@ class LoneNode {
 
  private:
   NodeShadow& node() { return watch_.nodes.front(); }
-  void Know(const State& state);
   bool Check(StepView& view);
   bool CheckAllPeers(StepView& view);
   bool CheckEffects(StepView& view);

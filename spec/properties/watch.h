@@ -115,6 +115,31 @@ struct NodeShadow {
   Index applied_command = 0;  // The last one that the state machine was given.
 
   bool any_disk = false;  // A fault has taken durable data: the next start may find any disk.
+
+  // Takes the role, indexes, log and peers from `state`, for a checker that has not seen the steps that led to it.
+  void CopyFrom(const State& state, History& history) {
+    start = state.start;
+    role = state.role;
+    leader = state.leader;
+    term = state.current_term;
+    voted_for = state.voted_for;
+    commit_index = state.commit_index;
+    apply_index = state.apply_index;
+    applied_index = state.applied_index;
+    snapshot = state.snapshot.last_included;
+    configuration_index = state.log.configuration().index;
+    electorate = history.ElectorateOf(state.configuration());
+    failing = state.storage.failing;
+    log = TermRuns::Of(state.log);
+    peers.clear();
+    for (const Peer& peer : state.leading.peers) {
+      history.SlotOf(peer.id);
+      peers.push_back({peer.id, peer.progress.mode, peer.progress.match_index});
+    }
+    uncommitted_bytes = state.leading.uncommitted_bytes;
+    confirmed_round = state.leading.confirmed_round;
+    verified_index = state.following.verified_index;
+  }
 };
 
 // The whole ghost state of a run.

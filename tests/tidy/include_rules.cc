@@ -38,7 +38,7 @@ const std::vector<IncludeRule>& IncludeRules() {
        {},
        false},
       {"kvsm/",
-       {"kvsm/", "core/big_endian.h", "core/byte_reader.h", "core/check.h", "core/varint.h"},
+       {"kvsm/", "core/big_endian.h", "core/byte_reader.h", "core/check.h", "core/rpc_code.h", "core/varint.h"},
        {"absl/", "google/protobuf/"},
        {},
        false},

@@ -117,9 +117,10 @@ lockstep_generated(lockstep.runtime.recording.make_core_build
     core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
     core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
     core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
-    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h
-    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
-    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h)
+    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc
+    core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc
+    core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h
+    core/varint.h)
 lockstep_protos(lockstep.traces.core_proto
   PROTOS traces/core.proto
   LINKS lockstep.runtime.protos.protos)
@@ -592,12 +593,12 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
     core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
     core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
-    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h
-    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
-    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h
-    kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h
-    kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h
-    kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
+    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc
+    core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc
+    core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h
+    core/varint.h kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc
+    kvsm/command.h kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h
+    kvsm/engine.h kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
     kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
     kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h
     kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/sorter.cc
@@ -629,31 +630,32 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc
     runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/lifetime.h
     runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h runtime/payload.h
-    runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/snapshot_store.h
-    runtime/task_queue.h runtime/version.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
-    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
-    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
-    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
-    runtime/driver/background_source.h runtime/driver/cluster_note.cc runtime/driver/cluster_note.h
-    runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
-    runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
-    runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
-    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
-    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
-    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
-    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
-    runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
-    runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc
-    runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
-    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
-    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
-    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
-    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
-    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
-    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
-    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h
-    runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
-    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
+    runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/shell_word.h
+    runtime/snapshot_store.h runtime/task_queue.h runtime/version.h runtime/codec/codec.proto
+    runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h runtime/codec/frame.cc
+    runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h runtime/codec/message_codec.cc
+    runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc runtime/driver/applier.h
+    runtime/driver/apply_backlog.h runtime/driver/background_source.h runtime/driver/cluster_note.cc
+    runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h
+    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
+    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
+    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
+    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
+    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
+    runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
+    runtime/driver/restore_machine.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
+    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
+    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
+    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
+    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
+    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
+    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
+    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
+    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
+    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
+    runtime/group/part_host.h runtime/group/promotion.h runtime/group/recorded_observer.h
+    runtime/group/save_snapshot.cc runtime/group/save_snapshot.h runtime/group/shared_storage.h
+    runtime/group/state_comparison.cc runtime/group/state_comparison.h
     runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
     runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
     runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
@@ -808,13 +810,13 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/restore/restore_finish.cc server/member/restore/restore_finish.h
     server/member/restore/restore_progress.h server/member/restore/zookeeper_import.cc
     server/member/restore/zookeeper_import.h server/member/restore_options.h server/member/service_options.cc
-    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/shell_word.h
-    server/member/space_guard.cc server/member/space_guard.h server/member/survivor.cc server/member/survivor.h
-    server/member/ties.cc server/member/ties.h server/member/zookeeper_port.cc server/member/zookeeper_port.h
-    server/rpc/congestion.h server/rpc/health.cc server/rpc/health.h server/rpc/health.proto
-    server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h
-    server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
-    server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
+    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
+    server/member/space_guard.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
+    server/member/ties.h server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h
+    server/rpc/health.cc server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc
+    server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc
+    server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc
+    server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
     server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
     server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
     server/telemetry/process_metrics.h server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc

@@ -8,7 +8,7 @@ using kvsm::Error;
 
 RpcStatus StatusOf(Error error) {
   const kvsm::ErrorInfo& info = kvsm::InfoOf(error);
-  return {static_cast<RpcCode>(info.code), std::string(info.text)};
+  return {info.code, std::string(info.text)};
 }
 
 std::string PrintedInGo(Error error) {

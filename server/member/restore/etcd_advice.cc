@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
+#include "runtime/shell_word.h"
 #include "server/etcd/files/bbolt_reader.h"
-#include "server/member/shell_word.h"
 
 namespace lockstep::runtime {
 std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory) {

@@ -1,6 +1,6 @@
-// This file quotes the arguments of the commands that are suggested to an operator.
-#ifndef LOCKSTEP_SERVER_MEMBER_SHELL_WORD_H_
-#define LOCKSTEP_SERVER_MEMBER_SHELL_WORD_H_
+// This file quotes the arguments of the commands that are suggested to a user.
+#ifndef LOCKSTEP_RUNTIME_SHELL_WORD_H_
+#define LOCKSTEP_RUNTIME_SHELL_WORD_H_
 
 #include <string>
 #include <string_view>
@@ -9,9 +9,11 @@
 
 namespace lockstep::runtime {
 
-// Escapes `text` so that a POSIX shell reads it as one word.
+// Escapes `text` so that a POSIX shell reads it as one word. It adds no single quotes, because messages put those
+// around a whole command.
 inline std::string ShellWord(std::string_view text) {
   constexpr std::string_view kPlain = "_-+=/.,:@%";
+  if (text.empty()) return "\"\"";
   std::string word;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
@@ -27,4 +29,4 @@ inline std::string ShellWord(std::string_view text) {
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_SHELL_WORD_H_
+#endif  // LOCKSTEP_RUNTIME_SHELL_WORD_H_
