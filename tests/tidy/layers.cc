@@ -16,6 +16,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/protos",
     "runtime/codec",
     "runtime/memory",
+    "runtime/storage/segments",
     "runtime/storage/wal",
     "runtime/storage/shared_log",
     "runtime/storage/snapshots",

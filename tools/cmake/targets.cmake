@@ -83,11 +83,16 @@ lockstep_library(lockstep.runtime.group.clients.clients
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.storage.segments.segments
+  DIRECTORY runtime/storage/segments
+  SOURCES segment_pool.cc
+  PARTS 1
+  LINKS absl::status lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.storage.wal.wal
   DIRECTORY runtime/storage/wal
-  SOURCES log.cc log_index.cc log_read.cc newest_segment.cc record.cc replay.cc
+  SOURCES log.cc log_index.cc log_open.cc log_read.cc newest_segment.cc record.cc replay.cc
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.crc32c lockstep.runtime.runtime)
+    lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments)
 lockstep_library(lockstep.runtime.group.group
   DIRECTORY runtime/group
   SOURCES backup.cc cluster_version.cc data_directory.cc group.cc group_options.cc group_requests.cc kind_exchange.cc
@@ -175,10 +180,11 @@ lockstep_library(lockstep.runtime.multi.transport.transport
 lockstep_library(lockstep.runtime.storage.shared_log.shared_log
   DIRECTORY runtime/storage/shared_log
   SOURCES committer.cc format.cc frame_writer.cc live_index.cc payload_reader.cc recovery.cc replica_log.cc
-    rewriter.cc segment_pool.cc shared_log.cc
+    rewriter.cc shared_log.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.wal.wal)
+    lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments
+    lockstep.runtime.storage.wal.wal)
 lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
   SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
@@ -714,16 +720,16 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
     runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
     runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
-    runtime/storage/packs/pack_writer.h runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
-    runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/storage/packs/pack_writer.h runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc
+    runtime/storage/segments/segment_pool.h runtime/storage/shared_log/committer.cc
+    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
     runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
     runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc
     runtime/storage/shared_log/payload_reader.h runtime/storage/shared_log/recovery.cc
     runtime/storage/shared_log/recovery.h runtime/storage/shared_log/replica_log.cc
     runtime/storage/shared_log/replica_log.h runtime/storage/shared_log/rewriter.cc
-    runtime/storage/shared_log/rewriter.h runtime/storage/shared_log/segment_pool.cc
-    runtime/storage/shared_log/segment_pool.h runtime/storage/shared_log/shared_log.cc
+    runtime/storage/shared_log/rewriter.h runtime/storage/shared_log/shared_log.cc
     runtime/storage/shared_log/shared_log.h runtime/storage/snapshots/checkpoint_image.cc
     runtime/storage/snapshots/checkpoint_image.h runtime/storage/snapshots/file_snapshot_store.cc
     runtime/storage/snapshots/file_snapshot_store.h runtime/storage/snapshots/image.cc
@@ -731,13 +737,13 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/snapshots/incoming_image.h runtime/storage/snapshots/read_ahead.cc
     runtime/storage/snapshots/read_ahead.h runtime/storage/snapshots/stored_checkpoint.cc
     runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
-    runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_read.cc
-    runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
-    runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h server/common/file_input.h
-    server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h server/common/peer_calls.cc
-    server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
-    server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
-    server/common/request_router.h server/common/sha256.h server/common/side_channel.h
+    runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_open.cc
+    runtime/storage/wal/log_read.cc runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h
+    runtime/storage/wal/record.cc runtime/storage/wal/record.h runtime/storage/wal/replay.cc
+    runtime/storage/wal/replay.h server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h
+    server/common/own_tasks.h server/common/peer_calls.cc server/common/peer_calls.h server/common/peer_request.proto
+    server/common/pieces.cc server/common/pieces.h server/common/request_error.cc server/common/request_error.h
+    server/common/request_router.cc server/common/request_router.h server/common/sha256.h server/common/side_channel.h
     server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
     server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
     server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h

@@ -28,7 +28,8 @@ constexpr uint64_t kRequestBytesMax = kFileBytesMax - FrameWriter::kSegmentOverh
 Committer::Committer(Files& files, Scheduler& scheduler, SharedLogOptions options)
     : files_(files),
       options_(std::move(options)),
-      pool_(files, options_, [this](const absl::Status& status) { OnAllocated(status); }),
+      pool_(files, PathsIn(options_.directory), options_.spare_bytes_max,
+            [this](const absl::Status& status) { OnAllocated(status); }),
       writer_(files, options_, pool_),
       rewriter_(files, options_.directory, index_,
                 [this](const absl::Status& status) {

@@ -13,12 +13,12 @@
 #include "runtime/clock.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
+#include "runtime/storage/segments/segment_pool.h"
 #include "runtime/storage/shared_log/format.h"
 #include "runtime/storage/shared_log/frame_writer.h"
 #include "runtime/storage/shared_log/live_index.h"
 #include "runtime/storage/shared_log/options.h"
 #include "runtime/storage/shared_log/rewriter.h"
-#include "runtime/storage/shared_log/segment_pool.h"
 
 namespace lockstep::runtime::shared_log {
 

@@ -69,6 +69,11 @@ std::string FilePath(const std::string& directory, std::string_view prefix, uint
   return absl::StrCat(directory, "/", std::string(prefix), absl::Hex(number, absl::kZeroPad8));
 }
 
+SegmentPaths PathsIn(const std::string& directory) {
+  return {directory, [](const std::string& in, uint32_t number) { return FilePath(in, kSegmentPrefix, number); },
+          [](const std::string& in, uint32_t number) { return FilePath(in, kSparePrefix, number); }};
+}
+
 std::optional<uint32_t> NumberInFileName(std::string_view name, std::string_view prefix) {
   if (!name.starts_with(prefix)) return std::nullopt;
   name.remove_prefix(prefix.size());

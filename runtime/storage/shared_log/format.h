@@ -14,19 +14,21 @@
 #include "core/types.h"
 #include "runtime/bytes.h"
 #include "runtime/payload.h"
+#include "runtime/storage/segments/blocks.h"
+#include "runtime/storage/segments/segment_pool.h"
 #include "runtime/storage/shared_log/options.h"
 #include "runtime/storage/wal/record.h"
 
 namespace lockstep::runtime::shared_log {
 
-inline constexpr uint64_t kBlockBytes = 4096;
+using segments::kBlockBytes;
+using segments::RoundUpToBlock;
+
 inline constexpr uint64_t kFileHeaderBytes = 64;
 inline constexpr uint64_t kFrameHeaderBytes = 48;
 inline constexpr uint64_t kRecordHeadBytes = 40;
 // A segment file has at most this size, because offsets within a segment have 32 bits.
 inline constexpr uint64_t kFileBytesMax = (uint64_t{1} << 32) - kBlockBytes;
-
-inline uint64_t RoundUpToBlock(uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes; }
 
 // ---- Files.
 
@@ -35,6 +37,7 @@ inline constexpr std::string_view kSparePrefix = "spare-";
 
 // Returns the path of a segment, or of a spare (a released segment that is kept for reuse).
 std::string FilePath(const std::string& directory, std::string_view prefix, uint32_t number);
+SegmentPaths PathsIn(const std::string& directory);
 // Returns the number in a file name that FilePath has made with this prefix.
 std::optional<uint32_t> NumberInFileName(std::string_view name, std::string_view prefix);
 

@@ -7,17 +7,6 @@
 #include "core/check.h"
 
 namespace lockstep::runtime::shared_log {
-namespace {
-
-std::string LastBytes(const GatheredBytes& bytes, size_t count) {
-  std::string last = bytes.last.substr(bytes.last.size() - std::min(count, bytes.last.size()));
-  for (auto part = bytes.parts.rbegin(); part != bytes.parts.rend() && last.size() < count; ++part) {
-    last.insert(0, part->view().substr(part->size() - std::min(count - last.size(), part->size())));
-  }
-  return last;
-}
-
-}  // namespace
 
 absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   salt_ = recovered.salt;
@@ -90,7 +79,7 @@ void FrameWriter::Write(std::span<const GroupRecord> records, uint32_t first_seg
   const End end{{at.segment, at.offset + header.bytes}, header.crc};
   const uint64_t offset = at.offset - tail_.size();
   // `tail_` can be updated before the write, because after a failed write nothing more is appended to this segment.
-  tail_ = LastBytes(bytes, end.address.offset % kBlockBytes);
+  tail_ = segments::TailOf(bytes.parts, bytes.last, end.address.offset % kBlockBytes);
   bytes.last.append(RoundUpToBlock(end.address.offset) - end.address.offset, '\0');
   if (!bytes.last.empty()) bytes.parts.emplace_back(std::move(bytes.last));
   const auto written = [this, at, end, header, done = std::move(done)](const absl::Status& status) {

@@ -16,10 +16,10 @@
 #include "absl/status/statusor.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
+#include "runtime/storage/segments/segment_pool.h"
 #include "runtime/storage/shared_log/format.h"
 #include "runtime/storage/shared_log/options.h"
 #include "runtime/storage/shared_log/recovery.h"
-#include "runtime/storage/shared_log/segment_pool.h"
 
 namespace lockstep::runtime::shared_log {
 

@@ -4,10 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "runtime/storage/segments/segment_pool.h"
 #include "runtime/storage/shared_log/committer.h"
 #include "runtime/storage/shared_log/format.h"
 #include "runtime/storage/shared_log/replica_log.h"
-#include "runtime/storage/shared_log/segment_pool.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -65,7 +65,7 @@ absl::Status SharedLog::Create(Files& files, Entropy& entropy, const SharedLogOp
                                     shared_log::EncodeFileHeader({salt, 1, options.cluster, options.process, bytes})};
   shared_log::FrameHeader frame{.first_segment = 1, .last_segment = 1};
   shared_log::EncodeFrame(salt, {1, shared_log::kFileHeaderBytes}, {}, frame, content);
-  return shared_log::CreateSegment(files, options.directory, 1, bytes, content.last);
+  return CreateSegment(files, shared_log::PathsIn(options.directory), 1, bytes, content.last);
 }
 
 absl::StatusOr<std::unique_ptr<SharedLog>> SharedLog::Open(Files& files, Scheduler& scheduler,

@@ -24,10 +24,16 @@ constexpr uint64_t kTestSegmentBytes = 8192;
 class SwitchedFaults final : public DiskFaults {
  public:
   absl::Status OnSync(const std::string&) override { return sync; }
+  absl::Status OnRead(const std::string&, uint64_t offset, std::span<char> bytes) override {
+    if (good_reads-- == 0 && damaged_offset - offset < bytes.size()) bytes[damaged_offset - offset] ^= 1;
+    return absl::OkStatus();
+  }
   uint64_t capacity_bytes() override { return capacity; }
   int64_t DelayMicros() override { return 100; }
 
   absl::Status sync;
+  int64_t good_reads = -1;  // After this many reads, one is damaged at `damaged_offset`.
+  uint64_t damaged_offset = 0;
   uint64_t capacity = UINT64_MAX;
 };
 
@@ -118,6 +124,26 @@ class SharedLogTest : public testing::Test {
 };
 
 // ---- Requests ------------------------------------------------------------------------------------------
+
+TEST_F(SharedLogTest, ADamagedReadIsNeverWrittenBack) {
+  for (const bool is_new : {true, false}) {
+    if (!is_new) {
+      ASSERT_TRUE(Create(1).ok() && Append(1, 10).ok());
+    }
+    int refusals = 0;
+    for (int reads = 0; reads < 12; ++reads) {
+      for (faults_.damaged_offset = 0; faults_.damaged_offset < 500; faults_.damaged_offset += 3) {
+        faults_.good_reads = reads;
+        refusals += Reopen().ok() ? 0 : 1;
+        faults_.good_reads = -1;
+        last_.clear();
+        ASSERT_EQ(Reopen(), absl::OkStatus()) << reads << " good reads, offset " << faults_.damaged_offset;
+        ASSERT_EQ(last_[1], is_new ? 0U : 1U);
+      }
+    }
+    EXPECT_GT(refusals, 0);
+  }
+}
 
 TEST_F(SharedLogTest, TheCommitsOfOneIterationTakeOneSync) {
   for (uint64_t group = 1; group <= 20; ++group) ASSERT_TRUE(Create(group).ok());

@@ -26,6 +26,8 @@
 
 namespace lockstep::runtime {
 
+class SegmentPool;
+
 struct WriteAheadLogOptions {
   std::string directory = "log";
   LogIdentity identity;
@@ -133,7 +135,7 @@ class WriteAheadLog final : public LogStore {
   void Fail(const absl::Status& status);
   void FreeSegments();
   void PrepareNext(uint64_t bytes);
-  void Prepared(uint32_t number, uint64_t bytes, std::shared_ptr<File> file, const absl::Status& status);
+  void Prepared(const absl::Status& status);
   std::string PathOf(uint32_t segment) const;
   std::vector<Piece> PiecesOf(Index first, Index last) const;
   static absl::StatusOr<std::vector<Payload>> ReadPieces(const std::vector<Piece>& pieces);
@@ -145,14 +147,8 @@ class WriteAheadLog final : public LogStore {
 
   LogIndex index_;                        // What is on disk.
   std::map<uint32_t, Segment> segments_;  // Those that hold some of it; the last one is current.
-  uint32_t next_number_ = 1;              // Of the segment made ahead, or to be made.
-  std::optional<Segment> next_;           // The segment made ahead.
-  bool preparing_ = false;
-  absl::Status allocation_;          // The result of the last attempt to make it.
-  bool removes_freed_ = false;       // The next compaction keeps no spares.
-  std::vector<std::string> spares_;  // Paths of files that may become segments.
-  uint32_t becoming_spare_ = 0;
-  uint32_t next_spare_ = 1;
+  std::unique_ptr<SegmentPool> pool_;
+  bool removes_freed_ = false;  // The next compaction keeps no spares.
 
   End synced_;            // The log is on disk up to here ...
   End end_;               // ... and a mark, which need not be, up to here.

@@ -517,6 +517,36 @@ TEST_F(LogTest, AFullDiskIsReportedWhileWritesStillSucceed) {
   EXPECT_TRUE(log->space(0).ok());
 }
 
+TEST_F(LogTest, ANearlyFullDiskGetsSmallerSegments) {
+  clock.Advance(1000);
+  options.segment_bytes = 32 << 10;
+  faults.capacity = disk.used_bytes() + (16 << 10);
+  Open();
+  for (Index i = 1; i <= 20; ++i) {
+    clock.Advance(1000);
+    EXPECT_EQ(log->space(0).code(), absl::StatusCode::kResourceExhausted);
+    Append(i, 1, {std::string(500, 'x')});
+    ASSERT_EQ(Commit(), absl::OkStatus()) << i;
+  }
+  Crash();
+  EXPECT_EQ(stored.log.last_index(), 20u);
+}
+
+TEST_F(LogTest, AFailedRemovalIsRepeated) {
+  for (Index i = 1; i <= 60; ++i) {
+    Append(i, 1, {std::string(500, 'x')});
+    ASSERT_TRUE(Commit().ok());
+  }
+  for (const Index base : {30, 60}) {
+    log->Compact({base, 1}, {0, Members(3)});
+    ASSERT_TRUE(Commit().ok());
+    if (base == 30) faults.names_left = 0;
+    clock.Advance(1000);
+    faults.names_left = -1;
+    EXPECT_EQ(std::ranges::count(disk.Paths(), "log/" + SegmentName(1)), base == 30 ? 1 : 0);
+  }
+}
+
 TEST_F(LogTest, SparesCanBeRemoved) {
   for (Index i = 1; i <= 60; ++i) {
     Append(i, 1, {std::string(500, 'x')});

@@ -1,10 +1,8 @@
-#include "runtime/storage/shared_log/segment_pool.h"
+#include "runtime/storage/segments/segment_pool.h"
 
 #include <algorithm>
 
-#include "runtime/storage/shared_log/format.h"
-
-namespace lockstep::runtime::shared_log {
+namespace lockstep::runtime {
 namespace {
 
 constexpr uint64_t kZeroBytes = 256 << 10;
@@ -29,8 +27,8 @@ struct Allocation {
   SegmentPool::Segment segment;
 };
 
-absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool::Segment& segment) {
-  auto file = files.Open(FilePath(directory, kSegmentPrefix, segment.number), OpenMode::kReadWrite);
+absl::Status OpenSegment(Files& files, const SegmentPaths& paths, SegmentPool::Segment& segment) {
+  auto file = files.Open(paths.Segment(segment.number), OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   const auto size = (*file)->Size();
   if (!size.ok()) return size.status();
@@ -40,29 +38,29 @@ absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool
 }
 
 // Provides the file of the next segment, by keeping an existing one, renaming a released one or creating a new one.
-absl::Status ProvideFile(Files& files, const std::string& directory, Allocation& allocation) {
+absl::Status ProvideFile(Files& files, const SegmentPaths& paths, Allocation& allocation) {
   const uint32_t number = allocation.segment.number;
   // Reuse a file left by an earlier allocation attempt if it is large enough, because the disk may have no space
   // for a new one.
   SegmentPool::Segment left{number, 0, nullptr};
-  if (OpenSegment(files, directory, left).ok() && left.bytes >= allocation.needed)
-    return files.SyncDirectory(directory);
+  if (OpenSegment(files, paths, left).ok() && left.bytes >= allocation.needed)
+    return files.SyncDirectory(paths.directory);
   if (!allocation.spare.empty()) {
-    const absl::Status status = files.Rename(allocation.spare, FilePath(directory, kSegmentPrefix, number));
+    const absl::Status status = files.Rename(allocation.spare, paths.Segment(number));
     if (!status.ok() && !absl::IsNotFound(status)) return status;
     allocation.spare.clear();
-    if (status.ok()) return files.SyncDirectory(directory);
+    if (status.ok()) return files.SyncDirectory(paths.directory);
   }
-  const absl::Status status = CreateSegment(files, directory, number, allocation.wanted, "");
+  const absl::Status status = CreateSegment(files, paths, number, allocation.wanted, "");
   if (!absl::IsResourceExhausted(status) || allocation.needed == allocation.wanted) return status;
-  return CreateSegment(files, directory, number, allocation.needed, "");
+  return CreateSegment(files, paths, number, allocation.needed, "");
 }
 
 }  // namespace
 
-absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t number, uint64_t file_bytes,
+absl::Status CreateSegment(Files& files, const SegmentPaths& paths, uint32_t number, uint64_t file_bytes,
                            std::string_view content) {
-  const std::string path = FilePath(directory, kSparePrefix, 0);
+  const std::string path = paths.Spare(0);
   const auto file = files.Open(path, OpenMode::kCreate);
   if (!file.ok()) return file.status();
   absl::Status status = FillWithZeros(**file, file_bytes);
@@ -70,14 +68,14 @@ absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t 
     status = (*file)->Write(0, content);
     if (status.ok()) status = (*file)->Sync();
   }
-  if (status.ok()) status = files.Rename(path, FilePath(directory, kSegmentPrefix, number));
-  if (status.ok()) return files.SyncDirectory(directory);
+  if (status.ok()) status = files.Rename(path, paths.Segment(number));
+  if (status.ok()) return files.SyncDirectory(paths.directory);
   files.Remove(path).IgnoreError();  // The file holds no records, and would only take space.
   return status;
 }
 
-SegmentPool::SegmentPool(Files& files, const SharedLogOptions& options, Completion allocated)
-    : files_(files), options_(options), allocated_(std::move(allocated)) {}
+SegmentPool::SegmentPool(Files& files, SegmentPaths paths, uint64_t spare_bytes_max, Completion allocated)
+    : files_(files), paths_(std::move(paths)), spare_bytes_max_(spare_bytes_max), allocated_(std::move(allocated)) {}
 
 SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next_.number + 1, 0, nullptr}); }
 
@@ -100,9 +98,9 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   }
   const auto made = std::make_shared<Allocation>(Allocation{needed, wanted, spare.path, {next_.number, 0, nullptr}});
   files_.RunInBackground(
-      [&files = files_, directory = options_.directory, made] {
-        const absl::Status status = ProvideFile(files, directory, *made);
-        return status.ok() ? OpenSegment(files, directory, made->segment) : status;
+      [&files = files_, paths = paths_, made] {
+        const absl::Status status = ProvideFile(files, paths, *made);
+        return status.ok() ? OpenSegment(files, paths, made->segment) : status;
       },
       lifetime_.Guard([this, made, spare](const absl::Status& status) {
         is_allocating_ = false;
@@ -113,15 +111,15 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
       }));
 }
 
-void SegmentPool::Release(uint32_t number, uint64_t bytes) {
+void SegmentPool::Release(uint32_t number, uint64_t bytes, bool is_reusable) {
   ++released_segments_;
   for (const std::string& path : std::exchange(unremoved_, {})) Remove(path);
-  const std::string path = FilePath(options_.directory, kSegmentPrefix, number);
+  const std::string path = paths_.Segment(number);
   // If there is no next segment yet, keep this file for reuse even beyond `spare_bytes_max`, because the disk may
   // have no space for a new file.
   const bool is_needed = !HasNext() && !is_allocating_ && spares_.empty();
-  if (!is_needed && spare_bytes() + bytes > options_.spare_bytes_max) return Remove(path);
-  const std::string spare = FilePath(options_.directory, kSparePrefix, ++last_spare_);
+  if (!is_reusable || (!is_needed && spare_bytes() + bytes > spare_bytes_max_)) return Remove(path);
+  const std::string spare = paths_.Spare(++last_spare_);
   spares_.push_back({spare, bytes});
   files_.RunInBackground([&files = files_, path, spare] { return files.Rename(path, spare); },
                          lifetime_.Guard([this, path, spare](const absl::Status& status) {
@@ -151,4 +149,4 @@ uint64_t SegmentPool::spare_bytes() const {
 
 uint64_t SegmentPool::file_bytes() const { return (HasNext() ? next_.bytes : 0) + spare_bytes(); }
 
-}  // namespace lockstep::runtime::shared_log
+}  // namespace lockstep::runtime

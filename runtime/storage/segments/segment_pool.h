@@ -1,10 +1,10 @@
-// SegmentPool preallocates the next segment of the shared log in the background, and recycles released ones.
+// SegmentPool preallocates the next segment of a log in the background, and recycles released ones.
 //
 // A file gets a segment's name only once it has its full size, and is written only once that name is durable. The
 // `Files` interface runs background work in order, so a read that was queued before a segment's release finds the
 // segment intact.
-#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
-#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SEGMENTS_SEGMENT_POOL_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SEGMENTS_SEGMENT_POOL_H_
 
 #include <cstdint>
 #include <deque>
@@ -17,12 +17,21 @@
 #include "absl/status/status.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
-#include "runtime/storage/shared_log/options.h"
 
-namespace lockstep::runtime::shared_log {
+namespace lockstep::runtime {
+
+// SegmentPaths names the files of one log. Its functions are also called in the background.
+struct SegmentPaths {
+  std::string directory;
+  std::string (*segment)(const std::string& directory, uint32_t number);
+  std::string (*spare)(const std::string& directory, uint32_t number);
+
+  std::string Segment(uint32_t number) const { return segment(directory, number); }
+  std::string Spare(uint32_t number) const { return spare(directory, number); }
+};
 
 // Durably creates the segment `number`, with `content` followed by zeros. It replaces a file of that name atomically.
-absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t number, uint64_t file_bytes,
+absl::Status CreateSegment(Files& files, const SegmentPaths& paths, uint32_t number, uint64_t file_bytes,
                            std::string_view content);
 
 class SegmentPool {
@@ -33,8 +42,8 @@ class SegmentPool {
     std::unique_ptr<File> file;  // The file is null until the segment has been allocated.
   };
 
-  // `allocated` reports the result of each allocation. `files` and `options` must outlive this object.
-  SegmentPool(Files& files, const SharedLogOptions& options, Completion allocated);
+  // `allocated` reports the result of each allocation. `files` must outlive this object.
+  SegmentPool(Files& files, SegmentPaths paths, uint64_t spare_bytes_max, Completion allocated);
 
   // Sets the next segment. Call it once, before the other methods.
   void Start(Segment next) { next_ = std::move(next); }
@@ -51,7 +60,7 @@ class SegmentPool {
   const absl::Status& allocation() const { return allocation_; }
 
   // Keeps a segment's file for reuse (as a spare), or removes it. A failed removal is retried by the next Release.
-  void Release(uint32_t number, uint64_t bytes);
+  void Release(uint32_t number, uint64_t bytes, bool is_reusable = true);
   uint64_t released_segments() const { return released_segments_; }
   void RemoveSpares();
   // Returns the total size of the next segment and of the spares.
@@ -67,7 +76,8 @@ class SegmentPool {
   uint64_t spare_bytes() const;
 
   Files& files_;
-  const SharedLogOptions& options_;
+  const SegmentPaths paths_;
+  const uint64_t spare_bytes_max_;
   const Completion allocated_;
   Segment next_;
   bool is_allocating_ = false;
@@ -83,6 +93,6 @@ class SegmentPool {
   Lifetime lifetime_;
 };
 
-}  // namespace lockstep::runtime::shared_log
+}  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SEGMENTS_SEGMENT_POOL_H_
