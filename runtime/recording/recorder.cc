@@ -2,10 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <chrono>
-#include <condition_variable>
-#include <deque>
-#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -23,18 +19,9 @@ namespace {
 
 namespace proto = traces::proto;
 
-// A batch of records is written after at most this long. A crash loses at most this interval of the recording, plus one
-// second of unsynced data.
-constexpr int64_t kBatchMicros = 250'000;
+constexpr size_t kNoteBytesMax = 1000;
 constexpr int kBatchInputs = 4096;
 constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
-constexpr int64_t kSyncMicros = 1'000'000;
-// If more than this many bytes wait to be written, the disk is too slow and further records are dropped.
-constexpr uint64_t kWaitingBytesMax = 32 << 20;
-constexpr int64_t kBackoffMinMicros = 1'000'000;
-constexpr int64_t kBackoffMaxMicros = 60'000'000;
-// Shutdown waits this long for writes in progress.
-constexpr std::chrono::seconds kLastWrite(1);
 
 }  // namespace
 
@@ -46,79 +33,52 @@ struct Recorder::Batch {
   int64_t begun_micros = 0;
 };
 
-// WriteQueue passes batches from the node's event loop thread to the background thread.
-struct Recorder::WriteQueue {
-  WriteQueue(Files& files, const RecorderOptions& options) : ring(files, options.directory, options.bytes_max) {}
-
-  std::mutex mutex;
-  std::deque<std::unique_ptr<Batch>> batches;  // `mutex` guards this queue.
+// Progress tells the event loop's thread how far the background thread has written.
+struct Recorder::Progress {
   std::atomic<uint64_t> files_begun{0};
   std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
-  // `mutex` guards this flag. A std::timed_mutex would do, but g++ 12's ThreadSanitizer misses its timed lock.
-  bool is_writing = false;
-  std::condition_variable has_written;
-  Ring ring;                  // Only the thread that has set `is_writing` uses `ring` and `synced_micros`.
-  int64_t synced_micros = 0;  // Holds the time of the last sync, taken from the batches' timestamps.
-
-  // Calls WriteAll, unless another thread keeps doing so for longer than kLastWrite. That happens only at shutdown.
-  absl::Status WriteAlone() {
-    std::unique_lock lock(mutex);
-    if (is_writing && !has_written.wait_for(lock, kLastWrite, [this] { return !is_writing; })) return absl::OkStatus();
-    is_writing = true;
-    lock.unlock();
-    absl::Status status = WriteAll();
-    lock.lock();
-    is_writing = false;
-    has_written.notify_one();
-    return status;
-  }
-
-  // Writes all queued batches.
-  absl::Status WriteAll() {
-    while (true) {
-      std::unique_ptr<Batch> batch;
-      {
-        const std::lock_guard lock(mutex);
-        if (batches.empty()) return absl::OkStatus();
-        batch = std::move(batches.front());
-        batches.pop_front();
-      }
-      if (absl::Status status = Write(*batch); !status.ok()) return status;
-    }
-  }
-
-  absl::Status Write(const Batch& batch) {
-    std::string bytes;
-    if (batch.begins_file != 0) {
-      if (absl::Status status = ring.BeginFile(); !status.ok()) return status;
-      batch.records.front()->mutable_header()->mutable_recording()->set_file(ring.file_number());
-      bytes = traces::FirstLine();
-      file_bytes = 0;
-      files_begun = batch.begins_file;
-    }
-    for (const proto::Record* record : batch.records) {
-      if (absl::Status status = traces::AppendFrame(*record, &bytes); !status.ok()) return status;
-    }
-    if (absl::Status status = ring.Append(bytes); !status.ok()) return status;
-    file_bytes = ring.file_bytes();
-    if (batch.begun_micros - synced_micros < kSyncMicros) return absl::OkStatus();
-    synced_micros = batch.begun_micros;
-    return ring.Sync();
-  }
 };
 
+void FillNote(const Clock& clock, proto::NoteKind kind, NodeId peer, std::string_view words, proto::Note& note) {
+  note.set_now_micros(clock.ReadMonotonic().micros);
+  note.set_wall_millis(clock.ReadWallMillis());
+  note.set_kind(kind);
+  if (peer != kNoNode) traces::ToProto(peer, note.mutable_peer());
+  // A protobuf string must be valid UTF-8. An error's text may not be, especially after it has been truncated.
+  std::string text(words.substr(0, kNoteBytesMax));
+  std::ranges::replace_if(
+      text, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
+  note.set_words(std::move(text));
+}
+
 Recorder::Recorder(Files& files, const Clock& clock, const RecorderOptions& options)
-    : files_(files), clock_(clock), options_(options), write_queue_(std::make_shared<WriteQueue>(files, options)) {}
+    : clock_(clock),
+      options_(options),
+      progress_(std::make_shared<Progress>()),
+      writer_(files, clock, options.directory, options.bytes_max, [this] { OnSuspended(); }) {}
 
 Recorder::~Recorder() {
-  lifetime_.End();
   Note(proto::NOTE_KIND_STOPPED, kNoNode, "");
-  if (batch_ == nullptr) return;
-  {
-    const std::lock_guard lock(write_queue_->mutex);
-    write_queue_->batches.push_back(std::move(batch_));
-  }
-  write_queue_->WriteAlone().IgnoreError();
+  if (batch_ != nullptr) writer_.WriteNow(TakeBatch());
+}
+
+RingWriter::Job Recorder::TakeBatch() {
+  return [batch = std::shared_ptr<Batch>(std::move(batch_)), progress = progress_](Ring& ring) {
+    std::string bytes;
+    if (batch->begins_file != 0) {
+      if (absl::Status status = ring.BeginFile(); !status.ok()) return status;
+      batch->records.front()->mutable_header()->mutable_recording()->set_file(ring.file_number());
+      bytes = traces::FirstLine();
+      progress->file_bytes = 0;
+      progress->files_begun = batch->begins_file;
+    }
+    for (const proto::Record* record : batch->records) {
+      if (absl::Status status = traces::AppendFrame(*record, &bytes); !status.ok()) return status;
+    }
+    absl::Status status = ring.Append(bytes);
+    progress->file_bytes = ring.file_bytes();
+    return status;
+  };
 }
 
 proto::Record& Recorder::AddRecord() {
@@ -139,7 +99,7 @@ void Recorder::OnStarted(const DurableState&, const State& state, const EffectSi
 
 void Recorder::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   ++steps_;
-  if (!status_.ok()) return TryAgain(state);
+  if (!status().ok()) return TryAgain(state);
   if (inputs_ == nullptr) {
     inputs_ = AddRecord().mutable_inputs();
     inputs_->set_first_step(steps_);
@@ -147,10 +107,10 @@ void Recorder::OnStep(const Input& input, const State& state, const EffectSink& 
   traces::ToProto(input, inputs_->add_inputs());
   checks_.push_back(static_cast<char>(traces::StepCheck(state, effects)));
   const bool is_full = inputs_->inputs_size() >= kBatchInputs || batch_->arena.SpaceAllocated() >= kBatchBytes;
-  if (!is_full && input.now.micros - batch_->begun_micros < kBatchMicros) return;
+  if (!is_full && input.now.micros - batch_->begun_micros < RingWriter::kBatchMicros) return;
   EndInputs(&state);
   Write();
-  if (write_queue_->files_begun == files_begun_ && write_queue_->file_bytes >= options_.bytes_max / Ring::kFilesMin)
+  if (progress_->files_begun == files_begun_ && progress_->file_bytes >= options_.bytes_max / Ring::kFilesMin)
     BeginFile(state);
 }
 
@@ -169,7 +129,7 @@ void Recorder::EndInputs(const State* state) {
 void Recorder::BeginFile(const State& state) {
   EndInputs(nullptr);
   Write();
-  if (!status_.ok()) return;
+  if (!status().ok()) return;
   proto::Header* header = AddRecord().mutable_header();
   batch_->begins_file = ++files_begun_;
   header->set_build(kCoreBuild);
@@ -189,38 +149,23 @@ void Recorder::Write() {
   answers_ = nullptr;
   if (batch_ == nullptr) return;
   const uint64_t bytes = batch_->arena.SpaceAllocated();
-  if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > kWaitingBytesMax) {
-    return Suspend(absl::UnavailableError("the disk was too slow for the recording"));
-  }
-  waiting_bytes_ += bytes;
-  {
-    const std::lock_guard lock(write_queue_->mutex);
-    write_queue_->batches.push_back(std::move(batch_));
-  }
-  files_.RunInBackground([write_queue = write_queue_] { return write_queue->WriteAlone(); },
-                         lifetime_.Guard([this, bytes](const absl::Status& status) {
-                           waiting_bytes_ -= bytes;
-                           if (!status.ok()) Suspend(status);
-                         }));
+  writer_.Write(bytes, TakeBatch());
 }
 
-void Recorder::Suspend(const absl::Status& why) {
+void Recorder::OnSuspended() {
   batch_ = nullptr;
   inputs_ = nullptr;
   answers_ = nullptr;
   checks_.clear();
-  if (!status_.ok()) return;
-  status_ = why;
-  backoff_micros_ = std::clamp(2 * backoff_micros_, kBackoffMinMicros, kBackoffMaxMicros);
-  next_try_micros_ = clock_.ReadMonotonic().micros + backoff_micros_;
+  next_try_micros_ = clock_.ReadMonotonic().micros + writer_.backoff_micros();
 }
 
 void Recorder::TryAgain(const State& state) {
-  if (waiting_bytes_ > 0 || clock_.ReadMonotonic().micros < next_try_micros_) return;
-  const std::string why(status_.message());
-  status_ = absl::OkStatus();
+  if (clock_.ReadMonotonic().micros < next_try_micros_) return;
+  const auto why = writer_.Resume();
+  if (!why.has_value()) return;
   BeginFile(state);
-  Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, why);
+  Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
 }
 
 void Recorder::OnStorage(const absl::Status& status) {
@@ -234,20 +179,15 @@ void Recorder::OnStopped(const absl::Status& why) {
 }
 
 void Recorder::Keep(const proto::Told& told) {
-  if (!started_ || !status_.ok()) return;
+  if (!started_ || !status().ok()) return;
   if (answers_ == nullptr) answers_ = AddRecord().mutable_answers();
   *answers_->add_told() = told;
 }
 
 void Recorder::Note(proto::NoteKind kind, NodeId peer, const std::string& words) {
-  if (!started_ || !status_.ok()) return;
+  if (!started_ || !status().ok()) return;
   EndInputs(nullptr);
-  proto::Note* note = AddRecord().mutable_note();
-  note->set_now_micros(clock_.ReadMonotonic().micros);
-  note->set_wall_millis(clock_.ReadWallMillis());
-  note->set_kind(kind);
-  if (peer != kNoNode) traces::ToProto(peer, note->mutable_peer());
-  note->set_words(words.substr(0, 1000));
+  FillNote(clock_, kind, peer, words, *AddRecord().mutable_note());
 }
 
 }  // namespace lockstep::runtime

@@ -11,13 +11,14 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "core/state.h"
 #include "runtime/clock.h"
 #include "runtime/driver/host.h"
 #include "runtime/files.h"
-#include "runtime/lifetime.h"
+#include "runtime/recording/ring_writer.h"
 #include "traces/trace.pb.h"
 
 namespace lockstep::runtime {
@@ -31,6 +32,10 @@ struct RecorderOptions {
   int64_t election_timeout_micros = 0;
   int64_t heartbeat_micros = 0;
 };
+
+// Fills in a note of the present time. Shortens `words`, and replaces its bytes that are not ASCII.
+void FillNote(const Clock& clock, traces::proto::NoteKind kind, NodeId peer, std::string_view words,
+              traces::proto::Note& note);
 
 class Recorder final : public DriverObserver {
  public:
@@ -53,25 +58,25 @@ class Recorder final : public DriverObserver {
   void Keep(const traces::proto::Told& told);
 
   // Returns OK while recording, and otherwise the reason why recording is suspended.
-  const absl::Status& status() const { return status_; }
+  const absl::Status& status() const { return writer_.status(); }
 
  private:
   struct Batch;
-  struct WriteQueue;
+  struct Progress;
 
   traces::proto::Record& AddRecord();
   // Finishes the record that is collecting the Raft core's inputs. `state` is the Raft state after the last input.
   void EndInputs(const State* state);
+  RingWriter::Job TakeBatch();
   void Write();
   void BeginFile(const State& state);
-  void Suspend(const absl::Status& why);
+  void OnSuspended();
   void TryAgain(const State& state);
 
-  Files& files_;
   const Clock& clock_;
   const RecorderOptions options_;
-  Lifetime lifetime_;
-  const std::shared_ptr<WriteQueue> write_queue_;
+  const std::shared_ptr<Progress> progress_;
+  RingWriter writer_;
 
   std::unique_ptr<Batch> batch_;  // New records are added to this batch.
   // Points to the batch's last record if that record holds Raft inputs, and is null otherwise.
@@ -80,12 +85,8 @@ class Recorder final : public DriverObserver {
   traces::proto::Answers* answers_ = nullptr;  // Points to the batch's client responses, or is null if it has none.
   uint64_t steps_ = 0;  // Counts the inputs that the Raft core has processed since the node's start.
   uint64_t files_begun_ = 0;
-  uint64_t waiting_bytes_ = 0;  // Counts the bytes queued for the background thread and not yet written.
   bool started_ = false;
-
-  absl::Status status_;
   int64_t next_try_micros_ = 0;
-  int64_t backoff_micros_ = 0;
 };
 
 }  // namespace lockstep::runtime

@@ -123,6 +123,13 @@ TEST_F(RecorderTest, CleanShutdownWritesEverything) {
   EXPECT_EQ(Read(), (Found{"h", "s", "n1", "10", "n2"}));
 }
 
+TEST_F(RecorderTest, ANoteMayHaveAnyBytes) {
+  Begin(1 << 20);
+  recorder_->Note(traces::proto::NOTE_KIND_STARTED, kNoNode, "/srv/caf\xe9");
+  End();
+  EXPECT_EQ(Read(), (Found{"h", "s", "n1", "n1", "n2"}));
+}
+
 TEST_F(RecorderTest, RecordsClientResponses) {
   Begin(1 << 20);
   traces::proto::Told told;

@@ -21,19 +21,10 @@ namespace {
 namespace proto = traces::proto;
 using traces::SharedEntryKind;
 
-// A batch of records is written after at most this long. A process crash loses at most one batch, and a power loss
-// also loses unsynced data.
-constexpr int64_t kBatchMicros = 250'000;
 constexpr size_t kBatchBytes = 512 << 10;
-constexpr int64_t kSyncMicros = 1'000'000;
-// If more than this many bytes wait to be written, the disk is too slow and the recording is suspended.
-constexpr uint64_t kWaitingBytesMax = 32 << 20;
-constexpr int64_t kBackoffMinMicros = 1'000'000;
-constexpr int64_t kBackoffMaxMicros = 60'000'000;
 // Hashing a replica's Raft state (a digest) costs as much as several steps of the Raft core, so it is done only once in
 // this many steps. Every step also has a one-byte checksum.
 constexpr uint64_t kStepsPerDigest = 256;
-constexpr size_t kNoteBytesMax = 1000;
 
 // Cursor lets AppendVarint write to memory that is known to be large enough.
 struct Cursor {
@@ -42,14 +33,13 @@ struct Cursor {
   char* at;
 };
 
-absl::Status WriteFrame(Ring& ring, std::string& frame, bool begins_file, bool syncs) {
+absl::Status WriteFrame(Ring& ring, std::string& frame, bool begins_file) {
   const std::string_view entries = std::string_view(frame).substr(traces::kFrameHeaderBytes);
   StoreLittle(frame.data(), static_cast<uint32_t>(entries.size()));
   StoreLittle(frame.data() + sizeof(uint32_t), Crc32c(entries));
   absl::Status status = begins_file ? ring.BeginFile() : absl::OkStatus();
   if (status.ok() && begins_file) status = ring.Append(traces::kSharedRecordingLine);
-  if (status.ok()) status = ring.Append(frame);
-  return status.ok() && syncs ? ring.Sync() : status;
+  return status.ok() ? ring.Append(frame) : status;
 }
 
 }  // namespace
@@ -65,14 +55,14 @@ SharedRecorder::Track::~Track() { Note(proto::NOTE_KIND_STOPPED, ""); }
 void SharedRecorder::Track::OnStarted(const DurableState& /*durable*/, const State& state,
                                       const EffectSink& /*effects*/) {
   steps_ = 0;
-  if (!recorder_.status_.ok()) return;
+  if (!recorder_.status().ok()) return;
   AddState(state);
   Note(proto::NOTE_KIND_STARTED, "");
 }
 
 void SharedRecorder::Track::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   ++steps_;
-  if (!recorder_.status_.ok()) return;
+  if (!recorder_.status().ok()) return;
   recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
   // Record a hash of the Raft state periodically. Idle Raft groups all have the same step count, so the group's id is
   // added to keep them from all computing their hashes at the same time.
@@ -125,10 +115,9 @@ void SharedRecorder::Track::AddState(const State& state) {
 }
 
 SharedRecorder::SharedRecorder(Files& files, const Clock& clock, Scheduler& scheduler, RecorderOptions options)
-    : files_(files),
-      clock_(clock),
+    : clock_(clock),
       options_(std::move(options)),
-      ring_(std::make_shared<Ring>(files, options_.directory, options_.bytes_max)),
+      writer_(files, clock, options_.directory, options_.bytes_max, [this] { OnSuspended(); }),
       timer_(scheduler) {}
 
 SharedRecorder::~SharedRecorder() = default;
@@ -136,7 +125,7 @@ SharedRecorder::~SharedRecorder() = default;
 char* SharedRecorder::AddEntry(SharedEntryKind kind, uint64_t group, uint64_t step, size_t size) {
   if (batch_.empty()) {
     batch_.resize(traces::kFrameHeaderBytes);
-    timer_.Set(kBatchMicros, [this] { Write(); });
+    timer_.Set(RingWriter::kBatchMicros, [this] { Write(); });
   }
   const size_t begin = batch_.size();
   batch_.append(1 + VarintBytes(group) + VarintBytes(step) + VarintBytes(size) + size, '\0');
@@ -196,18 +185,9 @@ void SharedRecorder::AddRecord(uint64_t group, const proto::Record& record) {
 }
 
 void SharedRecorder::AddNote(uint64_t group, proto::NoteKind kind, NodeId peer, std::string_view words) {
-  if (!status_.ok()) return;
+  if (!status().ok()) return;
   proto::Record record;
-  proto::Note& note = *record.mutable_note();
-  note.set_now_micros(clock_.ReadMonotonic().micros);
-  note.set_wall_millis(clock_.ReadWallMillis());
-  note.set_kind(kind);
-  if (peer != kNoNode) traces::ToProto(peer, note.mutable_peer());
-  // A protobuf string must be valid UTF-8. An error's text may not be, especially after it has been truncated.
-  std::string text(words.substr(0, kNoteBytesMax));
-  std::ranges::replace_if(
-      text, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
-  note.set_words(std::move(text));
+  FillNote(clock_, kind, peer, words, *record.mutable_note());
   AddRecord(group, record);
   WriteIfFull();
 }
@@ -219,21 +199,13 @@ void SharedRecorder::WriteIfFull() {
 void SharedRecorder::Write() {
   if (batch_.empty()) return;
   const uint64_t bytes = batch_.size();
-  if (bytes > traces::kSharedFrameBytesMax || (waiting_bytes_ > 0 && waiting_bytes_ + bytes > kWaitingBytesMax)) {
-    return Suspend(absl::UnavailableError("the disk was too slow for the recording"));
+  if (bytes > traces::kSharedFrameBytesMax) {
+    return writer_.Suspend(absl::UnavailableError("a batch was too large for the recording"));
   }
   timer_.Stop();
-  const int64_t now = clock_.ReadMonotonic().micros;
-  const bool syncs = now - synced_micros_ >= kSyncMicros;
-  if (syncs) synced_micros_ = now;
-  waiting_bytes_ += bytes;
-  files_.RunInBackground(
-      [ring = ring_, frame = std::exchange(batch_, {}), begins_file = std::exchange(batch_begins_file_, false),
-       syncs]() mutable { return WriteFrame(*ring, frame, begins_file, syncs); },
-      lifetime_.Guard([this, bytes](const absl::Status& status) {
-        waiting_bytes_ -= bytes;
-        if (!status.ok()) Suspend(status);
-      }));
+  writer_.Write(bytes, [frame = std::exchange(batch_, {}), begins_file = std::exchange(batch_begins_file_, false)](
+                           Ring& ring) mutable { return WriteFrame(ring, frame, begins_file); });
+  if (!status().ok()) return;
   batch_.reserve(bytes + bytes / 8);
   // Each file repeats the full Raft states of the replicas, so a file is rotated only once it is twice as large as
   // those states. Otherwise the states alone could fill a file, and every step would begin a new file.
@@ -248,22 +220,19 @@ void SharedRecorder::BeginFile() {
   file_state_bytes_ = 0;
 }
 
-void SharedRecorder::Suspend(const absl::Status& why) {
-  if (!status_.ok()) return;
-  status_ = why;
+void SharedRecorder::OnSuspended() {
   batch_ = {};
-  backoff_micros_ = std::clamp(2 * backoff_micros_, kBackoffMinMicros, kBackoffMaxMicros);
-  timer_.Set(backoff_micros_, [this] {
-    const absl::Status reason = std::exchange(status_, absl::OkStatus());
-    if (waiting_bytes_ > 0) return Suspend(reason);
+  timer_.Set(writer_.backoff_micros(), [this] {
+    const auto why = writer_.Resume();
+    if (!why.has_value()) return OnSuspended();
     BeginFile();
-    Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, std::string(reason.message()));
+    Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, *why);
   });
 }
 
 void SharedRecorder::Flush(Completion done) {
   Write();
-  files_.RunInBackground([ring = ring_] { return ring->Sync(); }, std::move(done));
+  writer_.Flush(std::move(done));
 }
 
 }  // namespace lockstep::runtime

@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
-#include <memory>
 #include <string>
 #include <string_view>
 
@@ -20,14 +19,12 @@
 #include "runtime/clock.h"
 #include "runtime/driver/host.h"
 #include "runtime/files.h"
-#include "runtime/lifetime.h"
 #include "runtime/recording/recorder.h"
+#include "runtime/recording/ring_writer.h"
 #include "traces/shared_recording_format.h"
 #include "traces/trace.pb.h"
 
 namespace lockstep::runtime {
-
-class Ring;
 
 class SharedRecorder {
  public:
@@ -71,7 +68,7 @@ class SharedRecorder {
   void Flush(Completion done);
 
   // Returns OK while recording, and otherwise the reason why recording is suspended.
-  const absl::Status& status() const { return status_; }
+  const absl::Status& status() const { return writer_.status(); }
 
  private:
   // Appends an entry of `size` bytes to the batch, and returns a pointer to where the caller must write those bytes.
@@ -84,23 +81,17 @@ class SharedRecorder {
   void WriteIfFull();
   void Write();
   void BeginFile();
-  void Suspend(const absl::Status& why);
+  void OnSuspended();
 
-  Files& files_;
   const Clock& clock_;
   const RecorderOptions options_;
-  const std::shared_ptr<Ring> ring_;  // Only background work uses the ring.
+  RingWriter writer_;
   std::string batch_;  // Holds the current batch in its file format, with the frame header not yet filled in.
   bool batch_begins_file_ = true;
   uint64_t file_ = 1;  // Numbers the current file, counting from this object's construction.
   uint64_t file_bytes_ = 0;
   uint64_t file_state_bytes_ = 0;
-  uint64_t waiting_bytes_ = 0;  // Counts the bytes that wait for the background thread.
-  int64_t synced_micros_ = 0;
-  absl::Status status_;
-  int64_t backoff_micros_ = 0;
   Timer timer_;  // Fires to write the pending records, or to resume a suspended recording.
-  Lifetime lifetime_;
 };
 
 }  // namespace lockstep::runtime

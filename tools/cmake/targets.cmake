@@ -141,7 +141,7 @@ lockstep_library(lockstep.traces.traces
     lockstep.traces.core_proto lockstep.traces.trace_proto)
 lockstep_library(lockstep.runtime.recording.recording
   DIRECTORY runtime/recording
-  SOURCES recorder.cc ring.cc shared_recorder.cc
+  SOURCES recorder.cc ring.cc ring_writer.cc shared_recorder.cc
   PARTS 2
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
     lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
