@@ -177,8 +177,11 @@ bool Save(const Arguments& arguments, const ShardResult& result) {
 // Runs the seeds of a campaign that has passed again, and writes their traces. Returns false, after a message, if that fails.
 bool SaveTraces(const Program& program, const Arguments& arguments, const std::vector<sim::Fault>& faults,
                 const ShardResult& result) {
-  const sim::SwarmOptions swarm = sim::SwarmOf(
-      {.stack = arguments.stack, .nodes = arguments.nodes, .faults = faults, .disk_engine = arguments.disk_engine});
+  const sim::SwarmOptions swarm = sim::SwarmOf({.stack = arguments.stack,
+                                                .nodes = arguments.nodes,
+                                                .faults = faults,
+                                                .disk_engine = arguments.disk_engine,
+                                                .run = program.recorder.run});
   for (uint64_t i = 0; i < result.tally.seeds; ++i) {
     const uint64_t seed = SeedsOfShard(result.plan, arguments.shard_index).first + i;
     const std::string path = TracePath(arguments.output, seed);

@@ -17,9 +17,7 @@ template <typename Run>
 int RunFuzzProgram(Run run, int argc, char** argv) {
   const SafeOutput output;
   try {
-    Program program = Lockstep();
-    program.recorder.run = run;
-    return RunFuzz(program, argc - 1, argv + 1);
+    return RunFuzz(Lockstep(run), argc - 1, argv + 1);
   } catch (const std::exception& error) {
     std::fprintf(stderr, "lockstep: %s\n", error.what());
     return 2;

@@ -7,8 +7,7 @@
 
 int main(int argc, char** argv) {
   using namespace lockstep::cli;
-  Program program = Lockstep();
-  program.recorder.run = lockstep::sim::RunAnyStack;
+  const Program program = Lockstep(lockstep::sim::RunAnyStack);
   std::vector<Verb> verbs = RunVerbs(program);
   verbs.push_back({"recording", "save a cluster member's recording as one file, for replay", RunRecording});
   verbs.push_back({"check", "decide whether recorded histories are linearizable", RunCheck});

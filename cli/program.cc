@@ -32,9 +32,10 @@ uint64_t ExecutableFingerprint() {
 
 }  // namespace
 
-Program Lockstep() {
+Program Lockstep(sim::Runner run) {
   const char* command = std::getenv("LOCKSTEP_RUN");
-  return {command != nullptr ? ShellWord(command) : "lockstep", {kVersion, sim::kBuildFingerprint}, false};
+  return {
+      command != nullptr ? ShellWord(command) : "lockstep", {kVersion, sim::kBuildFingerprint, std::move(run)}, false};
 }
 
 Program OwnProgram(const std::string& path, sim::Runner run, sim::Stack stack) {

@@ -19,7 +19,7 @@ struct Program {
   sim::Stack stack = sim::Stack::kFull;  // The program simulates this unless --stack says otherwise.
 };
 
-Program Lockstep();
+Program Lockstep(sim::Runner run);
 // Describes a user's program. `path` is the path by which the executable was started.
 Program OwnProgram(const std::string& path, sim::Runner run, sim::Stack stack = sim::Stack::kFull);
 

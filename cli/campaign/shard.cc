@@ -28,8 +28,8 @@ uint64_t CountFaults(const sim::Counters& counters) {
   return faults;
 }
 
-sim::CampaignOptions OptionsOf(const CampaignPlan& plan) {
-  sim::CampaignOptions options;
+sim::CampaignOptions OptionsOf(const CampaignPlan& plan, const sim::Runner& run = nullptr) {
+  sim::CampaignOptions options{.run = run};
   options.stack = sim::StackNamed(plan.stack).value();
   options.faults = ParseFaults(plan.faults, options.stack).value();
   options.nodes = plan.nodes;
@@ -65,13 +65,12 @@ class ShardRun {
         start_(start),
         options_(options),
         range_(SeedsOfShard(start.plan, start.index)),
-        campaign_(OptionsOf(start.plan)) {
+        campaign_(OptionsOf(start.plan, program.recorder.run)) {
     campaign_.start_seed = range_.first + start.tally.seeds;
     campaign_.seeds = range_.count - start.tally.seeds;
     if (start.plan.seeds == 0) campaign_.seconds = start.plan.minutes * 60 - start.tally.seconds;
     campaign_.jobs = options.jobs;
     campaign_.keep_going = start.keep_going;
-    campaign_.run = program.recorder.run;
   }
 
   ShardResult Run(const std::atomic<bool>& stop) {

@@ -531,48 +531,19 @@ lockstep_library(lockstep.sim.full.full
     lockstep.runtime.peers.peers lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
     lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal lockstep.sim.full.wires
     lockstep.sim.sim)
-lockstep_library(lockstep.sim.service.goals
-  DIRECTORY sim/service
-  SOURCES goals.cc)
-lockstep_library(lockstep.sim.service.request_generator
-  DIRECTORY sim/service
-  SOURCES request_generator.cc
-  LINKS absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.sim.sim pkg:protobuf)
-lockstep_library(lockstep.kvsm.memory.poisoning_engine
-  DIRECTORY kvsm/memory
-  SOURCES poisoning_engine.cc
-  LINKS absl::function_ref absl::status absl::statusor lockstep.kvsm.memory.memory)
-lockstep_library(lockstep.kvsm.model.model
-  DIRECTORY kvsm/model
-  SOURCES model.cc tape.cc users.cc
-  PARTS 1
-  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm)
-lockstep_library(lockstep.sim.service.service
-  DIRECTORY sim/service
-  SOURCES client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc
-    client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc
-    judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
-    service_application.cc service_replica.cc
-  PARTS 3
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model
-    lockstep.runtime.driver.driver lockstep.runtime.machine.machine lockstep.runtime.memory.memory
-    lockstep.runtime.peers.peers lockstep.server.etcd.history.history lockstep.server.etcd.service.keys
-    lockstep.server.etcd.service.service lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals
-    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.spec.linearizability.linearizability)
-lockstep_library(lockstep.sim.run
+lockstep_library(lockstep.sim.node_runner
   DIRECTORY sim
-  SOURCES run.cc
-  LINKS lockstep.sim.core.core lockstep.sim.full.full lockstep.sim.service.service lockstep.sim.sim)
+  SOURCES node_runner.cc
+  LINKS lockstep.sim.core.core lockstep.sim.full.full lockstep.sim.sim)
 lockstep_library(lockstep.sim.campaign
   DIRECTORY sim
   SOURCES campaign.cc
-  LINKS -pthread lockstep.sim.run lockstep.sim.sim)
+  LINKS -pthread lockstep.sim.node_runner lockstep.sim.sim)
 lockstep_library(lockstep.sim.recording.recording
   DIRECTORY sim/recording
   SOURCES record.cc recorder.cc scenario_record.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.run lockstep.sim.sim
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.node_runner lockstep.sim.sim
     lockstep.traces.trace_proto lockstep.traces.traces)
 set(lockstep_script [==[
 digest=$(cat $INPUTS | sha256sum | cut -c1-16)
@@ -850,57 +821,58 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc sim/disk_runner.cc
     sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h sim/faults.cc sim/faults.h
     sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/membership.cc
-    sim/membership.h sim/nemesis.cc sim/nemesis.h sim/observer.h sim/operators.cc sim/pool.h sim/rare_moments.cc
-    sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h
-    sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc
-    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc
-    sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc
-    sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc sim/core/store.cc sim/core/store.h
-    sim/full/application.h sim/full/atlas.cc sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h
-    sim/full/convergence.cc sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h
-    sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
-    sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/goals.cc
-    sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc
-    sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc
-    sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc
-    sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc
-    sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h
-    sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h
-    sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h
-    sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h
-    sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h
-    sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc
-    sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc sim/member/administrator.h
-    sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h sim/member/bad_requests.cc
-    sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h sim/member/command_line.cc
-    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/etcd_wal.cc sim/member/etcd_wal.h
-    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
-    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
-    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
-    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_clients.cc
-    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
-    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
-    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
-    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/file_mistakes.cc
-    sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
-    sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
-    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
-    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
-    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
-    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
-    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
-    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
-    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
-    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc
+    sim/pool.h sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h
+    sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h
+    sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h
+    sim/workload.h sim/world.cc sim/world.h sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc
+    sim/core/disk.h sim/core/network.cc sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc
+    sim/core/node_requests.cc sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc
+    sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc
+    sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
+    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
+    sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
+    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
+    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
+    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
+    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
+    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
+    sim/full/removal_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
+    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
+    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
+    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
+    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
+    sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
+    sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
+    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
+    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
+    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
+    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
+    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
+    sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc
+    sim/member/process.h sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc
+    sim/member/rpc_response.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
+    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc
+    sim/member/stalled_client.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
+    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
+    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
+    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
+    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
+    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
+    sim/member/zookeeper_import.h sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
+    sim/multi/context.h sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
+    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
+    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
+    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h
+    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
+    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
+    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
+    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
     sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
     sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
     sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
@@ -921,28 +893,30 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/service/connections.h sim/service/disk_application.cc sim/service/disk_application.h sim/service/goals.cc
     sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
     sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
-    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/not_built.cc
-    sim/service/plain_history.cc sim/service/plain_history.h sim/service/request_generator.cc
-    sim/service/request_generator.h sim/service/service_application.cc sim/service/service_application.h
-    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
-    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
-    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h
-    sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h
-    sim/zookeeper/random_client.cc sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc
-    sim/zookeeper/request_generator.h sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h
-    sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc
-    sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc
-    sim/zookeeper/watch_table.h sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc
-    spec/properties/cluster_facts.h spec/properties/determinism.cc spec/properties/determinism.h
-    spec/properties/disk_model.cc spec/properties/disk_model.h spec/properties/durability.cc
-    spec/properties/durability.h spec/properties/followed_node.cc spec/properties/followed_node.h
-    spec/properties/goals.h spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc
-    spec/properties/lone_node.cc spec/properties/lone_node.h spec/properties/membership.cc
-    spec/properties/membership.h spec/properties/monitor.cc spec/properties/monitor.h spec/properties/paper.cc
-    spec/properties/paper.h spec/properties/reads.cc spec/properties/reads.h spec/properties/registry.h
-    spec/properties/requests.cc spec/properties/requests.h spec/properties/step_laws.cc spec/properties/step_laws.h
-    spec/properties/term_runs.cc spec/properties/term_runs.h spec/properties/timer_laws.cc
-    spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/plain_history.cc
+    sim/service/plain_history.h sim/service/request_generator.cc sim/service/request_generator.h
+    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
+    sim/service/service_replica.h sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
+    sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h
+    sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
+    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
+    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
+    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
+    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
+    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
+    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
+    spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
+    spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
+    spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
+    spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc spec/properties/lone_node.cc
+    spec/properties/lone_node.h spec/properties/membership.cc spec/properties/membership.h spec/properties/monitor.cc
+    spec/properties/monitor.h spec/properties/paper.cc spec/properties/paper.h spec/properties/reads.cc
+    spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
+    spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
+    spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+lockstep_library(lockstep.sim.service.goals
+  DIRECTORY sim/service
+  SOURCES goals.cc)
 lockstep_library(lockstep.traces.readers
   DIRECTORY traces
   SOURCES diff.cc groups.cc json.cc reader.cc recording_index.cc shared_recording.cc state_text.cc
@@ -955,9 +929,10 @@ lockstep_library(lockstep.cli.fuzz_verb
     terminal.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
-    lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.recording.make_build_fingerprint
-    lockstep.sim.recording.recording lockstep.sim.run lockstep.sim.service.goals lockstep.sim.sim
-    lockstep.spec.properties.properties lockstep.traces.readers lockstep.traces.traces pkg:nlohmann_json)
+    lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.node_runner
+    lockstep.sim.recording.make_build_fingerprint lockstep.sim.recording.recording lockstep.sim.service.goals
+    lockstep.sim.sim lockstep.spec.properties.properties lockstep.traces.readers lockstep.traces.traces
+    pkg:nlohmann_json)
 set(lockstep_script [==[
 literal() {
   printf 'const std::string_view %s = R"page~(' "$1"
@@ -999,6 +974,36 @@ lockstep_library(lockstep.cli.campaign_verbs
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
+lockstep_library(lockstep.sim.service.request_generator
+  DIRECTORY sim/service
+  SOURCES request_generator.cc
+  LINKS absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.sim.sim pkg:protobuf)
+lockstep_library(lockstep.kvsm.memory.poisoning_engine
+  DIRECTORY kvsm/memory
+  SOURCES poisoning_engine.cc
+  LINKS absl::function_ref absl::status absl::statusor lockstep.kvsm.memory.memory)
+lockstep_library(lockstep.kvsm.model.model
+  DIRECTORY kvsm/model
+  SOURCES model.cc tape.cc users.cc
+  PARTS 1
+  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm)
+lockstep_library(lockstep.sim.service.service
+  DIRECTORY sim/service
+  SOURCES client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc
+    client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc
+    judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
+    service_application.cc service_replica.cc
+  PARTS 3
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model
+    lockstep.runtime.driver.driver lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.peers.peers lockstep.server.etcd.history.history lockstep.server.etcd.service.keys
+    lockstep.server.etcd.service.service lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals
+    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.spec.linearizability.linearizability)
+lockstep_library(lockstep.sim.run
+  DIRECTORY sim
+  SOURCES run.cc
+  LINKS lockstep.sim.full.full lockstep.sim.node_runner lockstep.sim.service.service)
 lockstep_library(lockstep.sim.own.own
   DIRECTORY sim/own
   SOURCES batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc modelled_replica.cc
@@ -1228,6 +1233,10 @@ lockstep_library(lockstep.server.zookeeper.files.testing.testing
   PARTS 1
   LINKS absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes lockstep.server.zookeeper.files.files pkg:snappy
     pkg:zlib)
+lockstep_library(lockstep.sim.table_runner
+  DIRECTORY sim
+  SOURCES table_runner.cc
+  LINKS lockstep.sim.full.full lockstep.sim.node_runner lockstep.sim.rocks.rocks lockstep.sim.sim)
 lockstep_library(lockstep.sim.service.disk_application
   DIRECTORY sim/service
   SOURCES disk_application.cc
@@ -1236,8 +1245,7 @@ lockstep_library(lockstep.sim.service.disk_application
 lockstep_library(lockstep.sim.disk_runner
   DIRECTORY sim
   SOURCES disk_runner.cc
-  LINKS lockstep.sim.full.full lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.service.disk_application
-    lockstep.sim.sim)
+  LINKS lockstep.sim.run lockstep.sim.service.disk_application lockstep.sim.table_runner)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES client_process.cc context.cc file_mistakes.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc

@@ -1,0 +1,38 @@
+#include "sim/node_runner.h"
+
+#include <string>
+
+#include "sim/core/core_cluster.h"
+#include "sim/full/application.h"
+#include "sim/full/stack_cluster.h"
+#include "sim/simulation.h"
+
+namespace lockstep::sim {
+
+RunResult RunNodes(const ApplicationMaker& make, const Scenario& scenario, Choices& choices, Observer* observer,
+                   const Checks& checks) {
+  World world(scenario, choices, observer, checks);
+  const std::unique_ptr<Cluster> cluster = MakeStackCluster(world, make(world));
+  return Simulation(world, *cluster).Run();
+}
+
+RunResult RunCoreOrFull(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
+  if (scenario.stack() == Stack::kFull) {
+    const auto make = [](World& world) {
+      return MakeMapApplication(world.commands, world.scenario.session_ttl_millis);
+    };
+    return RunNodes(make, scenario, choices, observer, checks);
+  }
+  if (scenario.stack() != Stack::kCore) {
+    RunResult refused;
+    refused.violation = {
+        .property = "UnsupportedStack",
+        .evidence = std::string("this program does not link the ") + ToString(scenario.stack()) + " stack"};
+    return refused;
+  }
+  World world(scenario, choices, observer, checks);
+  const std::unique_ptr<Cluster> cluster = MakeCoreCluster(world);
+  return Simulation(world, *cluster).Run();
+}
+
+}  // namespace lockstep::sim
