@@ -5,6 +5,12 @@
 #include "absl/strings/str_cat.h"
 #include "cli/campaign/report.h"
 
+// A seed's run depends on the RocksDB that is loaded. This declaration is weak, because a user's simulator may have
+// none.
+namespace rocksdb {
+[[gnu::weak]] std::string GetRocksVersionAsString(bool with_patch);
+}  // namespace rocksdb
+
 namespace lockstep::cli {
 namespace {
 
@@ -20,7 +26,11 @@ std::vector<std::string> OptionPhrases(const CampaignPlan& plan) {
 
 }  // namespace
 
-std::string BuildName(uint64_t fingerprint) { return absl::StrCat(absl::Hex(fingerprint, absl::kZeroPad16)); }
+std::string BuildName(uint64_t fingerprint) {
+  const bool has_rocksdb = rocksdb::GetRocksVersionAsString != nullptr;
+  return absl::StrCat(absl::Hex(fingerprint, absl::kZeroPad16),
+                      has_rocksdb ? "+rocksdb-" + rocksdb::GetRocksVersionAsString(/*with_patch=*/true) : "");
+}
 
 SeedRange SeedsOfShard(const CampaignPlan& plan, uint32_t index) {
   if (plan.seeds == 0) return {plan.start_seed + index * kSeedsPerTimedShard, kSeedsPerTimedShard};

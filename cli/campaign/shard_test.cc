@@ -203,8 +203,8 @@ TEST_F(CampaignShardTest, MergeNamesEveryProblemAtOnce) {
   RunProcess(3);
   EXPECT_THAT(
       MergeError(),
-      AllOf(HasSubstr(PathOf(0) + " does not match " + PathOf(1) +
-                      ": it has build 000000000000002b (0.0.1) instead of build 000000000000002a"),
+      AllOf(HasSubstr(PathOf(0) + " does not match " + PathOf(1) + ": it has build " + BuildName(43) +
+                      " (0.0.1) instead of build 000000000000002a"),
             HasSubstr(PathOf(3) + " does not match " + PathOf(1) + ": it has --nodes=3 instead of no --nodes"),
             HasSubstr("shard 1 is duplicated: it is in " + PathOf(1) + " and in " + PathOf(9)),
             HasSubstr(PathOf(5) + ": this is not a result file"), HasSubstr("shards without a usable result: 0,3-5")));

@@ -15,6 +15,7 @@
 #include "runtime/rocks/storage_environment.h"
 #include "sim/choices.h"
 #include "sim/rocks/disk_tables_options.h"
+#include "sim/rocks/rocksdb_hooks.h"
 
 namespace lockstep::sim {
 namespace {
@@ -407,6 +408,10 @@ TEST(RecoveryTest, AWaitThatCannotEndIsReported) {
     for (int i = 0; i < 100; ++i) host.environment->WaitUntil([] { return false; }, 1'000'000);
   };
   EXPECT_THROW(wait(), std::runtime_error);
+}
+
+TEST(HooksDeathTest, AnUntriedRocksDbIsRefused) {
+  EXPECT_EXIT(RequireTriedRocksDb("9.1"), testing::ExitedWithCode(2), "this is RocksDB 9.1. Use one of those");
 }
 
 }  // namespace

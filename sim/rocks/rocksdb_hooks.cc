@@ -4,9 +4,13 @@
 #include <pthread.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <mutex>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -23,7 +27,25 @@ HookedClock* AsHooked(rocksdb::SystemClock* clock) {
   return clock != nullptr && std::string_view(clock->Name()) == kName ? static_cast<HookedClock*>(clock) : nullptr;
 }
 
+void RequireTriedLibrary() {
+  static std::once_flag once;
+  std::call_once(once, [] { RequireTriedRocksDb(rocksdb::GetRocksVersionAsString(/*with_patch=*/false)); });
+}
+
 }  // namespace
+
+void RequireTriedRocksDb(const std::string& version) {
+  if (version == "7.8" || version == "9.10" || version == "11.8") return;
+  std::fprintf(stderr,
+               "lockstep: the simulator relies on private classes of RocksDB, and was tried with 7.8, 9.10 and 11.8, "
+               "but this is RocksDB %s. Use one of those, or compare the classes in sim/rocks/rocksdb_hooks.cc with "
+               "this version's and add it there\n",
+               version.c_str());
+  std::_Exit(2);
+}
+
+// The hooks check the version too, but an unknown version might never call them.
+HookedClock::HookedClock() { RequireTriedLibrary(); }
 
 const char* HookedClock::Name() const { return kName; }
 
@@ -72,6 +94,7 @@ class DBImpl {
 };
 
 void InstrumentedCondVar::Wait() {
+  lockstep::sim::RequireTriedLibrary();
   lockstep::sim::HookedClock* const hooked = lockstep::sim::AsHooked(clock);
   if (hooked == nullptr) return WaitInternal();
   port::Mutex& held = *mutex;
@@ -86,6 +109,7 @@ void InstrumentedCondVar::Wait() {
 }
 
 std::string DBImpl::GenerateDbSessionId(Env* env) {
+  lockstep::sim::RequireTriedLibrary();
   auto* const hooked = lockstep::sim::AsHooked(env != nullptr ? env->GetSystemClock().get() : nullptr);
   if (hooked != nullptr) return hooked->NextSessionId();
   void* const original = dlsym(RTLD_NEXT, "_ZN7rocksdb6DBImpl19GenerateDbSessionIdB5cxx11EPNS_3EnvE");
@@ -103,6 +127,7 @@ extern "C" [[gnu::weak]] void LockstepOriginalFlushRequest();
 
 [[gnu::weak]] void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
                                                 FlushRequest* request) {
+  lockstep::sim::RequireTriedLibrary();
   using Function = void (*)(DBImpl*, const autovector<ColumnFamilyData*, 8>&, FlushReason, FlushRequest*);
   static void* const original =
       LockstepOriginalFlushRequest != nullptr

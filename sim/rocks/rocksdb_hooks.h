@@ -14,8 +14,12 @@
 
 namespace lockstep::sim {
 
+// Ends the process with an explanation unless the hooks have been tried with `version`, such as "7.8".
+void RequireTriedRocksDb(const std::string& version);
+
 class HookedClock : public rocksdb::SystemClock {
  public:
+  HookedClock();
   const char* Name() const final;
 
   // Replaces a wait on a condition variable. The mutex is released during the call, which may return spuriously.

@@ -181,6 +181,7 @@ TEST(Fuzz, SigtermSavesTheResultAndIsNoSuccess) {
   EXPECT_EQ(first.status, 3) << first.err;
   EXPECT_THAT(first.out, ::testing::StartsWith("{\"verdict\":\"unfinished\""));
   const ProgramOutcome merged = RunProgram({"merge", "--json", result});
+  EXPECT_NE(merged.out.find("+rocksdb-"), std::string::npos);
   EXPECT_EQ(merged.status, 3) << merged.err;
   EXPECT_EQ(merged.out, first.out);
   // The rerun takes the random start seed from the file, so it is not refused as another campaign.
