@@ -301,13 +301,12 @@ void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<co
   if (current_.has_value() && checkpoint_ != checkpoint) ahead_.Retain({});
   if (checkpoint_ != nullptr && checkpoint == nullptr) {
     // An image of the same state has durably taken the checkpoint's name.
-    files_.RunInBackground(
-        [&files = files_, directory = options_.directory, name = NameOf(snapshot.last_included),
-         replaced = std::move(checkpoint_)]() mutable {
-          replaced.reset();
-          return RemoveParts(files, directory, name);
-        },
-        [](const absl::Status&) {});
+    RunRemoval(snapshot.last_included.index,
+               [&files = files_, directory = options_.directory, name = NameOf(snapshot.last_included),
+                replaced = std::move(checkpoint_)]() mutable {
+                 replaced.reset();
+                 return RemoveParts(files, directory, name);
+               });
   }
   open_.erase({snapshot.last_included.index, snapshot.last_included.term});
   current_ = snapshot;
@@ -329,11 +328,15 @@ void FileSnapshotStore::Retire() {
   RemoveLater(last);
 }
 
+void FileSnapshotStore::RunRemoval(Index index, std::function<absl::Status()> removal) {
+  if (installing_.contains(index)) return installing_[index].push_back(std::move(removal));
+  files_.RunInBackground(std::move(removal), [](const absl::Status&) {});
+}
+
 void FileSnapshotStore::RemoveOthersBefore(Index index) {
   std::erase_if(others_, [this, index](const auto& file) {
     if (file.first >= index) return false;
-    files_.RunInBackground([&files = files_, path = file.second] { return files.Remove(path); },
-                           [](const absl::Status&) {});
+    RunRemoval(file.first, [&files = files_, path = file.second] { return files.Remove(path); });
     return true;
   });
 }
@@ -344,25 +347,22 @@ void FileSnapshotStore::DropBefore(Index index) {
 }
 
 void FileSnapshotStore::RemoveLater(LogPosition last_included) {
-  files_.RunInBackground([&files = files_, path = PathOf(last_included)] { return files.Remove(path); },
-                         [](const absl::Status&) {});
+  RunRemoval(last_included.index, [&files = files_, path = PathOf(last_included)] { return files.Remove(path); });
 }
 
 // `checkpoint` ends there, too: it may have many files of its own.
 void FileSnapshotStore::RemoveLater(LogPosition last_included, std::shared_ptr<const File> checkpoint) {
-  files_.RunInBackground(
-      [&files = files_, directory = options_.directory, name = NameOf(last_included),
-       checkpoint = std::move(checkpoint)]() mutable {
-        checkpoint.reset();
-        const auto names = files.List(directory);
-        if (!names.ok()) return names.status();
-        for (const std::string& other : *names) {
-          if (other != name && !other.starts_with(name + ".")) continue;
-          if (absl::Status status = files.Remove(absl::StrCat(directory, "/", other)); !status.ok()) return status;
-        }
-        return absl::OkStatus();
-      },
-      [](const absl::Status&) {});
+  RunRemoval(last_included.index, [&files = files_, directory = options_.directory, name = NameOf(last_included),
+                                   checkpoint = std::move(checkpoint)]() mutable {
+    checkpoint.reset();
+    const auto names = files.List(directory);
+    if (!names.ok()) return names.status();
+    for (const std::string& other : *names) {
+      if (other != name && !other.starts_with(name + ".")) continue;
+      if (absl::Status status = files.Remove(absl::StrCat(directory, "/", other)); !status.ok()) return status;
+    }
+    return absl::OkStatus();
+  });
 }
 
 // ---- Receiving -----------------------------------------------------------------------------------------
@@ -425,6 +425,7 @@ void FileSnapshotStore::Install(const Snapshot& snapshot, Completion done) {
       incoming_.has_value() && incoming_->last_included == snapshot.last_included && incoming_->bytes == snapshot.bytes;
   std::shared_ptr<IncomingImage> image = whole ? incoming_->image : nullptr;
   incoming_.reset();
+  installing_.try_emplace(snapshot.last_included.index);
   auto kept = std::make_shared<std::shared_ptr<const CheckpointImage>>();
   files_.RunInBackground(
       [image, kept, expected = HeaderOf(snapshot), path = PathOf(snapshot.last_included),
@@ -438,6 +439,9 @@ void FileSnapshotStore::Install(const Snapshot& snapshot, Completion done) {
         return absl::OkStatus();
       },
       lifetime_.Guard([this, snapshot, kept, done = std::move(done)](const absl::Status& status) {
+        if (auto held = installing_.extract(snapshot.last_included.index); !held.empty() && !status.ok()) {
+          for (auto& removal : held.mapped()) RunRemoval(held.key(), std::move(removal));
+        }
         if (status.ok()) MakeCurrent(snapshot, *kept);
         done(status);
       }));

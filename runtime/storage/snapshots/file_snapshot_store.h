@@ -95,6 +95,8 @@ class FileSnapshotStore final : public SnapshotStore {
   void MakeCurrent(const Snapshot& snapshot, std::shared_ptr<const CheckpointImage> checkpoint);
   // The current one goes, once nobody is sent it any more.
   void Retire();
+  // Runs `removal`, which removes files of the snapshot at `index`, in the background.
+  void RunRemoval(Index index, std::function<absl::Status()> removal);
   void RemoveOthersBefore(Index index);
   void RemoveLater(LogPosition last_included);
   void RemoveLater(LogPosition last_included, std::shared_ptr<const File> checkpoint);
@@ -110,6 +112,9 @@ class FileSnapshotStore final : public SnapshotStore {
   int transfers_begun_ = 0;                            // Of the current image.
   std::optional<Taking> taking_;
   std::optional<Incoming> incoming_;
+  // Maps the index of a snapshot that is being installed to the removals of earlier files with the same names. They
+  // would run after the installation and remove its files, so they are held, and run only if it fails.
+  std::map<Index, std::vector<std::function<absl::Status()>>> installing_;
   ReadAhead ahead_;
   std::vector<std::string> removed_;
   // Holds the files of other snapshots that Open has found. They stay until the node's state has passed them: a newer

@@ -312,6 +312,24 @@ TEST_F(CheckpointTest, ARepeatedInstallationKeepsItsFiles) {
   EXPECT_EQ(other.Files(), texts);
 }
 
+// The earlier files of the checkpoint are either retired, or leftovers that a start has found.
+TEST_F(CheckpointTest, ACleanupSparesTheCheckpointThatIsBeingInstalled) {
+  for (const bool restarts : {false, true}) {
+    SCOPED_TRACE(restarts);
+    Node receiver(clock);
+    node.SendTo(receiver, offered, 5000);
+    ASSERT_TRUE(receiver.Install(offered).ok());
+    ASSERT_TRUE(receiver.Take(8, std::make_unique<TextSource>("next")).ok());
+    if (restarts) receiver.Open();
+    node.SendTo(receiver, offered, 5000);
+    receiver.store->Install(offered, [](const absl::Status& status) { EXPECT_EQ(status, absl::OkStatus()); });
+    restarts ? receiver.store->DropBefore(8) : receiver.store->Retain({});
+    RunAll();
+    receiver.Open();
+    EXPECT_TRUE(receiver.Files() == texts);
+  }
+}
+
 // A process ends before the name of its snapshot is on the disk. The next one relies on what it finds, so it must see
 // to that: the log is compacted, and older snapshots go.
 TEST_F(SnapshotStoreTest, WhatIsFoundAtAStartStays) {
