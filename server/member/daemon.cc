@@ -236,6 +236,7 @@ absl::Status Daemon::OpenNode() {
   if (!node.ok()) return node.status();
   running_ = *std::move(node);
   node_ = &running_->group();
+  book_.OnOpened(node_->state());
   node_->SetNoteReceiver([this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
   services_.SetMembersChanged([this] {
     publication_.OnMembersChanged();

@@ -30,6 +30,11 @@ absl::Status MemberBook::KeepHasLog() {
   return RecordFlags(env_, settings_.data_dir, record_);
 }
 
+bool MemberBook::IsReplaying(const State& state) const {
+  return state.applied_index < std::min(replay_end_, state.log.last_index()) ||
+         machine_.state()->members().last_number() < record_.self.number;
+}
+
 bool MemberBook::IsPublished() const {
   const auto self = table().find(MemberOf(record_.self));
   return self != table().end() && self->second.name() == settings_.name &&

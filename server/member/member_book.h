@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "core/state.h"
 #include "core/types.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/members.h"
@@ -46,6 +47,11 @@ class MemberBook {
 
   // Returns the replicated table of the cluster's members, keyed by member id.
   const std::map<uint64_t, etcdserverpb::Member>& table() const { return machine_.state()->members().all(); }
+  // Takes the node's state at the start of this process.
+  void OnOpened(const State& state) { replay_end_ = state.log.last_index(); }
+  // Returns true if the table may be older than what this member knows from its log or its member file. That is so
+  // while it replays the log after a restart, or the entries from before it joined.
+  bool IsReplaying(const State& state) const;
   // Returns true if the replicated member table lists this member.
   bool IsListed() const { return table().contains(MemberOf(record_.self)); }
   // Returns true if the replicated member table lists this member with its configured name and client URLs.
@@ -65,6 +71,7 @@ class MemberBook {
   const Settings& settings_;
   const KvMachine& machine_;
   MemberRecord record_;
+  Index replay_end_ = 0;
 };
 
 }  // namespace lockstep::runtime

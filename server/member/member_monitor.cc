@@ -68,13 +68,13 @@ absl::Status MemberMonitor::StoreAddresses() {
     return !members.contains(MemberOf(id)) && !members.empty() && members.rbegin()->first > MemberOf(id);
   };
   std::map<NodeId, std::string> addresses;
-  awaits_departure_ = false;
+  has_postponed_ = false;
   for (const auto& [id, address] : book_.record().addresses) {
     if (id == book_.record().self || !has_left(id)) {
       addresses[id] = address;
     } else if (MayBeNeeded(node_.state(), id)) {
       addresses[id] = address;
-      awaits_departure_ = true;
+      has_postponed_ = true;
     } else {
       ForgetLater(id);
     }
@@ -82,7 +82,13 @@ absl::Status MemberMonitor::StoreAddresses() {
   for (const auto& [id, member] : members) {
     const auto url = FirstUrl(member.peerurls());
     if (!url.ok()) continue;
-    addresses[NodeOf(id)] = url->address;
+    std::string& address = addresses[NodeOf(id)];
+    // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
+    if (!address.empty() && address != url->address && book_.IsReplaying(node_.state())) {
+      has_postponed_ = true;
+      continue;
+    }
+    address = url->address;
     if (id != MemberOf(book_.record().self)) node_.SetAddress(NodeOf(id), url->address);
   }
   if (addresses == book_.record().addresses && !has_failed_to_store_) return absl::OkStatus();
@@ -120,7 +126,7 @@ void MemberMonitor::LeaveWhenRemoved() {
 // knows no leader periodically asks them whether it has been removed.
 void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
-  if (has_failed_to_store_ || awaits_departure_) UpdateAddresses();
+  if (has_failed_to_store_ || has_postponed_) UpdateAddresses();
   if (services_.figures().has_leader) return;
   peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
   if (members_request_ == nullptr) AskWhetherMember();

@@ -62,8 +62,8 @@ class MemberMonitor {
   bool was_listed_ = false;            // The flag is set once this member has appeared in the member table.
   bool is_removal_confirmed_ = false;  // The flag is set once another member has reported this one's removal.
   bool has_failed_to_store_ = false;   // If true, writing member.json failed, so it may lack some peer addresses.
-  // If true, an address is kept for a member that has left the member table but not yet the Raft configuration.
-  bool awaits_departure_ = false;
+  // If true, an address that differs from the member table is kept for now, and must be compared again.
+  bool has_postponed_ = false;
   std::unique_ptr<HttpGet> members_request_;
   Timer ask_timer_;
   Timer leave_timer_;

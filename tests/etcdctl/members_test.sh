@@ -165,4 +165,28 @@ await 'the first member listens again' '"listening"' cat "$cluster_folder/m1.log
 join 2 "$cluster_initial,m2=${peer_url[2]}"
 await_ready 2
 expect 'the pair serves writes' OK ctl put pair 2
+
+# ---- A member moves. The other one restarts from a snapshot with the old URL, and needs it to replay the update.
+stop_member 1
+start_member 1 --snapshot-count=2
+await_ready 1
+has_snapshot() { ctl put filler 1 >/dev/null && compgen -G "$cluster_folder/m1/member/snapshots/snapshot-*" >/dev/null; }
+retry has_snapshot || fail 'no snapshot is taken'
+stop_member 1
+start_member 1
+await_ready 1
+moved="$(member_id 2)"
+take_port
+peer_url[2]="http://$cluster_host:$port"
+stop_member 2
+start_member 2 --listen-peer-urls="${cluster_initial##*=},${peer_url[2]}"
+await_ready 2
+expect 'a peer URL is updated' updated ctl member update "$moved" --peer-urls="${peer_url[2]}"
+await 'the other member stores it' "$cluster_host:$port" cat "$cluster_folder/m1/member.json"
+stop_member 1 KILL
+stop_member 2
+start_member 1
+start_member 2
+await_ready 1
+expect 'a restart keeps the new URL' "$cluster_host:$port" cat "$cluster_folder/m1/member.json"
 echo PASS

@@ -1,6 +1,5 @@
 #include "server/member/monitoring/pages.h"
 
-#include <algorithm>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -15,12 +14,6 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns true if the node is the leader, and has applied all log entries of earlier terms.
-bool HasReplayedAsLeader(const State& state) {
-  return state.role == Role::kLeader && state.applied_index >= state.log.base_index() &&
-         state.log.TermAt(state.applied_index) == state.current_term;
-}
-
 // Adds the requesting member back to the /members response if the cluster may still need it for a quorum. A member
 // that checks whether it has been removed puts its id in the query, and exits if the response shows its removal.
 // It must therefore stay listed until the Raft configuration without it is committed.
@@ -30,19 +23,6 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
   if (!query.starts_with(kPrefix) || !absl::SimpleAtoi(query.substr(kPrefix.size()), &requester)) return;
   if (ShowsRemoval(page, requester) && MayBeNeeded(state, NodeOf(requester)))
     page.members.emplace_back().id = requester;
-}
-
-// Clears the peer URLs of the members that have been removed from the Raft configuration. A joining member finds
-// its id by looking for its own peer URLs in `page`, so it then cannot take a removed member's id. This matters
-// while a restarted node replays its log: its member table can then still list a removed member as newly added
-// and not yet started.
-void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
-  for (ListedMember& member : page.members) {
-    const auto has_it = [&member](const ConfigurationEntry& entry) {
-      return entry.configuration.IsMember(NodeOf(member.id));
-    };
-    if (!has_it(log.configuration()) && std::ranges::any_of(log.configurations(), has_it)) member.peer_urls.clear();
-  }
 }
 
 }  // namespace
@@ -58,18 +38,15 @@ void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
 MembersPage Pages::ListMembers() const {
   MembersPage page = book_.ListMembers();
   const Log& log = node_.state().log;
-  HideUrlsOfRemovedMembers(log, page);
   const ConfigurationEntry& entry = log.configuration();
   const MemberRecord& record = book_.record();
   const NodeSet members = entry.configuration.Members();
-  // After --force-new-cluster, the member table lists the former members until this member has replayed its log.
-  // They are omitted from the response, so that no joining member takes one of their ids.
-  if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
-    std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
-    // Do not report the highest member id assigned so far. A recipient treats every id up to it that the response
-    // does not list as removed, but the removal of the former members may not be committed yet.
-    page.last_number = 0;
-    return page;
+  // A joining member takes the id that has its peer URLs. If the table is older than the log, the configuration decides
+  // which ids are still valid.
+  if (book_.IsReplaying(node_.state()) || node_.state().applied_index < entry.index) {
+    for (ListedMember& member : page.members) {
+      if (!members.contains(NodeOf(member.id))) member.peer_urls.clear();
+    }
   }
   const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);
   if (!is_pair || entry.index <= log.base_index() || log.TermAt(entry.index) != log.TermAt(log.last_index()))
