@@ -6,7 +6,6 @@ namespace lockstep::sim {
 
 void EventQueue::Push(QueuedEvent event) {
   event.order = next_order_++;
-  if (event.time == immediate_time_) return immediate_.push_back(event);
   size_t at = heap_.size();
   heap_.push_back(event);
   while (at != 0) {
@@ -19,19 +18,6 @@ void EventQueue::Push(QueuedEvent event) {
 }
 
 QueuedEvent EventQueue::Pop() {
-  if (!IsImmediateFirst()) {
-    if (immediate_.empty()) immediate_time_ = heap_.front().time;
-    return PopHeap();
-  }
-  const QueuedEvent first = immediate_[next_immediate_];
-  if (++next_immediate_ == immediate_.size()) {
-    immediate_.clear();
-    next_immediate_ = 0;
-  }
-  return first;
-}
-
-QueuedEvent EventQueue::PopHeap() {
   const QueuedEvent first = heap_.front();
   const QueuedEvent last = heap_.back();
   heap_.pop_back();

@@ -56,9 +56,9 @@ static_assert(sizeof(QueuedEvent) == 32);
 
 class EventQueue {
  public:
-  bool empty() const { return size() == 0; }
-  size_t size() const { return heap_.size() + immediate_.size() - next_immediate_; }
-  int64_t next_time() const { return IsImmediateFirst() ? immediate_[next_immediate_].time : heap_.front().time; }
+  bool empty() const { return heap_.empty(); }
+  size_t size() const { return heap_.size(); }
+  int64_t next_time() const { return heap_.front().time; }
 
   void Push(QueuedEvent event);
   // The earliest event. Requires: !empty().
@@ -69,16 +69,8 @@ class EventQueue {
     // This form compiles without a branch, which the processor would mispredict half of the time.
     return a.time < b.time + static_cast<int64_t>(a.order < b.order);
   }
-  bool IsImmediateFirst() const {
-    return !immediate_.empty() && (heap_.empty() || Before(immediate_[next_immediate_], heap_.front()));
-  }
-  QueuedEvent PopHeap();
 
   std::vector<QueuedEvent> heap_;
-  // Many events are due at the time of the last one popped. They bypass the heap, and wait here in order.
-  std::vector<QueuedEvent> immediate_;
-  size_t next_immediate_ = 0;
-  int64_t immediate_time_ = 0;
   uint64_t next_order_ = 0;
 };
 

@@ -269,7 +269,7 @@ class MemoryFile final : public File {
       return status;
     }
     if (inode_->doubtful.empty()) inode_->unsynced.clear();
-    absl::erase_if(inode_->unsynced, [this](const auto& entry) { return !inode_->doubtful.contains(entry.first); });
+    std::erase_if(inode_->unsynced, [this](const auto& entry) { return !inode_->doubtful.contains(entry.first); });
     inode_->synced_size = inode_->bytes.size();
     ++files_.disk_.durable_changes_;
     return absl::OkStatus();

@@ -17,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "runtime/clock.h"
 #include "runtime/files.h"
 
@@ -89,7 +88,7 @@ class MemoryDisk {
   struct Inode {
     std::string bytes;
     uint64_t synced_size = 0;
-    absl::btree_map<uint64_t, std::string> unsynced;  // Sector -> its content when it was last vouched for.
+    std::map<uint64_t, std::string> unsynced;  // Sector -> its content when it was last vouched for.
     std::set<uint64_t> doubtful;               // Those of them that a failed sync had been asked for.
   };
   // A name as it was before a change that is not synced.

@@ -511,7 +511,7 @@ lockstep_library(lockstep.runtime.memory.memory
   DIRECTORY runtime/memory
   SOURCES memory_clock.cc memory_files.cc memory_log.cc memory_network.cc memory_snapshots.cc
   PARTS 1
-  LINKS absl::btree absl::strings lockstep.core.core lockstep.runtime.runtime)
+  LINKS absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.sim.full.wires
   DIRECTORY sim/full
   SOURCES wires.cc
