@@ -39,6 +39,9 @@ void CheckText(const SourceTree& tree, Violations& violations);
 // Each folder that holds code has a README.md.
 void CheckReadmes(const SourceTree& tree, Violations& violations);
 
+// No two headers define a class of the same qualified name. The linker would silently mix their functions.
+void CheckClassNames(const SourceTree& tree, Violations& violations);
+
 // All of the above.
 Violations CheckAll(const SourceTree& tree);
 

@@ -24,6 +24,15 @@ Violations Check(Rule rule, std::string path, std::string_view text) {
   return violations;
 }
 
+TEST(CheckClassNamesTest, RefusesTheSameNameInTheSameNamespace) {
+  Violations violations;
+  CheckClassNames(
+      {MakeSourceFile("a.h", "namespace x {\nclass Queue {\n"), MakeSourceFile("b.h", "namespace y {\nclass Queue {\n"),
+       MakeSourceFile("c.h", "namespace x {\nclass Queue;\nstruct Queue final {\n")},
+      violations);
+  EXPECT_THAT(violations, ElementsAre(StartsWith("c.h:3: a.h also defines Queue")));
+}
+
 TEST(CheckIncludesTest, CoreMayIncludeItselfAbseilAndTheStandardLibrary) {
   EXPECT_THAT(Check(CheckIncludes, "core/log.cc",
                     "#include <vector>\n#include \"absl/strings/str_cat.h\"\n#include \"core/log.h\"\n"),

@@ -1,10 +1,12 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "tests/tidy/rules.h"
 
 namespace lockstep::tidy {
@@ -91,6 +93,27 @@ void CheckReadmes(const SourceTree& tree, Violations& violations) {
   }
 }
 
+void CheckClassNames(const SourceTree& tree, Violations& violations) {
+  std::map<std::vector<std::string>, std::string> definers;
+  for (const SourceFile& file : tree) {
+    if (!file.path.ends_with(".h") || file.path.find("/testing/") != std::string::npos) continue;
+    std::vector<std::string> scope;
+    for (size_t i = 0; i < file.code.size(); ++i) {
+      if (file.lines[i].starts_with("}  // namespace") && !scope.empty()) scope.pop_back();
+      if (file.code[i].starts_with(' ') || !file.code[i].ends_with(" {")) continue;
+      const std::vector<std::string> words = absl::StrSplit(file.code[i], ' ');
+      if (words[0] == "namespace") scope.push_back(words[1]);
+      if (words[0] != "class" && words[0] != "struct") continue;
+      std::vector<std::string> name = scope;
+      name.push_back(words[words[1].starts_with("[[") ? 2 : 1]);
+      const std::string& first = definers.try_emplace(name, file.path).first->second;
+      if (first == file.path) continue;
+      violations.push_back(
+          absl::StrCat(file.path, ":", i + 1, ": ", first, " also defines ", name.back(), "; rename one"));
+    }
+  }
+}
+
 Violations CheckAll(const SourceTree& tree) {
   Violations violations;
   CheckIncludes(tree, violations);
@@ -99,6 +122,7 @@ Violations CheckAll(const SourceTree& tree) {
   CheckPreprocessor(tree, violations);
   CheckText(tree, violations);
   CheckReadmes(tree, violations);
+  CheckClassNames(tree, violations);
   return violations;
 }
 

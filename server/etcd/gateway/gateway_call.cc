@@ -92,7 +92,7 @@ void GatewayCall::ParseRequests(std::string text) {
   is_parsing_ = true;
   request_bytes_ = text.size();
   UpdateCharge();
-  auto parsed = std::make_shared<absl::StatusOr<RequestQueue>>();
+  auto parsed = std::make_shared<absl::StatusOr<RequestBuffer>>();
   Convert(
       request_bytes_, [&method = method_, text = std::move(text), parsed] { *parsed = RequestsFromJson(method, text); },
       [this, parsed] {

@@ -73,7 +73,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   RpcMetadata metadata_;
   bool is_websocket_ = false;
 
-  RequestQueue requests_;
+  RequestBuffer requests_;
   // Holds the byte size of the JSON that is being parsed, or of the unary request that the service is working on.
   size_t request_bytes_ = 0;
   bool is_parsing_ = false;

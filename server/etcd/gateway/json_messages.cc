@@ -141,19 +141,19 @@ HttpCode HttpCodeOf(RpcCode code) {
 
 }  // namespace
 
-void RequestQueue::Push(std::string_view request) {
+void RequestBuffer::Push(std::string_view request) {
   bytes_.append(request);
   ends_.push_back(static_cast<uint32_t>(bytes_.size()));
 }
 
-std::string_view RequestQueue::Pop() {
+std::string_view RequestBuffer::Pop() {
   const size_t begin = next_ == 0 ? 0 : ends_[next_ - 1];
   return std::string_view(bytes_).substr(begin, ends_[next_++] - begin);
 }
 
-absl::StatusOr<RequestQueue> RequestsFromJson(const MethodDescriptor& method, std::string_view text) {
+absl::StatusOr<RequestBuffer> RequestsFromJson(const MethodDescriptor& method, std::string_view text) {
   if (IsBlank(text)) text = "{}";
-  RequestQueue requests;
+  RequestBuffer requests;
   do {
     const size_t bytes = FirstValueBytes(text);
     const auto request = FromJson(method.input_type(), text.substr(0, bytes));

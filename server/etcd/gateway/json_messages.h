@@ -15,8 +15,8 @@
 
 namespace lockstep::runtime {
 
-// RequestQueue keeps serialized requests in one buffer, because an HTTP body can hold millions of tiny ones.
-class RequestQueue {
+// RequestBuffer keeps serialized requests in one buffer, because an HTTP body can hold millions of tiny ones.
+class RequestBuffer {
  public:
   void Push(std::string_view request);
   // Removes the first request. The result is valid as long as the queue is. Requires: !empty().
@@ -34,7 +34,7 @@ class RequestQueue {
 // Parses the JSON objects in `text` as requests of `method`. If the method is not client-streaming, only the first
 // object is used. A blank text counts as one empty request.
 // Errors: InvalidArgument.
-absl::StatusOr<RequestQueue> RequestsFromJson(const google::protobuf::MethodDescriptor& method, std::string_view text);
+absl::StatusOr<RequestBuffer> RequestsFromJson(const google::protobuf::MethodDescriptor& method, std::string_view text);
 
 // Returns the JSON for a serialized response of `method`, wrapped in {"result":...} if the method streams responses.
 std::string ResponseToJson(const google::protobuf::MethodDescriptor& method, const std::string& response);
