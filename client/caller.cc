@@ -276,6 +276,13 @@ void Caller::OnReply(const ClientReply& reply) {
 
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
+  if (absl::IsPermissionDenied(reply.why)) {
+    session_ = 0;
+    for (const uint64_t id : std::set(waiting_[kCommands])) {
+      if (open_.contains(id)) GiveUp(id, reply.why);
+    }
+    return;
+  }
   if (reply.verdict != ClientVerdict::kDone) return BackOff(reply.why);
   // The client asks to open a session only when it has none. So if it has one, this reply answers the command that ends
   // the session, and carries no new session id.

@@ -27,6 +27,9 @@ struct MultiCaller::Process {
   bool is_usable = false;
   absl::Status last_error = absl::UnavailableError("not connected yet");
   int failures = 0;
+  bool is_new = true;  // The first attempt to connect has not ended.
+  // Holds the pending requests of CallProcess by their ids. They have been sent unless `is_new`.
+  std::map<uint64_t, std::pair<runtime::ClientCall, ProcessDone>> calls;
 };
 
 struct MultiCaller::Group {
@@ -149,6 +152,31 @@ void MultiCaller::RotateStaleMember(uint64_t group) {
 
 // ---- Connections to server processes -------------------------------------------------------------------
 
+std::vector<std::string> MultiCaller::processes() const {
+  std::vector<std::string> addresses;
+  addresses.reserve(processes_.size());
+  for (const auto& [address, process] : processes_) addresses.push_back(address);
+  return addresses;
+}
+
+void MultiCaller::CallProcess(const std::string& address, std::string bytes, ProcessDone done) {
+  AddProcess(address);
+  Process& process = *processes_.at(address);
+  const runtime::ClientCall call{.id = ++sent_calls_, .bytes = runtime::SharedBytes(std::move(bytes))};
+  process.calls[call.id] = {call, std::move(done)};
+  if (process.is_usable) return process.connection->Send(call, "");
+  if (!process.is_new) FailCalls(process);
+}
+
+void MultiCaller::FailCalls(Process& process) {
+  process.is_new = false;
+  for (auto& [id, call] : std::exchange(process.calls, {})) {
+    host_.scheduler.RunAfter(0, lifetime_.Guard([done = std::move(call.second), why = process.last_error] {
+      done(absl::UnavailableError(why.message()));
+    }));
+  }
+}
+
 void MultiCaller::AddProcess(const std::string& address) {
   std::unique_ptr<Process>& entry = processes_[address];
   if (entry != nullptr) return;
@@ -171,16 +199,19 @@ void MultiCaller::OnProcessStatus(Process& process) {
   if (cluster_ == 0) cluster_ = connection.welcome().cluster;
   if (connection.welcome().cluster != cluster_) {
     process.last_error = absl::FailedPreconditionError("it belongs to another cluster");
-    return;
+    return FailCalls(process);
   }
   for (const std::string& address : connection.member_status().members) AddProcess(address);
   if (std::exchange(process.is_usable, true)) return;
   process.failures = 0;
+  process.is_new = false;
+  for (const auto& [id, call] : process.calls) connection.Send(call.first, "");
   for (const auto& [id, group] : groups_) connection.Send(runtime::ClientWatch{id});
 }
 
 void MultiCaller::OnProcessLost(Process& process, const absl::Status& why) {
   process.last_error = why;
+  FailCalls(process);
   process.failures = std::min(process.failures + 1, kFailuresBeforeForgetting);
   if (process.failures == kFailuresBeforeForgetting) ScheduleForgetting();
   if (!std::exchange(process.is_usable, false)) return;
@@ -254,7 +285,13 @@ void MultiCaller::OnGroupStatus(Process& process, const runtime::ClientGroupStat
   }
 }
 
-void MultiCaller::OnReply(const Process& process, const runtime::ClientReply& reply) {
+void MultiCaller::OnReply(Process& process, const runtime::ClientReply& reply) {
+  if (reply.group == 0) {
+    const auto call = process.calls.extract(reply.id);
+    if (call.empty()) return;
+    const ProcessDone& done = call.mapped().second;
+    return reply.why.ok() ? done(std::string(reply.bytes.view())) : done(reply.why);
+  }
   const auto group = groups_.find(reply.group);
   if (group == groups_.end()) return;
   const auto at = group->second->connections.find(process.connection->address());

@@ -22,9 +22,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "client/caller.h"
 #include "runtime/clock.h"
 #include "runtime/group/clients/client_protocol.h"
+#include "runtime/lifetime.h"
 
 namespace lockstep::client {
 
@@ -62,6 +64,14 @@ class MultiCaller {
   // Sends later stale reads of `group` to its next replica.
   void RotateStaleMember(uint64_t group);
 
+  // Returns the client addresses of the known processes.
+  std::vector<std::string> processes() const;
+  // Sends a request that names no group to one of those processes, once. If the first attempt to connect is still
+  // under way, the request waits for it. `done` runs later, unless this object is destroyed first. It gets Unavailable
+  // if the process cannot be reached or the connection breaks.
+  using ProcessDone = std::function<void(absl::StatusOr<std::string>)>;
+  void CallProcess(const std::string& address, std::string bytes, ProcessDone done);
+
   const Host& host() const { return host_; }
   const MultiCallerOptions& options() const { return options_; }
 
@@ -73,11 +83,12 @@ class MultiCaller {
   void AddProcess(const std::string& address);
   void OnProcessStatus(Process& process);
   void OnProcessLost(Process& process, const absl::Status& why);
+  void FailCalls(Process& process);
   void ScheduleForgetting();
   void ForgetDepartedProcesses();
   Group& UseGroup(uint64_t id);
   void OnGroupStatus(Process& process, const runtime::ClientGroupStatus& status);
-  void OnReply(const Process& process, const runtime::ClientReply& reply);
+  void OnReply(Process& process, const runtime::ClientReply& reply);
   void ForgetIdleGroups();
   absl::Status FindRefusal(const Group& group) const;
   void ScheduleRefusal(Group& group);
@@ -95,6 +106,7 @@ class MultiCaller {
   size_t closing_groups_ = 0;
   runtime::Timer forget_timer_;
   runtime::Timer close_timer_;
+  runtime::Lifetime lifetime_;
 };
 
 }  // namespace lockstep::client

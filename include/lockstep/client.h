@@ -1,11 +1,13 @@
 // Lockstep::client lets other processes send requests to the nodes of Lockstep::node. Both have the same dependencies.
 //
-// `Client` finds the leader, and ensures that a retried command takes effect once.
+// `Client` finds the leader, and ensures that a retried command takes effect once. `GroupAdmin` administers the
+// groups of Lockstep::groups.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_
 
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
 #include "client/client.h"
+#include "client/group_admin.h"
 
 #endif  // LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_

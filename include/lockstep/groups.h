@@ -14,9 +14,11 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 
 namespace lockstep {
 
+using runtime::AdminOptions;
 using runtime::GroupId;
 using runtime::GroupSet;
 using runtime::MachineFactory;
+using runtime::MachineReport;
 using runtime::MultiNode;
 using runtime::MultiNodeOptions;
 using runtime::NewReplica;

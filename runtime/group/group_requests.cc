@@ -142,7 +142,7 @@ void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
   if (RefusesWithoutDriver(done)) return;
   if (!parts_->machine.snapshots_are_complete()) {
     return AnswerLater(absl::FailedPreconditionError("a backup of this group would list its data without containing "
-                                                     "it: copy the data with a client instead"),
+                                                     "it: call GroupSet::Backup instead"),
                        std::move(done));
   }
   if (level == ReadLevel::kStale && state().log.last_index() != 0) {

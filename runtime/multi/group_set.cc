@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/driver/limits.h"
 #include "runtime/group/clients/client_port.h"
+#include "runtime/machine/exceptions.h"
 #include "runtime/multi/log_budget.h"
 #include "runtime/multi/process_directory.h"
 #include "runtime/multi/replica_table.h"
@@ -32,11 +33,19 @@ Configuration FoundersOn(const std::vector<NodeId>& processes) {
   return founders;
 }
 
+absl::Status ReplicaStatus::health() const {
+  if (!stopped().ok()) return stopped();
+  if (phase == ReplicaPhase::kCreating) return absl::UnavailableError("the replica is being created");
+  if (phase == ReplicaPhase::kRemoving) return absl::UnavailableError("the replica is being deleted");
+  return node.health().ok() ? machine.health : node.health();
+}
+
 struct GroupSet::Impl {
   Impl(GroupSetEnvironment given_environment, GroupSetOptions given_options, ProcessDirectory opened);
 
   absl::StatusOr<Consensus*> FindForClients(GroupId group) const;
   void EnforceLogBudget();
+  ClientPort::Access MakeAccess();
 
   // The declaration order matters: each member may use the members declared before it.
   const GroupSetEnvironment environment;
@@ -44,9 +53,11 @@ struct GroupSet::Impl {
   const ProcessDirectory directory;
   TickScheduler ticks;
   SharedResources shared;
+  DataDisk data_disk{.request_bytes = &shared.request_bytes};
   MultiTransport transport;
   const ReplicaHost host;
   ReplicaTable replicas;
+  Administer administer;
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
   // Holds the callbacks of the PrepareShutdown calls that have not completed yet, oldest first.
@@ -69,12 +80,14 @@ GroupSet::Impl::Impl(GroupSetEnvironment given_environment, GroupSetOptions give
            *directory.log,
            transport,
            shared,
+           data_disk,
            [this](GroupId group) {
              if (client_port != nullptr) client_port->OnGroupChanged(group);
            },
            [this](GroupId group) {
              if (options.deletes_removed_replicas) replicas.RemoveIfLeft(group);
-           }},
+           },
+           [this](GroupId group, const absl::Status& why) { replicas.FailRunning(group, why); }},
       replicas(host),
       budget_timer(ticks) {}
 
@@ -86,6 +99,23 @@ absl::StatusOr<Consensus*> GroupSet::Impl::FindForClients(GroupId group) const {
         "the state machine of group ", group, " does not support client sessions: wrap it in a SessionMachine"));
   }
   return &replica->group()->encoded_requests();
+}
+
+ClientPort::Access GroupSet::Impl::MakeAccess() {
+  ClientPort::Access access;
+  access.administer = [this](const std::string& client, std::string_view request, AnswerDone done) {
+    if (administer != nullptr) return administer(client, request, std::move(done));
+    done({.status = absl::PermissionDeniedError("administration is off on this process: set `admin.administrators`")});
+  };
+  if (options.authorize == nullptr) return access;
+  access.authorize = [this](const std::string& client, GroupId group, bool writes) {
+    return CatchExceptions("`authorize`", [&] {
+      if (options.authorize(client, group, writes)) return absl::OkStatus();
+      return absl::PermissionDeniedError(
+          absl::StrCat("the client '", client, "' may not ", writes ? "write to" : "read", " group ", group));
+    });
+  };
+  return access;
 }
 
 void GroupSet::Impl::EnforceLogBudget() {
@@ -166,6 +196,13 @@ void GroupSet::RestoreGroup(GroupId group, const std::string& kind, Files& backu
   impl_->replicas.RestoreGroup(group, kind, backup, std::move(done));
 }
 
+void GroupSet::Backup(GroupId group, Files& destination, ReadLevel level, AnswerDone done) {
+  if (Replica* const replica = impl_->replicas.Find(group)) return replica->Backup(destination, level, std::move(done));
+  impl_->environment.scheduler.RunAfter(0, [why = CheckRunning(group), done] { done({.status = why}); });
+}
+
+void GroupSet::ForceRestart(GroupId group, ReplicaDone done) { impl_->replicas.ForceRestart(group, std::move(done)); }
+
 void GroupSet::RemoveReplica(GroupId group, Removal removal, Completion done) {
   impl_->replicas.RemoveReplica(group, removal, std::move(done));
 }
@@ -205,6 +242,7 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
                         .listen_address = address,
                         .command_bytes_max = CommandBytesMax(any_group, {.send_bytes_max = options().send_bytes_max}),
                         .buffer_bytes_max = impl.options.client_buffer_bytes});
+  port->SetAccess(impl.MakeAccess());
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   impl.client_port = std::move(port);
   impl.transport.ExchangeClientAddresses(announced.empty() ? client_address() : announced,
@@ -220,11 +258,17 @@ std::string GroupSet::client_address() const {
   return impl_->client_port == nullptr ? "" : impl_->client_port->address();
 }
 
+void GroupSet::SetAdministration(Administer administer) { impl_->administer = std::move(administer); }
+
 // ---- Accessors for options, address and resource usage -------------------------------------------------
 
 const GroupSetOptions& GroupSet::options() const { return impl_->options; }
 
 std::string GroupSet::address() const { return impl_->transport.peers().address(); }
+
+std::string GroupSet::announced_address() const {
+  return options().announced_address.empty() ? address() : options().announced_address;
+}
 
 bool GroupSet::is_new() const { return impl_->directory.is_new; }
 

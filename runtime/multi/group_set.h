@@ -55,6 +55,13 @@ struct ReplicaStatus {
   absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
   NodeStatus node;              // Holds the replica's Raft status. It is meaningful only in phase kRunning.
   uint64_t log_live_bytes = 0;  // Counts the bytes of the replica's live records in the shared log.
+  MachineReport machine = {};
+  bool was_forced = false;  // ForceRestart has made this replica its group's only member at some time.
+
+  // Returns the reason why the replica could not be opened or has stopped, or OK.
+  const absl::Status& stopped() const { return failure.ok() ? node.stopped : failure; }
+  // Returns the first reason why this replica cannot serve all requests, or OK.
+  absl::Status health() const;
 };
 
 // GroupSetUsage reports the current use of the budgets in GroupSetOptions.
@@ -109,11 +116,22 @@ class GroupSet final {
   // Creates an empty replica of an existing group. The replica stays idle until the group's leader adds it as a
   // member (Group::AddMember).
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
-  // Creates a new group whose only member is on this process, and whose state is that of a backup (Group::Backup).
+  // Creates a new group whose only member is on this process, and whose state is that of a backup (Backup).
   // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated. Repeating a
   // successful restore fails with AlreadyExists. Further errors: FailedPrecondition if `group` is the backup's group or
   // ever had a replica here; NotFound and DataLoss for the backup.
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
+
+  // ---- Recovery.
+
+  // Works like Group::Backup, and also copies the group's bulk data. Further errors: those of CheckRunning.
+  void Backup(GroupId group, Files& destination, ReadLevel level, AnswerDone done);
+  // Makes this process's replica the only member of `group`, after the permanent loss of a majority. All entries in its
+  // log become committed, and acknowledged writes that it lacks are lost. A former member stops when it reaches this
+  // replica, and keeps its data. The call can be repeated, and changes nothing if the replica is the only voter.
+  // Errors: those of CheckRunning; Unavailable while the group has a leader; FailedPrecondition if the replica is
+  // empty.
+  void ForceRestart(GroupId group, ReplicaDone done);
 
   // ---- Removing replicas. The replica stops at once. Its files are deleted once its tombstone is durable, and
   // `done` runs after that. Disk errors are retried. If the process crashes after writing the tombstone, the next
@@ -150,12 +168,18 @@ class GroupSet final {
   absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
+  // Passes the administrative requests of clients to `administer` (admin/admin_service.h). While it is null, they are
+  // refused. `client` is the common name of the client's certificate.
+  using Administer = std::function<void(const std::string& client, std::string_view request, AnswerDone done)>;
+  void SetAdministration(Administer administer);
 
   // ---- Accessors for this GroupSet's options, address, resource usage and shared components.
 
   const GroupSetOptions& options() const;
   // Returns the address at which this process listens for its peers.
   std::string address() const;
+  // Returns the address at which the other processes reach this one.
+  std::string announced_address() const;
   // Returns true if Open created the process's directory, and false if it opened an existing one.
   bool is_new() const;
   GroupSetUsage usage() const;

@@ -3,6 +3,7 @@
 #define LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -100,6 +101,13 @@ struct GroupSetOptions {
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t hello_timeout_micros = 2'000'000;
+
+  // ---- Clients.
+
+  // If set, this function decides about every command (`writes`) and query of a client. `client` is the common name of
+  // the client's certificate, and is empty without TLS. A request for which it returns false is refused with
+  // PermissionDenied. The function runs on the scheduler's thread, and must be brief.
+  std::function<bool(const std::string& client, GroupId group, bool writes)> authorize;
 };
 
 // Returns InvalidArgument, naming the field, if the options are invalid.

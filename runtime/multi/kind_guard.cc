@@ -1,5 +1,7 @@
 #include "runtime/multi/kind_guard.h"
 
+#include <utility>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
@@ -17,7 +19,7 @@ bool IsIntroduction(std::string_view note) { return note.starts_with('?') || not
 
 // The description of the state machine reveals factories that disagree about the meaning of a kind.
 KindGuard::KindGuard(std::unique_ptr<GroupTransport> inner, const std::string& kind, StateMachine& machine)
-    : inner_(std::move(inner)),
+    : ForwardingTransport(std::move(inner)),
       kind_(absl::StrCat("'", absl::CHexEscape(kind), "'",
                          machine.session_machine() != nullptr ? "" : " without sessions",
                          machine.snapshots_are_complete() ? "" : " with bulk data")) {}

@@ -1,6 +1,7 @@
 #include "runtime/multi/process_directory.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <utility>
 
@@ -100,15 +101,6 @@ absl::StatusOr<std::unique_ptr<SharedLog>> OpenOrCreateLog(const GroupSetEnviron
   return SharedLog::Open(environment.files, environment.scheduler, options);
 }
 
-std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& text) {
-  const size_t dash = text.find('-');
-  ReplicaName name;
-  const bool is_valid = dash != std::string::npos && absl::SimpleAtoi(text.substr(0, dash), &name.group) &&
-                        absl::SimpleAtoi(text.substr(dash + 1), &name.incarnation) && name.group != 0 &&
-                        ReplicaDirectory(disk, name) == absl::StrCat(ParentDirectory(disk), "/", text);
-  return is_valid ? std::optional(name) : std::nullopt;
-}
-
 bool WasRemoved(const LoggedGroup& logged, uint32_t incarnation) {
   if (logged.replica == kNoNode) return false;
   // The log remembers only a group's latest replica: creating one supersedes the removal record of the previous one. A
@@ -154,6 +146,34 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
                          : ReplaceFile(environment.files, "", kProcessIdentityName, text);
   if (!status.ok()) return status;
   return ProcessDirectory{*std::move(log), is_new, is_new || *is_bound};
+}
+
+absl::StatusOr<GroupSetOptions> ReadProcessIdentity(Files& own, Files& bulk) {
+  const auto text = ReadWholeFile(own, kProcessIdentityName, kProcessIdentityBytesMax);
+  if (!text.ok()) return text.status();
+  GroupSetOptions options;
+  const auto parse = [&text](std::string_view label, auto& number, int base) {
+    const size_t at = text->find(label);
+    if (at != std::string::npos)
+      std::from_chars(text->data() + at + label.size(), text->data() + text->size(), number, base);
+  };
+  parse("\ncluster ", options.cluster, 16);
+  parse("\nprocess ", options.id.number, 10);
+  parse("\nincarnation ", options.id.incarnation, 10);
+  absl::Status status = CheckProcessIdentity(own, "identity", options).status();
+  if (status.ok()) status = CheckProcessIdentity(bulk, "data/identity", options).status();
+  if (status.ok()) status = CheckBulkIdentity(own, bulk, /*has_started=*/true).status();
+  if (!status.ok()) return status;
+  return options;
+}
+
+std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& text) {
+  const size_t dash = text.find('-');
+  ReplicaName name;
+  const bool is_valid = dash != std::string::npos && absl::SimpleAtoi(text.substr(0, dash), &name.group) &&
+                        absl::SimpleAtoi(text.substr(dash + 1), &name.incarnation) && name.group != 0 &&
+                        ReplicaDirectory(disk, name) == absl::StrCat(ParentDirectory(disk), "/", text);
+  return is_valid ? std::optional(name) : std::nullopt;
 }
 
 std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name) {

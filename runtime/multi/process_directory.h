@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -32,6 +33,10 @@ struct ProcessDirectory {
 absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment& environment,
                                                       const GroupSetOptions& options);
 
+// Returns options with the ids of the process whose directory is the root of `own`. `bulk` must be that process's
+// directory `data`. It changes nothing. Errors: NotFound; FailedPrecondition; DataLoss.
+absl::StatusOr<GroupSetOptions> ReadProcessIdentity(Files& own, Files& bulk);
+
 // Identifies the directories of one replica.
 struct ReplicaName {
   GroupId group = 0;
@@ -41,6 +46,8 @@ struct ReplicaName {
 };
 
 std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name);
+// Parses the last component of a result of ReplicaDirectory.
+std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& text);
 
 // Returns the replicas that still have a directory although `log` shows that they were removed. Directories of
 // replicas that the log has no record of are not returned.

@@ -4,43 +4,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/group/backup.h"
 #include "runtime/group/forwarding_observer.h"
-#include "runtime/group/offline_files.h"
 #include "runtime/machine/exceptions.h"
-#include "runtime/machine/rest_of_source.h"
 #include "runtime/multi/kind_guard.h"
 #include "runtime/multi/process_directory.h"
+#include "runtime/multi/restart_fence.h"
 
 namespace lockstep::runtime {
-namespace {
-
-ConfigurationEntry SoleVoter(NodeId id, Index index) {
-  ConfigurationEntry entry{index, {}};
-  entry.configuration.voters.insert(id);
-  return entry;
-}
-
-// Writes the state in `backup` as the only snapshot in `files`, and returns the snapshot's log position. It blocks.
-absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind, Files& files,
-                                                 const SnapshotStoreOptions& options, NodeId id) {
-  auto opened = OpenBackup(backup, kind);
-  if (!opened.ok()) return opened.status();
-  const LogPosition last = opened->reader->header().last_included;
-  if (last.index == 0) return last;
-  OfflineFiles offline(files, "");
-  const auto store = FileSnapshotStore::Open(offline, options);
-  if (!store.ok()) return store.status();
-  absl::Status result = absl::InternalError("the snapshot has not been taken");
-  (*store)->Take(last, SoleVoter(id, last.index),
-                 std::make_unique<RestOfSource>(std::move(opened->first_piece), *opened->reader),
-                 [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
-  offline.Settle();
-  if (!result.ok()) return result;
-  return last;
-}
-
-}  // namespace
 
 // Relay forwards a Group's events to the GroupSet, and then to the application's observer.
 class Replica::Relay final : public ForwardingObserver {
@@ -81,7 +51,9 @@ Replica::Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string 
                host.environment.scheduler,
                host.environment.entropy,
                machine_files_,
-               data_files_},
+               data_files_,
+               {},
+               &host.data_disk},
       options_(host.options.replica),
       records_(std::make_unique<ReplicaRecords>(host.log, host.environment.scheduler, group,
                                                 host.options.replica.member_poll_micros)) {}
@@ -111,70 +83,6 @@ absl::Status Replica::Prepare() {
   return ValidateGroupOptions(MakeGroupOptions(host_.options, options_, group_id_, id_));
 }
 
-// ---- Restoring a backup --------------------------------------------------------------------------------
-
-void Replica::CheckBackup(Files& backup, Completion done) {
-  const auto check = [&backup, kind = machine_kind(), own = snapshot_options()] {
-    const auto opened = OpenBackup(backup, kind);
-    if (!opened.ok()) return opened.status();
-    const ImageHeader& header = opened->reader->header();
-    if (header.cluster != own.cluster || header.group != own.group) return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        "this is the group of the backup: choose a new id, so that surviving replicas cannot join the restored group");
-  };
-  snapshot_files_.RunInBackground(check, lifetime_.Guard(std::move(done)));
-}
-
-void Replica::Restore(Files& backup, Completion done) {
-  const auto last = std::make_shared<LogPosition>();
-  const auto entries = std::make_shared<ReadBackupEntries>();
-  const auto copy = [this, &backup, kind = machine_kind(), last, entries] {
-    // Delete existing snapshots first, because an interrupted restore may have left one from a different backup.
-    const SnapshotStoreOptions options = snapshot_options();
-    const std::string directory = ReplicaDirectory(DiskRole::kLog, {group_id_, id_.incarnation});
-    absl::Status status =
-        host_.environment.disks.RemoveTree(DiskRole::kLog, absl::StrCat(directory, "/", options.directory));
-    if (!status.ok()) return status;
-    const auto copied = CopyBackupToSnapshot(backup, kind, snapshot_files_, options, id_);
-    if (!copied.ok()) return copied.status();
-    *last = *copied;
-    const auto opened = OpenBackupEntries(backup, kind);
-    if (opened.ok()) *entries = *opened;
-    return opened.status();
-  };
-  snapshot_files_.RunInBackground(
-      copy, lifetime_.Guard([this, last, entries, done = std::move(done)](const absl::Status& status) {
-        status.ok() ? BeginLogAfter(*last, *entries, done) : done(status);
-      }));
-}
-
-void Replica::BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done) {
-  auto opened = host_.log.OpenReplica(group_id_);
-  if (!opened.ok()) return done(opened.status());
-  log_ = std::move(opened->log);
-  log_->Reset(last, SoleVoter(id_, last.index));
-  CommitRestored(std::max(last.term, opened->stored.term), entries, done);
-}
-
-// Commits what the restore has collected, and continues with the backup's next log entries.
-void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done) {
-  const auto batch = std::make_shared<absl::StatusOr<BackupEntries>>();
-  const auto append = lifetime_.Guard([this, term, entries, done, batch](const absl::Status& status) {
-    if (!status.ok() || (*batch)->write.entries.empty()) {
-      log_.reset();
-      return status.ok() ? records_->SaveRestored(done) : done(status);
-    }
-    log_->Append((*batch)->write, std::move((*batch)->payloads));
-    CommitRestored(std::max(term, (*batch)->write.entries.back().term), entries, done);
-  });
-  log_->SaveVote(term, kNoNode);
-  // The background work also keeps `log_` from being destroyed within its own callback.
-  log_->Commit([this, entries, batch, append](const absl::Status& status) {
-    snapshot_files_.RunInBackground(
-        [entries, batch, status] { return status.ok() ? (*batch = entries()).status() : status; }, append);
-  });
-}
-
 // ---- Starting and stopping -----------------------------------------------------------------------------
 
 absl::Status Replica::CheckDescriptor(const ReplicaDescriptor& descriptor) {
@@ -193,6 +101,7 @@ absl::Status Replica::Start(bool is_new, bool checks_bulk_data) {
   auto descriptor = ReadDescriptor(host_.log, group_id_);
   if (!descriptor.ok()) return descriptor.status();
   if (absl::Status status = CheckDescriptor(*descriptor); !status.ok()) return status;
+  forced_identity_ = descriptor->forced_identity;
   auto snapshots = FileSnapshotStore::Open(snapshot_files_, snapshot_options());
   if (!snapshots.ok()) return snapshots.status();
   snapshots_ = *std::move(snapshots);
@@ -228,6 +137,12 @@ absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage stor
   const uint32_t version = machine.session_machine() != nullptr ? machine.session_machine()->supported_version() : 0;
   transport_ = host_.transport.Attach(group_id_, id_, version != 0 ? kMachineVersionBase + version : 0);
   transport_ = std::make_unique<KindGuard>(std::move(transport_), context_.kind, machine);
+  transport_ = std::make_unique<RestartFence>(std::move(transport_), id_, context_.stored.identity, forced_identity_,
+                                              [this](NodeId survivor) { OnSuperseded(survivor); });
+  hooks.driver_started = [this, next = std::move(hooks.driver_started)](Driver& driver) {
+    driver_ = &driver;
+    if (next != nullptr) next(driver);
+  };
   relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
   absl::Status status = (*group)->Start(
       {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});

@@ -1,8 +1,9 @@
 // Replica assembles one Group on the shared log and transport of a GroupSet, and takes it apart again.
 //
-//     Prepare --> (CheckBackup, Restore) --> Start --> Stop --> destruction
+//     Prepare --> (CheckBackup and Restore, or Force) --> Start --> Stop --> destruction
 //
-// Stop may follow any step. All calls and callbacks happen on the scheduler's thread.
+// Stop may follow any step. replica_recovery.cc has backups, restores and forced restarts.
+// All calls and callbacks happen on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_H_
 
@@ -16,6 +17,7 @@
 #include "runtime/group/group.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/lifetime.h"
+#include "runtime/multi/data_disk.h"
 #include "runtime/multi/environment.h"
 #include "runtime/multi/group_set_options.h"
 #include "runtime/multi/replica_files.h"
@@ -34,9 +36,11 @@ struct ReplicaHost {
   SharedLog& log;
   MultiTransport& transport;
   SharedResources& shared;
+  DataDisk& data_disk;
   // These two callbacks are called from within a Group, and must not call that Group.
   std::function<void(GroupId)> role_changed;
   std::function<void(GroupId)> left_group;  // Reports that the replica has learned that it was removed from its group.
+  std::function<void(GroupId, const absl::Status&)> superseded;  // Reports a forced restart without the replica.
 };
 
 class Replica {
@@ -55,12 +59,19 @@ class Replica {
   void CheckBackup(Files& backup, Completion done);
   // Makes `backup` the state of this replica, which has never started, and makes the replica its group's only member.
   void Restore(Files& backup, Completion done);
+  // Makes this replica, which is not running, its group's only member.
+  void Force(Completion done);
   // Opens the replica's log and snapshots, and starts its Group. See ReplicaMachine::RecognizeBulkData.
   absl::Status Start(bool is_new, bool checks_bulk_data);
   // Destroys the Group, which completes its pending requests, and releases the log and the transport. `drained`
   // runs once no background work is left, unless this object is destroyed first.
   void Stop(std::function<void()> drained);
 
+  // Implements GroupSet::Backup. Requires: the replica has started.
+  void Backup(Files& destination, ReadLevel level, AnswerDone done);
+
+  MachineReport Report() const { return machine_ != nullptr ? machine_->Report() : MachineReport(); }
+  bool was_forced() const { return forced_identity_ != 0; }
   // Returns the Group between Start and Stop, and null otherwise.
   Group* group() { return group_.get(); }
   // These two accessors require that Prepare has succeeded.
@@ -74,6 +85,9 @@ class Replica {
   SnapshotStoreOptions snapshot_options() const;
   void BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done);
   void CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done);
+  void ExportState(Files& destination, ReadLevel level, const AnswerDone& done);
+  absl::Status AppendSoleVoter();
+  void OnSuperseded(NodeId survivor);
   absl::Status CheckDescriptor(const ReplicaDescriptor& descriptor);
   absl::Status StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks);
   void DestroyGroup();
@@ -96,6 +110,8 @@ class Replica {
   std::unique_ptr<NodeObserver> observer_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Group> group_;
+  Driver* driver_ = nullptr;  // The pointer is valid while `group_` has a driver.
+  uint64_t forced_identity_ = 0;
   bool has_started_ = false;  // The flag is true between the ReplicaMachine's OnStarted and OnStopping.
   int undrained_views_ = 0;
   Lifetime lifetime_;

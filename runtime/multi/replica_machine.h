@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "core/types.h"
@@ -21,6 +22,7 @@
 namespace lockstep::runtime {
 
 class Group;
+struct DataDisk;
 
 // Describes a replica to the factory of its state machine. This object and all that it refers to outlive the
 // state machine.
@@ -46,6 +48,36 @@ struct ReplicaContext {
     Index last_index = 0;   // The log or the snapshot reached this index at the start.
   };
   Stored stored = {};
+  DataDisk* data_disk = nullptr;  // The object replicas of a process share their free space through this object.
+};
+
+// MachineReport is a state machine's part of its replica's status, health and metrics.
+struct MachineReport {
+  struct Metric {
+    std::string name;  // The metric is exported as "lockstep_NAME". The name of a counter ends with "_total".
+    std::string help;
+    uint64_t value = 0;
+  };
+
+  absl::Status health;                 // Holds an error while some requests cannot be served.
+  bool can_lead = true;                // If false, the balancer does not make this replica a leader.
+  std::vector<std::string> lost_keys;  // Names up to 1,000 items of which no intact copy can be found.
+  uint64_t copied_bytes = 0;           // Counts the bulk data that catch-ups, backups and restores have copied.
+  std::vector<Metric> metrics;
+};
+
+// BulkBackup copies the bulk data that a state machine's snapshots only refer to. A completion never runs within the
+// call that takes it.
+class BulkBackup {
+ public:
+  virtual ~BulkBackup() = default;
+
+  // Calls `save_state`, which writes the file `backup` to `destination`, and then adds the data that this file refers
+  // to. `done` gets Unknown if the replica stops meanwhile.
+  virtual void Save(Files& destination, std::function<void(Completion)> save_state, Completion done) = 0;
+  // Durably stores the data of `backup`, including those of its log entries that belong in the DataStore. It is called
+  // before the replica starts.
+  virtual void Restore(Files& backup, Completion done) = 0;
 };
 
 // Owns the state machine of one replica. All methods are called on the scheduler's thread. The object is destroyed
@@ -69,6 +101,11 @@ class ReplicaMachine {
   virtual void OnStarted(Group& /*group*/) {}
   // Reports that the replica's Group is about to be destroyed. Background work that is queued from now on never runs.
   virtual void OnStopping() {}
+  // Describes the state machine to operators. It is called about once a second, also before OnStarted, and must be
+  // brief.
+  virtual MachineReport Report() const { return {}; }
+  // Returns null unless the state machine's snapshots are incomplete (StateMachine::snapshots_are_complete).
+  virtual BulkBackup* bulk_backup() { return nullptr; }
 };
 
 // Creates the state machine of a replica that is being created or reopened. An error affects only that replica.

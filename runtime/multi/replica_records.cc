@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "runtime/group/bootstrap/roster.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -12,6 +15,8 @@ constexpr const char* kBootstrapKey = "bootstrap";
 constexpr const char* kRestoringKey = "restoring";
 constexpr const char* kPositionsKey = "positions";
 constexpr const char* kRefusedKey = "refused";
+constexpr const char* kForcedKey = "forced";
+constexpr const char* kSupersededKey = "superseded";
 constexpr const char* kRecordsFormat = "1";
 
 }  // namespace
@@ -31,27 +36,41 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
   const MachineKind kind = machine == ToString(MachineKind::kSessions) ? MachineKind::kSessions : MachineKind::kPlain;
   const std::string bootstrap = get(kBootstrapKey);
   auto founding = ParseFoundingRecord(bootstrap);
-  if (get(kFormatKey) != kRecordsFormat || machine != ToString(kind) || bootstrap.empty() || !founding.ok()) {
+  uint64_t forced = 0;
+  if (get(kFormatKey) != kRecordsFormat || machine != ToString(kind) || bootstrap.empty() || !founding.ok() ||
+      (!get(kForcedKey).empty() && !absl::SimpleAtoi(get(kForcedKey), &forced))) {
     return absl::DataLossError(
         "the replica's records in the shared log are malformed, or of a later version: start that version, or remove "
         "the replica and add a new one");
   }
-  return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty()};
+  return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty(), forced};
 }
 
 absl::Status ReplicaRecords::CheckNotRefused() const {
+  if (const auto why = log_.GetMetadata(group_, kSupersededKey)) return absl::FailedPreconditionError(*why);
   const auto why = log_.GetMetadata(group_, kRefusedKey);
   return why.has_value() ? absl::DataLossError(*why) : absl::OkStatus();
 }
 
-void ReplicaRecords::SaveRestored(Completion done) { Save(kRestoringKey, "", std::move(done)); }
+void ReplicaRecords::SaveRestored(Completion done) { Save({{kRestoringKey, ""}}, std::move(done)); }
+
+void ReplicaRecords::SaveForced(uint64_t random, Completion done) {
+  // Snapshots are not tied to an identity with this bit, so those of the former group stay valid.
+  const uint64_t identity = random | roster::kChosenByLeader;
+  Save({{kForcedKey, std::to_string(identity)}, {kPositionsKey, roster::Encode({.group = identity})}}, std::move(done));
+}
+
+// If the write fails, the survivor stops this replica again after its next start.
+void ReplicaRecords::SaveSuperseded(const absl::Status& why) {
+  Save({{kSupersededKey, std::string(why.message())}}, [](const absl::Status&) {});
+}
 
 void ReplicaRecords::SaveFounding(const FoundingRecord& record, Completion done) {
-  Save(kBootstrapKey, ToText(record), std::move(done));
+  Save({{kBootstrapKey, ToText(record)}}, std::move(done));
 }
 
 void ReplicaRecords::SaveRefusal(const absl::Status& why) {
-  Save(kRefusedKey, std::string(why.message()), [this, why](const absl::Status& status) {
+  Save({{kRefusedKey, std::string(why.message())}}, [this, why](const absl::Status& status) {
     if (!status.ok()) scheduler_.RunAfter(retry_micros_, lifetime_.Guard([this, why] { SaveRefusal(why); }));
   });
 }
@@ -59,12 +78,12 @@ void ReplicaRecords::SaveRefusal(const absl::Status& why) {
 std::string ReplicaRecords::LoadPositions() const { return log_.GetMetadata(group_, kPositionsKey).value_or(""); }
 
 void ReplicaRecords::SavePositions(std::string text, Completion done) {
-  Save(kPositionsKey, std::move(text), std::move(done));
+  Save({{kPositionsKey, std::move(text)}}, std::move(done));
 }
 
-void ReplicaRecords::Save(const char* key, std::string value, Completion done) {
+void ReplicaRecords::Save(const SharedLog::Metadata& metadata, Completion done) {
   const Completion guarded = lifetime_.Guard(std::move(done));
-  const absl::Status status = log_.SetMetadata(group_, {{key, std::move(value)}}, guarded);
+  const absl::Status status = log_.SetMetadata(group_, metadata, guarded);
   if (!status.ok()) scheduler_.RunAfter(0, [guarded, status] { guarded(status); });
 }
 

@@ -22,7 +22,8 @@ struct ReplicaDescriptor {
   std::string kind;
   MachineKind machine = MachineKind::kPlain;
   FoundingRecord founding;
-  bool is_restoring = false;  // The replica is being restored from a backup, and its state is not durable yet.
+  bool is_restoring = false;     // The replica is being restored from a backup, and its state is not durable yet.
+  uint64_t forced_identity = 0;  // Holds the group's identity if a forced restart began at this replica.
 };
 
 SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
@@ -43,6 +44,11 @@ class ReplicaRecords final : public GroupRecords {
   absl::Status CheckNotRefused() const;
   // Durably clears ReplicaDescriptor::is_restoring, to record that the restore from a backup has completed.
   void SaveRestored(Completion done);
+  // Durably gives the group a new identity, which derives from `random`, and forgets all other members.
+  void SaveForced(uint64_t random, Completion done);
+
+  // Records that the group was restarted without this replica. CheckNotRefused then returns FailedPrecondition.
+  void SaveSuperseded(const absl::Status& why);
 
   void SaveFounding(const FoundingRecord& record, Completion done) override;
   void SaveRefusal(const absl::Status& why) override;
@@ -51,7 +57,7 @@ class ReplicaRecords final : public GroupRecords {
   absl::Status log_space() const override { return log_.space(0); }
 
  private:
-  void Save(const char* key, std::string value, Completion done);
+  void Save(const SharedLog::Metadata& metadata, Completion done);
 
   SharedLog& log_;
   Scheduler& scheduler_;

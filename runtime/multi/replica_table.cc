@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/driver/limits.h"
+#include "runtime/multi/majority.h"
 #include "runtime/multi/transport/replica_id.h"
 
 namespace lockstep::runtime {
@@ -192,6 +193,39 @@ void ReplicaTable::RestoreGroup(GroupId group, const std::string& kind, Files& b
   CheckAndRestore(*entry, backup);
 }
 
+void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
+  if (absl::Status status = CheckRunning(group); !status.ok()) return AnswerLater(status, std::move(done));
+  Entry& entry = *FindEntry(group);
+  const Group& running = *entry.replica->group();
+  const State& state = running.state();
+  const Configuration& members = state.configuration();
+  if (members.voters.size() == 1 && members.voters.contains(entry.id) && !members.joint()) {
+    return AnswerLater(entry.id, std::move(done));
+  }
+  if (!running.has_driver() || state.log.last_index() == 0) {
+    return AnswerLater(absl::FailedPreconditionError("this replica has no data to restart the group from"), done);
+  }
+  if (state.role == Role::kLeader ? LeadsMajority(running) : state.leader != kNoNode) {
+    return AnswerLater(absl::UnavailableError("the group is not restarted while it has a leader"), done);
+  }
+  entry.phase = ReplicaPhase::kCreating;
+  entry.awaiting_start.push_back(std::move(done));
+  host_.role_changed(group);
+  StopReplica(entry, [this, &entry] {
+    entry.is_stopped = false;
+    if (absl::Status status = Prepare(entry); !status.ok()) return Fail(entry, status);
+    entry.replica->Force([this, &entry](const absl::Status& status) {
+      status.ok() ? Start(entry, /*is_new=*/false) : Fail(entry, status);
+    });
+  });
+}
+
+void ReplicaTable::FailRunning(GroupId group, const absl::Status& why) {
+  if (Find(group) == nullptr) return;
+  Fail(*FindEntry(group), why);
+  host_.role_changed(group);
+}
+
 // ---- Steps of a creation -------------------------------------------------------------------------------
 
 ReplicaTable::Entry& ReplicaTable::Insert(GroupId group, NodeId id, const std::string& kind) {
@@ -346,7 +380,9 @@ std::optional<ReplicaStatus> ReplicaTable::status(GroupId group) const {
       .phase = entry->phase,
       .failure = entry->failure,
       .node = entry->phase == ReplicaPhase::kRunning ? entry->replica->group()->status() : NodeStatus(),
-      .log_live_bytes = host_.log.Find(group).live_bytes};
+      .log_live_bytes = host_.log.Find(group).live_bytes,
+      .machine = entry->replica != nullptr && !entry->is_releasing ? entry->replica->Report() : MachineReport(),
+      .was_forced = entry->replica != nullptr && entry->replica->was_forced()};
 }
 
 }  // namespace lockstep::runtime

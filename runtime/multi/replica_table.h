@@ -40,11 +40,14 @@ class ReplicaTable {
   void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
+  void ForceRestart(GroupId group, ReplicaDone done);
   void RemoveReplica(GroupId group, Removal removal, Completion done);
   void DestroyGroup(GroupId group, Completion done);
   // Schedules a task that removes this process's replica of `group`. The task does nothing unless the replica
   // still reports that it has been removed from the group's configuration.
   void RemoveIfLeft(GroupId group);
+  // Stops the replica of `group` if it is running, and keeps its data.
+  void FailRunning(GroupId group, const absl::Status& why);
 
   // Returns the replica of `group` if it is running, and otherwise null.
   Replica* Find(GroupId group) const;

@@ -3,14 +3,16 @@
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_OF_H_
 
 #include "runtime/group/group.h"
-#include "runtime/multi/kind_guard.h"
+#include "runtime/multi/forwarding_transport.h"
 #include "runtime/multi/transport/replica_transport.h"
 
 namespace lockstep::runtime {
 
 // Requires: `group` is a replica of a GroupSet.
 inline ReplicaTransport& TransportOf(Group& group) {
-  return dynamic_cast<ReplicaTransport&>(dynamic_cast<KindGuard&>(group.transport()).inner());
+  GroupTransport* transport = &group.transport();
+  while (auto* const wrapper = dynamic_cast<ForwardingTransport*>(transport)) transport = &wrapper->inner();
+  return dynamic_cast<ReplicaTransport&>(*transport);
 }
 
 }  // namespace lockstep::runtime

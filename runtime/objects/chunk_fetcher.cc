@@ -79,7 +79,8 @@ void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
       [&host = host_, data] {
         // Client writes stop when the free space falls to `free_bytes_min`, but fetching continues down to a quarter of
         // that. A replica can thus copy all the data of a peer whose disk has the same size.
-        if (host.writer.FreeBytes() < host.options.free_bytes_min / 4 + BytesOf(*data)) {
+        const uint64_t free_bytes = host.disk.free_bytes = host.writer.FreeBytes();
+        if (free_bytes < host.options.free_bytes_min / 4 + BytesOf(*data)) {
           return absl::ResourceExhaustedError("the data disk is too full to fetch chunks from peers: add space");
         }
         return host.packs.Put(*data);
@@ -88,6 +89,7 @@ void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
         job->writing_batches = 0;
         if (status.ok()) {
           fetched_chunks_ += data->size();
+          if (job->snapshot == 0) repaired_chunks_ += data->size();
           fetched_bytes_ += BytesOf(*data);
         } else {
           job->status = status;
@@ -131,6 +133,7 @@ void ChunkFetcher::FinishRepair(const DataReference& entry, const absl::Status& 
       host_.lifetime.Guard([this, entry, result](const absl::Status& stored) {
         if (stored.ok()) {
           ++fetched_chunks_;
+          ++repaired_chunks_;
           fetched_bytes_ += entry.bytes;
         }
         Notify(repairs_, entry, *result);

@@ -42,6 +42,8 @@ class ChunkFetcher {
 
   uint64_t fetched_chunks() const { return fetched_chunks_; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
+  // Counts the fetched chunks that were not for a snapshot.
+  uint64_t repaired_chunks() const { return repaired_chunks_; }
 
  private:
   struct Job;
@@ -63,6 +65,7 @@ class ChunkFetcher {
   std::optional<DataReference> lost_;
   uint64_t fetched_chunks_ = 0;
   uint64_t fetched_bytes_ = 0;
+  uint64_t repaired_chunks_ = 0;
 };
 
 }  // namespace lockstep::runtime::objects

@@ -31,11 +31,8 @@ absl::Status ChunkStore::Open(std::span<const DataReference> held) {
 
 absl::Status ChunkStore::Store(std::span<const Datum> data) {
   absl::Status status = host_.packs.Store(data);
-  if (absl::IsResourceExhausted(status)) {
-    is_full_ = true;
-  } else {
-    MeasureSpace();
-  }
+  MeasureSpace();
+  lacked_space_ = absl::IsResourceExhausted(status);
   if (!status.ok()) return status;
   for (const Datum& datum : data) {
     held_.emplace_hint(held_.end(), datum.reference.position.index, datum.reference.position.term);
@@ -50,7 +47,10 @@ void ChunkStore::Forget(std::span<const DataReference> references) {
   PublishOldestHeld();
 }
 
-void ChunkStore::MeasureSpace() { is_full_ = host_.writer.FreeBytes() < host_.options.free_bytes_min; }
+void ChunkStore::MeasureSpace() {
+  host_.disk.free_bytes = host_.writer.FreeBytes();
+  lacked_space_ = false;
+}
 
 void ChunkStore::PublishOldestHeld() { oldest_held_ = held_.empty() ? 0 : held_.begin()->first; }
 

@@ -39,12 +39,12 @@ class ChunkStore final : public DataStore {
   bool Repair(const DataReference& reference, const Repaired& done) override { return repair_(reference, done); }
   void Forget(std::span<const DataReference> references) override;
 
-  // Measures the free space again. It may block, and must run on the background queue of ReplicaHost::writer.
+  // Measures the free space again. It may block, and is thread-safe.
   void MeasureSpace();
 
   bool is_open() const { return is_open_; }
-  // Returns true if the data disk had less than `free_bytes_min` free at the last measurement or write.
-  bool is_full() const { return is_full_; }
+  // Returns true if the data disk had less than `free_bytes_min` free when any replica of the process last measured it.
+  bool is_full() const { return lacked_space_ || host_.disk.free_bytes < host_.options.free_bytes_min; }
   // Returns the lowest log index among the stored entries that the Raft log still refers to, or 0 if there is none.
   Index oldest_held() const { return oldest_held_; }
 
@@ -55,7 +55,7 @@ class ChunkStore final : public DataStore {
   PackLabel& label_;
   const RepairEntry repair_;
   std::atomic<bool> is_open_ = false;
-  std::atomic<bool> is_full_ = false;
+  std::atomic<bool> lacked_space_ = false;  // A write has failed for lack of space since the last measurement.
   std::atomic<Index> oldest_held_ = 0;
   std::set<std::pair<Index, Term>> held_;
 };

@@ -149,6 +149,10 @@ std::string EncodeExpire(uint64_t idle_millis) {
 
 std::string EncodeDiskFull(uint64_t node) { return EncodeRequest({.kind = RequestKind::kDiskFull, .id = node}); }
 
+std::string EncodeGroupFull(uint64_t node, uint64_t objects_max) {
+  return EncodeRequest({.kind = RequestKind::kDiskFull, .id = node, .length = objects_max});
+}
+
 std::string EncodeStat(std::string_view key) { return EncodeRequest({.kind = RequestKind::kStat, .key = key}); }
 
 std::string EncodeRead(std::string_view key, uint64_t version, uint64_t offset, uint64_t length) {

@@ -68,6 +68,8 @@ std::string EncodeExpire(uint64_t idle_millis);
 // Encodes a command that always fails with ResourceExhausted. The leader proposes it in place of a Chunk or Put while
 // the disk of `node` is full.
 std::string EncodeDiskFull(uint64_t node);
+// Works like EncodeDiskFull, for a Put or Commit that would exceed the `objects_max` of the leader `node`.
+std::string EncodeGroupFull(uint64_t node, uint64_t objects_max);
 
 // ---- Queries.
 

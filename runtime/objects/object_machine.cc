@@ -4,32 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/machine/sessions.h"
+#include "runtime/objects/bare_machine.h"
 
 namespace lockstep::runtime::objects {
-namespace {
-
-// EntryLister is a stub state machine that collects the entries that a snapshot refers to. It runs inside a
-// SessionMachine, which consumes the session table at the start of the snapshot.
-class EntryLister final : public StateMachine {
- public:
-  void Apply(std::span<const Command>, std::vector<std::string>&) override {}
-  absl::StatusOr<std::string> Lookup(std::string_view) override { return ""; }
-  std::unique_ptr<SnapshotSource> Freeze() override { return nullptr; }
-  absl::Status Restore(SnapshotSource& source) override {
-    const absl::StatusOr<ObjectState> state = ObjectState::Restore(source);
-    if (state.ok()) entries = state->ListEntries();
-    return state.status();
-  }
-
-  std::vector<DataReference> entries;
-};
-
-}  // namespace
 
 absl::StatusOr<std::vector<DataReference>> ListSnapshotEntries(SnapshotSource& source) {
-  EntryLister lister;
+  BareMachine lister;
   if (absl::Status status = SessionMachine(lister).Restore(source); !status.ok()) return status;
-  return std::move(lister.entries);
+  return lister.state.ListEntries();
 }
 
 // Applies each command and then pins its chunks. Garbage collection cannot free a chunk in between: the chunk is
@@ -48,13 +30,13 @@ void ObjectMachine::Apply(std::span<const Command> commands, std::vector<std::st
 absl::StatusOr<ObjectTable::Row> ObjectMachine::Resolve(const ObjectRequest& query) const {
   ObjectTable::Row object = state_.objects().Find(query.key);
   if (object == nullptr) return NoSuchObject(query.key);
-  if (query.id != 0 && query.id != object->info.version) {
+  if (query.id != 0 && query.id != object.version()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("the object has version ", object->info.version, ", not ", query.id, ": it has been replaced"));
+        absl::StrCat("the object has version ", object.version(), ", not ", query.id, ": it has been replaced"));
   }
-  if (query.offset > object->info.length) {
+  if (query.offset > object.length()) {
     return absl::OutOfRangeError(
-        absl::StrCat("offset ", query.offset, " is beyond the object's ", object->info.length, " bytes"));
+        absl::StrCat("offset ", query.offset, " is beyond the object's ", object.length(), " bytes"));
   }
   return object;
 }
@@ -64,7 +46,7 @@ bool ObjectMachine::StartLookup(std::string_view query, const LookupDone& done) 
   if (!request.ok() || request->kind != RequestKind::kRead) return false;
   absl::StatusOr<ObjectTable::Row> object = Resolve(*request);
   if (!object.ok()) return false;
-  const uint64_t length = std::min(request->length, (*object)->info.length - request->offset);
+  const uint64_t length = std::min(request->length, object->length() - request->offset);
   reader_.Start(*std::move(object), request->offset, length, done);
   return true;
 }
@@ -78,7 +60,7 @@ absl::StatusOr<std::string> ObjectMachine::Lookup(std::string_view query) {
   }
   const absl::StatusOr<ObjectTable::Row> object = Resolve(*request);
   if (!object.ok()) return EncodeStatusReply(object.status());
-  if (request->kind == RequestKind::kStat) return EncodeInfoReply((*object)->info);
+  if (request->kind == RequestKind::kStat) return EncodeInfoReply(object->info());
   return absl::FailedPreconditionError("a wrapper of the object machine does not forward StartLookup");
 }
 

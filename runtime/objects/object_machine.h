@@ -37,6 +37,7 @@ class ObjectMachine final : public StateMachine {
   // Returns the ObjectState. It may be called even during a Restore, because the restored state is swapped in only
   // by OnRestored.
   const ObjectState& state() const { return state_; }
+  ObjectTable::Frozen FreezeObjects() { return state_.FreezeObjects(); }
 
  private:
   // Returns the object that a Stat or Read query names, or the error to reply with.

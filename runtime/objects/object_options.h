@@ -10,7 +10,8 @@
 namespace lockstep::runtime::objects {
 
 struct ObjectOptions {
-  // The replica overrides `bytes_min`, `allow_missing` and `salt` in these options.
+  // The replica overrides `bytes_min`, `allow_missing`, `salt` and `free_bytes_min` in these options. It lowers
+  // `pack_bytes` to a quarter of `free_bytes_min`, but not below 1 MiB, so that a full disk has room to rewrite a pack.
   PackStoreOptions packs;
 
   // While the data disk of a voter has less free space than this, the group refuses new data, so that deletions and
@@ -42,6 +43,12 @@ struct ObjectOptions {
   // A chunk request goes to the next peer if the current one is silent for this long. Choose more than the time to read
   // a batch from the disk. The time to send it does not count.
   int64_t fetch_timeout_micros = 2'000'000;
+
+  // If the data disk completes no read for this long, clients are sent to other replicas, and a leader hands over.
+  int64_t disk_timeout_micros = 3'000'000;
+  // While this replica leads a group with this many objects, new keys are refused. That bounds the memory of the index.
+  // The puts that are in flight may exceed the number. Zero leaves only the limit of kChunksPerGroupMax.
+  uint64_t objects_max = 0;
 };
 
 // Returns InvalidArgument, naming the field, if no replica can run with these options. PackStore checks `packs`.

@@ -19,7 +19,8 @@ constexpr size_t kWaitingMax = 4096;
 
 }  // namespace
 
-// A Read holds the state of one query. While a step runs in the background, only that step accesses the Read.
+// A Read holds the state of one query. While a step runs in the background, only that step accesses the Read, except
+// for `done`.
 struct ObjectReader::Read {
   ObjectTable::Row object;
   uint64_t begin = 0;
@@ -47,6 +48,10 @@ struct ObjectReader::Read {
 };
 
 void ObjectReader::Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done) {
+  if (!diverted_.ok()) {
+    host_.scheduler.RunAfter(0, host_.lifetime.Guard([done, reply = EncodeStatusReply(diverted_)] { done(reply); }));
+    return;
+  }
   if (waiting_.size() >= kWaitingMax) {
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([done = std::move(done)] {
       done(absl::UnavailableError("too many reads are waiting for the disk: try again later"));
@@ -55,7 +60,7 @@ void ObjectReader::Start(ObjectTable::Row object, uint64_t offset, uint64_t leng
   }
   auto read = std::make_shared<Read>(Read{std::move(object), offset, offset + length, std::move(done)});
   if (length > 0) {
-    const std::vector<Chunk>& all = read->object->chunks;
+    const std::span<const Chunk> all = read->object.chunks();
     const auto first = std::ranges::partition_point(all, [&](const Chunk& each) { return each.end() <= read->begin; });
     const auto last = std::ranges::partition_point(all, [&](const Chunk& each) { return each.offset < read->end; });
     read->chunks = {first, last};
@@ -65,12 +70,26 @@ void ObjectReader::Start(ObjectTable::Row object, uint64_t offset, uint64_t leng
   StartWaiting();
 }
 
+void ObjectReader::Divert(const absl::Status& why) {
+  diverted_ = why;
+  if (why.ok()) return;
+  const auto answer = [&why](Read& read) {
+    if (read.done != nullptr) std::exchange(read.done, nullptr)(EncodeStatusReply(why));
+  };
+  for (Read* const read : running_) answer(*read);
+  for (const std::shared_ptr<Read>& read : std::exchange(waiting_, {})) {
+    for (const Chunk& chunk : read->chunks) host_.packs.Unpin(chunk.entry);
+    answer(*read);
+  }
+}
+
 void ObjectReader::StartWaiting() {
   while (!waiting_.empty() && running_bytes_ + waiting_.front()->cost() <= kRunningBytesMax) {
     const std::shared_ptr<Read> read = std::move(waiting_.front());
     waiting_.pop_front();
     running_bytes_ += read->cost();
-    read->reply = EncodeReadReplyHeader(read->object->info, 0);
+    running_.push_back(read.get());
+    read->reply = EncodeReadReplyHeader(read->object.info(), 0);
     read->reply.reserve(read->reply.size() + (read->end - read->begin));
     Continue(read);
   }
@@ -106,8 +125,9 @@ void ObjectReader::OnUnreadable(const std::shared_ptr<Read>& read) {
 void ObjectReader::Finish(Read& read, absl::StatusOr<std::string> reply) {
   for (const Chunk& chunk : read.chunks) host_.packs.Unpin(chunk.entry);
   running_bytes_ -= read.cost();
+  std::erase(running_, &read);
   StartWaiting();
-  std::exchange(read.done, nullptr)(std::move(reply));
+  if (read.done != nullptr) std::exchange(read.done, nullptr)(std::move(reply));
 }
 
 }  // namespace lockstep::runtime::objects

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <vector>
 
 #include "runtime/machine/state_machine.h"
 #include "runtime/objects/chunk_fetcher.h"
@@ -22,6 +23,8 @@ class ObjectReader {
   // of the call, and the reader keeps them pinned until `done` runs. `done` never runs within this call. It gets
   // Unavailable if the query should be repeated, and otherwise a reply (object_format.h).
   void Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done);
+  // Answers the pending and all later reads with `why`, which sends clients to another replica. OK ends that.
+  void Divert(const absl::Status& why);
 
  private:
   struct Read;
@@ -35,6 +38,8 @@ class ObjectReader {
   ChunkFetcher& fetcher_;
   std::deque<std::shared_ptr<Read>> waiting_;
   uint64_t running_bytes_ = 0;
+  std::vector<Read*> running_;
+  absl::Status diverted_;
 };
 
 }  // namespace lockstep::runtime::objects

@@ -10,8 +10,11 @@
 #include "runtime/objects/chunk_fetcher.h"
 #include "runtime/objects/chunk_pins.h"
 #include "runtime/objects/chunk_store.h"
+#include "runtime/objects/disk_watch.h"
+#include "runtime/objects/object_backup.h"
 #include "runtime/objects/object_machine.h"
 #include "runtime/objects/object_reader.h"
+#include "runtime/objects/object_report.h"
 #include "runtime/objects/object_snapshots.h"
 #include "runtime/objects/pack_label.h"
 #include "runtime/objects/reclaimer.h"
@@ -25,7 +28,12 @@ namespace {
 // from disk in the background.
 constexpr uint64_t kResidentEntries = 8;
 
-PackStoreOptions MakePackOptions(PackStoreOptions options, Entropy& entropy) {
+PackStoreOptions MakePackOptions(const ObjectOptions& objects, Entropy& entropy) {
+  PackStoreOptions options = objects.packs;
+  options.free_bytes_min = objects.free_bytes_min;
+  if (objects.free_bytes_min != 0) {
+    options.pack_bytes = std::min(options.pack_bytes, std::max<uint64_t>(objects.free_bytes_min / 4, 1 << 20));
+  }
   options.bytes_min = 1;
   options.allow_missing = true;
   options.salt = entropy.Draw();
@@ -37,8 +45,12 @@ class AssembledReplica final : public ObjectReplica {
   AssembledReplica(const ReplicaContext& context, const ObjectOptions& options)
       : context_(context),
         options_(options),
-        packs_(context.data_files, MakePackOptions(options.packs, context.entropy)),
-        host_{options_, context.clock, context.scheduler, packs_, context.data_files, context.files, lifetime_},
+        pack_options_(MakePackOptions(options, context.entropy)),
+        packs_(context.data_files, pack_options_),
+        host_{options_,           context.clock,
+              context.scheduler,  packs_,
+              context.data_files, context.files,
+              lifetime_,          context.data_disk != nullptr ? *context.data_disk : own_disk_},
         exchange_(host_, {.send = [this](NodeId dest, std::string_view note) { Send(dest, note); },
                           .send_bulk = [this](NodeId dest, std::string_view note) { SendBulk(dest, note); },
                           .can_reach = [this](NodeId peer) { return group_->transport().trouble(peer).ok(); },
@@ -56,7 +68,7 @@ class AssembledReplica final : public ObjectReplica {
         reader_(host_, fetcher_),
         objects_(host_, store_, pins_, label_, reader_, [this] { snapshots_->OnRestored(); }),
         sessions_(objects_),
-        guard_(host_, context.id, sessions_, store_, exchange_, [this] { return ListVoters(); }),
+        guard_(host_, context.id, sessions_, objects_.state(), store_, exchange_, [this] { return ListVoters(); }),
         timer_(context.scheduler) {}
 
   StateMachine& machine() override { return guard_; }
@@ -106,6 +118,7 @@ class AssembledReplica final : public ObjectReplica {
   void OnStopping() override {
     lifetime_.End();
     timer_.Stop();
+    backup_.Stop();
     if (snapshots_.has_value()) snapshots_->Stop();
     group_->transport().SetNoteReceiver(context_.group, Topic::kMachine, nullptr);
     group_ = nullptr;
@@ -122,8 +135,20 @@ class AssembledReplica final : public ObjectReplica {
             .collection = reclaimer_.has_value() ? reclaimer_->collection_status() : absl::OkStatus(),
             .fetched_chunks = fetcher_.fetched_chunks(),
             .fetched_bytes = fetcher_.fetched_bytes(),
-            .scrub_passes = scrubber_.has_value() ? scrubber_->passes() : 0};
+            .scrub_passes = scrubber_.has_value() ? scrubber_->passes() : 0,
+            .repaired_chunks = fetcher_.repaired_chunks(),
+            .lost_objects = scrubber_.has_value() ? scrubber_->lost().count : 0,
+            .lost_keys = scrubber_.has_value() ? scrubber_->lost().keys : std::vector<std::string>(),
+            .disk = watch_.status()};
   }
+
+  MachineReport Report() const override {
+    MachineReport report = ReportOf(status(), options_);
+    report.copied_bytes += backup_.copied_bytes();
+    return report;
+  }
+
+  BulkBackup* bulk_backup() override { return &backup_; }
 
   void StartScrub() override {
     if (StartMaintenance()) scrubber_->StartPass();
@@ -133,7 +158,7 @@ class AssembledReplica final : public ObjectReplica {
     const ObjectTable::Row object = objects_.state().objects().Find(key);
     if (object == nullptr) return std::nullopt;
     std::vector<DataReference> entries;
-    for (const Chunk& chunk : object->chunks) entries.push_back(chunk.entry);
+    for (const Chunk& chunk : object.chunks()) entries.push_back(chunk.entry);
     return entries;
   }
 
@@ -149,7 +174,7 @@ class AssembledReplica final : public ObjectReplica {
     if (group_ == nullptr || !group_->has_driver() || !group_->status().stopped.ok()) return false;
     if (!reclaimer_.has_value()) {
       reclaimer_.emplace(host_, *group_, objects_.state(), store_, exchange_);
-      scrubber_.emplace(host_, context_.entropy, fetcher_);
+      scrubber_.emplace(host_, context_.entropy, fetcher_, [this] { return objects_.FreezeObjects(); });
     }
     return true;
   }
@@ -157,6 +182,8 @@ class AssembledReplica final : public ObjectReplica {
   void Tick() {
     timer_.Set(options_.maintenance_micros, [this] { Tick(); });
     if (!StartMaintenance()) return;
+    if (watch_.Tick()) group_->HandOver([](const Answer&) {});
+    reader_.Divert(ListVoters().size() > 1 ? watch_.status() : absl::OkStatus());
     guard_.Tick();
     if (packs_.stats().packs != 0) label_.Raise(group_->state().applied_index);
     snapshots_->ReleaseUnused();
@@ -217,6 +244,8 @@ class AssembledReplica final : public ObjectReplica {
   const ReplicaContext& context_;
   const ObjectOptions options_;
   Lifetime lifetime_;
+  DataDisk own_disk_;  // This object stands in if the context has none.
+  const PackStoreOptions pack_options_;
   PackStore packs_;
   const ReplicaHost host_;
   ChunkExchange exchange_;
@@ -228,6 +257,8 @@ class AssembledReplica final : public ObjectReplica {
   ObjectMachine objects_;
   SessionMachine sessions_;
   SpaceGuard guard_;
+  DiskWatch watch_{host_, store_};
+  ObjectBackup backup_{host_, fetcher_, pack_options_};
   // This wrapper of the snapshot store is constructed before the PackStore is opened.
   std::optional<ObjectSnapshots> snapshots_;
   std::optional<Reclaimer> reclaimer_;
@@ -255,6 +286,7 @@ absl::Status ValidateObjectOptions(const ObjectOptions& options) {
   check("scrub_interval_micros", options.scrub_interval_micros, 0, kMicrosMax);
   check("scrub_bytes_per_second", options.scrub_bytes_per_second, 1, UINT64_MAX);
   check("fetch_batch_bytes", options.fetch_batch_bytes, 1, kChunkBytesMax);
+  check("disk_timeout_micros", options.disk_timeout_micros, 1, kMicrosMax);
   check("fetch_timeout_micros", options.fetch_timeout_micros, 1, kMicrosMax);
   return status;
 }

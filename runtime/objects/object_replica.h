@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -36,6 +37,12 @@ struct ObjectStatus {
   uint64_t fetched_chunks = 0;  // Counts the chunks fetched from peers and stored, for snapshots and repairs.
   uint64_t fetched_bytes = 0;
   uint64_t scrub_passes = 0;
+  uint64_t repaired_chunks = 0;  // Counts the part of `fetched_chunks` that replaced damaged or missing chunks.
+
+  // These objects have a chunk that cannot be read here, and that no replica has supplied. `repair` says why.
+  uint64_t lost_objects = 0;
+  std::vector<std::string> lost_keys;  // Holds the first 1,000 of their keys.
+  absl::Status disk;                   // Holds an error while the data disk hangs.
 };
 
 // A class that wraps an ObjectReplica must forward all methods of ReplicaMachine. A class that wraps the result of

@@ -357,7 +357,7 @@ TEST_F(ObjectReplicaTest, AReturningReplicaWithoutRoomForOldAndNewDataCatchesUp)
   ExpectModelAt(3);
 }
 
-TEST_F(ObjectReplicaTest, ABackupIsRefusedAndSoIsAnOversizedCommand) {
+TEST_F(ObjectReplicaTest, ABackupWithoutChunksIsRefusedAndSoIsAnOversizedCommand) {
   Begin();
   MustPut("key", 10);
   MemoryDisk disk;

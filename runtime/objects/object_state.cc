@@ -31,11 +31,11 @@ std::string InfoReply(const absl::StatusOr<ObjectInfo>& object) {
   return object.ok() ? EncodeInfoReply(*object) : EncodeStatusReply(object.status());
 }
 
-void CollectEntries(const std::vector<Chunk>& chunks, std::vector<DataReference>& entries) {
+void CollectEntries(std::span<const Chunk> chunks, std::vector<DataReference>& entries) {
   for (const Chunk& chunk : chunks) entries.push_back(chunk.entry);
 }
 
-uint64_t WeightOf(const Object& object) { return std::max<uint64_t>(object.chunks.size(), 1); }
+uint64_t WeightOf(const Object& object) { return std::max<uint64_t>(object.chunks().size(), 1); }
 
 }  // namespace
 
@@ -57,7 +57,7 @@ std::string ObjectState::Apply(const Command& command, Changes& changes) {
       return InfoReply(Put(command, *request, changes));
     case RequestKind::kDelete:
       if (const ObjectTable::Row object = objects_.Erase(request->key); object != nullptr) {
-        Remove(*object, changes);
+        Remove(object, changes);
       } else {
         status = NoSuchObject(request->key);
       }
@@ -70,7 +70,10 @@ std::string ObjectState::Apply(const Command& command, Changes& changes) {
       break;
     case RequestKind::kDiskFull:
       status = absl::ResourceExhaustedError(
-          absl::StrCat("the data disk of process ", request->id, " is full: delete objects or add space"));
+          request->length != 0
+              ? absl::StrCat("the group holds ", request->length, " objects, the most that process ", request->id,
+                             " allows (`objects_max`): delete objects or use another group")
+              : absl::StrCat("the data disk of process ", request->id, " is full: delete objects or add space"));
       break;
     case RequestKind::kStat:
     case RequestKind::kRead:
@@ -142,10 +145,9 @@ absl::StatusOr<ObjectInfo> ObjectState::Commit(const Command& command, const Obj
   if (info.crc32c != request.crc32c) {
     return absl::DataLossError("the upload's chunks do not have the checksum that the commit names: upload it again");
   }
-  Object object{info, std::move(upload->second.chunks)};
-  object.chunks.shrink_to_fit();
+  Object object(info, upload->second.chunks);
   uploads_.erase(upload);
-  chunk_count_ -= object.chunks.size();
+  chunk_count_ -= object.chunks().size();
   Insert(std::move(object), changes);
   return info;
 }
@@ -155,9 +157,8 @@ absl::StatusOr<ObjectInfo> ObjectState::Put(const Command& command, const Object
   if (!chunk.ok()) return chunk.status();
   if (absl::Status status = CheckRoom(); !status.ok()) return status;
   ObjectInfo info{std::string(request.key), command.index, chunk->length, chunk->crc32c};
-  Object object{info, {}};
-  if (chunk->length > 0) object.chunks = {*chunk};
-  CollectEntries(object.chunks, changes.added);
+  Object object(info, {&*chunk, chunk->length > 0 ? size_t{1} : 0});
+  CollectEntries(object.chunks(), changes.added);
   Insert(std::move(object), changes);
   return info;
 }
@@ -171,15 +172,15 @@ void ObjectState::Expire(int64_t now_millis, uint64_t idle_millis, Changes& chan
 
 void ObjectState::Insert(Object object, Changes& changes) {
   chunk_count_ += WeightOf(object);
-  object_bytes_ += object.info.length;
-  const ObjectTable::Row replaced = objects_.Put(std::make_shared<const Object>(std::move(object)));
-  if (replaced != nullptr) Remove(*replaced, changes);
+  object_bytes_ += object.length();
+  const ObjectTable::Row replaced = objects_.Put(std::move(object));
+  if (replaced != nullptr) Remove(replaced, changes);
 }
 
 void ObjectState::Remove(const Object& object, Changes& changes) {
   chunk_count_ -= WeightOf(object);
-  object_bytes_ -= object.info.length;
-  CollectEntries(object.chunks, changes.removed);
+  object_bytes_ -= object.length();
+  CollectEntries(object.chunks(), changes.removed);
 }
 
 void ObjectState::Discard(Uploads::iterator upload, Changes& changes) {
@@ -193,10 +194,10 @@ ListReply ObjectState::List(const ObjectRequest& query) const {
   const std::string_view after = query.bytes;
   ListReply list;
   objects_.Scan(std::max(prefix, after), [&](const Object& object) {
-    if (!object.info.key.starts_with(prefix)) return false;
-    if (object.info.key == after) return true;
+    if (!object.key().starts_with(prefix)) return false;
+    if (object.key() == after) return true;
     list.has_more = list.objects.size() == query.length;
-    if (!list.has_more) list.objects.push_back(object.info);
+    if (!list.has_more) list.objects.push_back(object.info());
     return !list.has_more;
   });
   return list;
@@ -206,7 +207,7 @@ std::vector<DataReference> ObjectState::ListEntries() const {
   std::vector<DataReference> entries;
   entries.reserve(chunk_count_);
   objects_.Scan("", [&entries](const Object& object) {
-    CollectEntries(object.chunks, entries);
+    CollectEntries(object.chunks(), entries);
     return true;
   });
   for (const auto& [id, upload] : uploads_) CollectEntries(upload.chunks, entries);

@@ -45,6 +45,7 @@ class ObjectState {
   std::vector<DataReference> ListEntries() const;
 
   const ObjectTable& objects() const { return objects_; }
+  ObjectTable::Frozen FreezeObjects() { return objects_.Freeze(); }
   uint64_t object_bytes() const { return object_bytes_; }
   size_t upload_count() const { return uploads_.size(); }
 

@@ -81,7 +81,7 @@ TEST(ObjectTableTest, BehavesLikeAnOrderedSet) {
     const std::string key = draw_key();
     ASSERT_EQ(table.Find(key) != nullptr, model.contains(key));
     std::string next;
-    table.Scan(key, [&next](const Object& object) { return next = object.info.key, false; });
+    table.Scan(key, [&next](const Object& object) { return next = object.key(), false; });
     auto expected = model.lower_bound(key);
     ASSERT_EQ(next, expected != model.end() ? *expected : "");
     if (step % 1500 == 0) {
@@ -93,7 +93,7 @@ TEST(ObjectTableTest, BehavesLikeAnOrderedSet) {
     } else if (step % 8 == 0) {
       ASSERT_EQ(table.Erase(key) != nullptr, model.erase(key) == 1);
     } else {
-      ASSERT_EQ(table.Put(std::make_shared<const Object>(Object{{key}, {}})) == nullptr, model.insert(key).second);
+      ASSERT_EQ(table.Put(Object({key}, {})) == nullptr, model.insert(key).second);
     }
   }
   EXPECT_GT(model.size(), 2000U);

@@ -22,13 +22,13 @@ uint64_t ObjectTable::Page::HeadOf(std::string_view key) const {
 ptrdiff_t ObjectTable::Page::LowerBound(std::string_view key) const {
   const auto [first, last] = std::equal_range(heads.begin(), heads.end(), HeadOf(key));
   const auto at = std::partition_point(rows->begin() + (first - heads.begin()), rows->begin() + (last - heads.begin()),
-                                       [key](const Row& row) { return row->info.key < key; });
+                                       [key](const Row& row) { return row.key() < key; });
   return at - rows->begin();
 }
 
 bool ObjectTable::Page::HasKeyAt(ptrdiff_t position, std::string_view key) const {
   const auto i = static_cast<size_t>(position);
-  return i < heads.size() && heads[i] == HeadOf(key) && (*rows)[i]->info.key == key;
+  return i < heads.size() && heads[i] == HeadOf(key) && (*rows)[i].key() == key;
 }
 
 size_t ObjectTable::FindPage(std::string_view key) const {
@@ -48,7 +48,7 @@ void ObjectTable::Reindex(size_t page) {
   const std::string_view upper = page + 1 < pages_.size() ? pages_[page + 1].lower : std::string_view();
   changed.prefix_bytes = static_cast<size_t>(std::ranges::mismatch(changed.lower, upper).in1 - changed.lower.begin());
   changed.heads.clear();
-  for (const Row& row : *changed.rows) changed.heads.push_back(changed.HeadOf(row->info.key));
+  for (const Row& row : *changed.rows) changed.heads.push_back(changed.HeadOf(row.key()));
   changed.heads.shrink_to_fit();
 }
 
@@ -61,7 +61,7 @@ ObjectTable::Row ObjectTable::Find(std::string_view key) const {
 
 ObjectTable::Row ObjectTable::Put(Row object) {
   if (pages_.empty()) pages_.push_back({.rows = std::make_shared<Rows>()});
-  const std::string_view key = object->info.key;
+  const std::string_view key = object.key();
   const size_t index = FindPage(key);
   Page& page = pages_[index];
   Rows& rows = MutableRows(index);
@@ -76,7 +76,7 @@ ObjectTable::Row ObjectTable::Put(Row object) {
     rows.erase(middle, rows.end());
     rows.shrink_to_fit();
     pages_.insert(pages_.begin() + static_cast<ptrdiff_t>(index) + 1,
-                  {.rows = upper, .lower = upper->front()->info.key});
+                  {.rows = upper, .lower = std::string(upper->front().key())});
     Reindex(index);
     Reindex(index + 1);
   }
@@ -110,7 +110,7 @@ void ObjectTable::Scan(std::string_view first, const std::function<bool(const Ob
   for (ptrdiff_t skipped = pages_[page].LowerBound(first); page < pages_.size(); ++page, skipped = 0) {
     const Rows& rows = *pages_[page].rows;
     for (auto at = rows.begin() + skipped; at != rows.end(); ++at) {
-      if (!visit(**at)) return;
+      if (!visit(*at)) return;
     }
   }
 }

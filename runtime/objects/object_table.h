@@ -13,30 +13,13 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/data_store.h"
-#include "runtime/objects/object_format.h"
+#include "runtime/objects/object.h"
 
 namespace lockstep::runtime::objects {
 
-// A Chunk is a contiguous part of an object. Its data is the last `length` bytes of the logged command that
-// `entry` refers to. The reference is the same on every replica.
-struct Chunk {
-  DataReference entry;
-  uint64_t offset = 0;  // The chunk begins at this position within the object.
-  uint32_t length = 0;
-  uint32_t crc32c = 0;  // Holds the checksum of the chunk's data, as computed by the writing client.
-
-  uint64_t end() const { return offset + length; }
-};
-
-struct Object {
-  ObjectInfo info;
-  std::vector<Chunk> chunks;  // The chunks cover the object in ascending order of offset.
-};
-
 class ObjectTable {
  public:
-  using Row = std::shared_ptr<const Object>;
+  using Row = Object;
   using Rows = std::vector<Row>;
   // A Frozen is an immutable view of the table: a list of non-empty pages.
   using Frozen = std::vector<std::shared_ptr<const Rows>>;

@@ -12,6 +12,11 @@ namespace {
 // in the log, and a new leader resumes counting from the last command's timestamp. Frequent commands therefore
 // bound the time that goes uncounted in a leader change.
 constexpr int64_t kExpiresPerTimeout = 8;
+// Garbage collection stays eager for this many maintenance intervals after the disk was nearly full, so that the
+// deletions with which an operator responds return all of their space.
+constexpr int64_t kEagerTicks = 600;
+// A replica that waits for its turn to collect tries this many times per maintenance interval.
+constexpr int64_t kTriesPerTick = 10;
 
 }  // namespace
 
@@ -84,14 +89,35 @@ void Reclaimer::MaybeEnableCollection(int64_t now_micros) {
 }
 
 void Reclaimer::Collect() {
+  const uint64_t free_bytes = host_.disk.free_bytes;
+  const int64_t now = host_.NowMicros();
+  if (free_bytes / 2 < host_.options.free_bytes_min) {
+    eager_until_micros_ = now + kEagerTicks * host_.options.maintenance_micros;
+  }
+  const bool is_eager = now < eager_until_micros_;
+  host_.packs.CollectEagerly(is_eager ? free_bytes - free_bytes / 4 : 0);
   is_collecting_ = host_.packs.NeedsCollection();
-  if (!is_collecting_) return;
-  host_.writer.RunInBackground([&packs = host_.packs] { return packs.Collect(); },
-                               host_.lifetime.Guard([this](const absl::Status& status) {
-                                 collection_status_ = status;
-                                 is_collecting_ = false;
-                                 if (status.ok()) Collect();
-                               }));
+  token_.reset();
+  if (!is_collecting_) {
+    collection_status_ = absl::OkStatus();
+    return;
+  }
+  if (is_eager && !host_.disk.collector.expired()) {
+    host_.scheduler.RunAfter(1 + host_.options.maintenance_micros / kTriesPerTick,
+                             host_.lifetime.Guard([this] { Collect(); }));
+    return;
+  }
+  if (is_eager) host_.disk.collector = token_ = std::make_shared<bool>();
+  const auto step = [&packs = host_.packs, &store = store_] {
+    absl::Status status = packs.Collect();
+    store.MeasureSpace();
+    return status;
+  };
+  host_.writer.RunInBackground(step, host_.lifetime.Guard([this](const absl::Status& status) {
+    collection_status_ = status;
+    is_collecting_ = false;
+    status.ok() ? Collect() : token_.reset();
+  }));
 }
 
 }  // namespace lockstep::runtime::objects

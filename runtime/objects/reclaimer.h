@@ -7,6 +7,7 @@
 #define LOCKSTEP_RUNTIME_OBJECTS_RECLAIMER_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "runtime/group/group.h"
@@ -21,8 +22,7 @@ class Reclaimer {
  public:
   // All arguments must remain valid for as long as methods are called. `state` must already have been restored from
   // the snapshot on the disk.
-  Reclaimer(const ReplicaHost& host, Group& group, const ObjectState& state, const ChunkStore& store,
-            ChunkExchange& exchange)
+  Reclaimer(const ReplicaHost& host, Group& group, const ObjectState& state, ChunkStore& store, ChunkExchange& exchange)
       : host_(host),
         group_(group),
         state_(state),
@@ -47,7 +47,7 @@ class Reclaimer {
   const ReplicaHost& host_;
   Group& group_;
   const ObjectState& state_;
-  const ChunkStore& store_;
+  ChunkStore& store_;
   ChunkExchange& exchange_;
   const int64_t started_micros_;
   int64_t expired_micros_;  // This replica last proposed an Expire command at this time.
@@ -60,6 +60,8 @@ class Reclaimer {
   int64_t stuck_timeout_micros_ = 0;
   bool is_proposing_ = false;
   bool is_collecting_ = false;
+  int64_t eager_until_micros_ = INT64_MIN;  // Garbage collection is eager until this time.
+  std::shared_ptr<void> token_;             // This is DataDisk::collector while it is this replica's turn.
   absl::Status collection_status_;
 };
 

@@ -7,6 +7,7 @@
 #include "runtime/clock.h"
 #include "runtime/files.h"
 #include "runtime/lifetime.h"
+#include "runtime/multi/data_disk.h"
 #include "runtime/objects/object_options.h"
 #include "runtime/storage/packs/pack_store.h"
 
@@ -25,6 +26,7 @@ struct ReplicaHost {
   Files& reader;
   // All callbacks are guarded by this Lifetime, so that none runs after the replica has stopped.
   const Lifetime& lifetime;
+  DataDisk& disk;
 
   int64_t NowMicros() const { return clock.ReadMonotonic().micros; }
 };

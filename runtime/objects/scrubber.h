@@ -4,17 +4,28 @@
 #define LOCKSTEP_RUNTIME_OBJECTS_SCRUBBER_H_
 
 #include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
 
 #include "runtime/entropy.h"
 #include "runtime/objects/chunk_fetcher.h"
+#include "runtime/objects/object_table.h"
 #include "runtime/objects/replica_host.h"
 
 namespace lockstep::runtime::objects {
 
+// LostObjects describes the objects that have a chunk for which the last repair found no intact copy.
+struct LostObjects {
+  uint64_t count = 0;
+  std::vector<std::string> keys;  // Holds the first kListObjectsMax of their keys.
+};
+
 class Scrubber {
  public:
-  // The PackStore must be open.
-  Scrubber(const ReplicaHost& host, Entropy& entropy, ChunkFetcher& fetcher);
+  // The PackStore must be open. `freeze` returns the present objects.
+  Scrubber(const ReplicaHost& host, Entropy& entropy, ChunkFetcher& fetcher,
+           std::function<ObjectTable::Frozen()> freeze);
 
   // Begins a scrub pass or a repair if one is due. It must be called about every `maintenance_micros`.
   void Tick();
@@ -23,19 +34,23 @@ class Scrubber {
 
   uint64_t passes() const { return passes_; }
   const absl::Status& repair_status() const { return repair_status_; }
+  const LostObjects& lost() const { return lost_; }
 
  private:
   void Step();
   void RepairMissing();
+  void FindLostObjects(const absl::Status& why);
 
   const ReplicaHost& host_;
   ChunkFetcher& fetcher_;
+  const std::function<ObjectTable::Frozen()> freeze_;
   int64_t next_pass_micros_;
   int64_t next_repair_micros_ = INT64_MIN;
   bool is_scrubbing_ = false;
   bool is_repairing_ = false;
   uint64_t passes_ = 0;
   absl::Status repair_status_;
+  LostObjects lost_;
 };
 
 }  // namespace lockstep::runtime::objects

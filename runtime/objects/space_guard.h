@@ -1,4 +1,5 @@
-// SpaceGuard keeps new data out of the log while the data disk of a voter is full.
+// SpaceGuard keeps new data out of the log while the data disk of a voter is full, and new keys while the group has
+// `objects_max` objects.
 //
 // An entry that a replica cannot store blocks all entries after it, including the deletions that would make room. The
 // replicas therefore notify each other when their free space falls below a threshold. The leader then logs a small
@@ -12,7 +13,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +22,7 @@
 #include "runtime/machine/sessions.h"
 #include "runtime/objects/chunk_exchange.h"
 #include "runtime/objects/chunk_store.h"
+#include "runtime/objects/object_state.h"
 #include "runtime/objects/replica_host.h"
 
 namespace lockstep::runtime::objects {
@@ -29,11 +30,12 @@ namespace lockstep::runtime::objects {
 class SpaceGuard final : public ForwardingMachine, private TimedCommands {
  public:
   // All arguments outlive this object. `voters` returns the present voters.
-  SpaceGuard(const ReplicaHost& host, NodeId self, SessionMachine& sessions, ChunkStore& store, ChunkExchange& exchange,
-             std::function<NodeSet()> voters)
+  SpaceGuard(const ReplicaHost& host, NodeId self, SessionMachine& sessions, const ObjectState& state,
+             const ChunkStore& store, ChunkExchange& exchange, std::function<NodeSet()> voters)
       : ForwardingMachine(sessions),
         host_(host),
         self_(self),
+        state_(state),
         store_(store),
         exchange_(exchange),
         voters_(std::move(voters)) {}
@@ -42,8 +44,7 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override;
   TimedCommands* timed() override { return this; }
 
-  // If the disk is full, measures its free space again and notifies the peers of the result. It must be called
-  // every `maintenance_micros`.
+  // Repeats or withdraws the report of a full disk. It must be called every `maintenance_micros`.
   void Tick();
   // Records a peer's report that its disk is full or has room again.
   void OnPeerDisk(NodeId peer, bool is_full);
@@ -55,17 +56,16 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   std::string ProposedAt(int64_t millis, std::string_view command) const override;
   SessionMachine* AsSessionMachine() override { return inner_.session_machine(); }
   void Announce();
+  bool WouldExhaustReserve() const;
+  std::string FindRefusal(std::string_view command) const;
 
   const ReplicaHost& host_;
   const NodeId self_;
-  ChunkStore& store_;
+  const ObjectState& state_;
+  const ChunkStore& store_;
   ChunkExchange& exchange_;
   const std::function<NodeSet()> voters_;
   bool announced_full_ = false;
-  bool is_measuring_ = false;
-  // Maps each peer that has reported a full disk to the time at which the report expires. Reports expire because a
-  // peer that has crashed would never withdraw its report.
-  std::map<NodeId, int64_t> full_until_micros_;
 };
 
 }  // namespace lockstep::runtime::objects

@@ -16,7 +16,7 @@ constexpr size_t kPieceBytes = 1 << 20;
 enum class RecordKind : uint8_t { kEnd = 0, kUpload = 1, kObject = 2 };
 
 // Appends one snapshot record to `to`: its size, its kind, the encoded fields in `head`, and the list of chunks.
-void AppendRecord(std::string& to, RecordKind kind, std::string_view head, const std::vector<Chunk>& chunks) {
+void AppendRecord(std::string& to, RecordKind kind, std::string_view head, std::span<const Chunk> chunks) {
   const size_t start = to.size();
   AppendLittle(to, uint32_t{0});
   AppendVarint(to, static_cast<uint64_t>(kind));
@@ -46,10 +46,10 @@ std::optional<std::vector<Chunk>> TakeChunks(FieldReader& reader) {
   return chunks;
 }
 
-bool IsCoveredByChunks(const Object& object) {
+bool IsCoveredByChunks(const Object& object, uint64_t length) {
   uint64_t bytes = 0;
-  for (const Chunk& chunk : object.chunks) bytes += chunk.length;
-  return bytes == object.info.length && (object.chunks.empty() || object.chunks.back().end() == bytes);
+  for (const Chunk& chunk : object.chunks()) bytes += chunk.length;
+  return bytes == length && object.length() == length;
 }
 
 class FrozenObjects final : public SnapshotSource {
@@ -77,12 +77,12 @@ class FrozenObjects final : public SnapshotSource {
       has_ended_ = true;
       return AppendRecord(piece, RecordKind::kEnd, head_, {});
     }
-    const Object& object = *(*pages_[page_])[row_];
-    AppendText(head_, object.info.key);
-    AppendVarint(head_, object.info.version);
-    AppendVarint(head_, object.info.length);
-    AppendLittle(head_, object.info.crc32c);
-    AppendRecord(piece, RecordKind::kObject, head_, object.chunks);
+    const Object& object = (*pages_[page_])[row_];
+    AppendText(head_, object.key());
+    AppendVarint(head_, object.version());
+    AppendVarint(head_, object.length());
+    AppendLittle(head_, object.crc32c());
+    AppendRecord(piece, RecordKind::kObject, head_, object.chunks());
     if (++row_ == pages_[page_]->size()) {
       pages_[page_++].reset();
       row_ = 0;
@@ -162,11 +162,12 @@ absl::StatusOr<ObjectState> ObjectState::Restore(SnapshotSource& source) {
       state.chunk_count_ += chunks->size();
       if (!state.uploads_.emplace(id, Upload{active_millis, *std::move(chunks)}).second) return MalformedSnapshot();
     } else if (kind == static_cast<uint64_t>(RecordKind::kObject)) {
-      Object object{{std::string(reader.Text()), reader.Number(), reader.Number(), reader.Checksum()}, {}};
+      const ObjectInfo info{std::string(reader.Text()), reader.Number(), reader.Number(), reader.Checksum()};
       auto chunks = TakeChunks(reader);
       if (!chunks.has_value()) return MalformedSnapshot();
-      object.chunks = *std::move(chunks);
-      if (!IsCoveredByChunks(object) || state.objects_.Find(object.info.key) != nullptr) return MalformedSnapshot();
+      Object object(info, *chunks);
+      if (!IsCoveredByChunks(object, info.length) || state.objects_.Find(object.key()) != nullptr)
+        return MalformedSnapshot();
       Changes none;
       state.Insert(std::move(object), none);
     } else {

@@ -33,6 +33,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/multi/transport",
     "runtime/multi",
     "runtime/multi/placement",
+    "runtime/multi/admin",
     "runtime/objects",
     "server/rpc",
     "server/http",

@@ -188,19 +188,29 @@ lockstep_library(lockstep.runtime.storage.shared_log.shared_log
 lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
   SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
-    replica.cc replica_files.cc replica_records.cc replica_removal.cc replica_table.cc tick_scheduler.cc
+    replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc replica_table.cc
+    restart_fence.cc tick_scheduler.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.clients.clients
-    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.transport.transport
-    lockstep.runtime.peers.peers lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log
-    lockstep.runtime.storage.snapshots.snapshots)
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.machine.machine
+    lockstep.runtime.multi.transport.transport lockstep.runtime.peers.peers lockstep.runtime.runtime
+    lockstep.runtime.storage.shared_log.shared_log lockstep.runtime.storage.snapshots.snapshots)
+lockstep_library(lockstep.runtime.multi.admin.admin_protocol
+  DIRECTORY runtime/multi/admin
+  SOURCES admin_protocol.cc
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core)
 lockstep_library(lockstep.runtime.multi.placement.placement
   DIRECTORY runtime/multi/placement
-  SOURCES leader_balancer.cc placement.cc replica_mover.cc
+  SOURCES leader_balancer.cc placement.cc replica_mover.cc replica_rebuilder.cc
   PARTS 1
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.multi.multi
     lockstep.runtime.multi.transport.transport lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log)
+lockstep_library(lockstep.runtime.multi.admin.admin
+  DIRECTORY runtime/multi/admin
+  SOURCES admin_service.cc
+  LINKS absl::status absl::statusor absl::strings lockstep.runtime.multi.admin.admin_protocol
+    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.posix.pooled
   DIRECTORY runtime/posix
   SOURCES file_cache.cc pooled_files.cc worker_pool.cc
@@ -208,12 +218,14 @@ lockstep_library(lockstep.runtime.posix.pooled
   LINKS -pthread absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.node.multi.multi_node
   DIRECTORY runtime/node/multi
-  SOURCES linux_process.cc multi_metrics.cc multi_node.cc multi_node_options.cc observers.cc
+  SOURCES backup_directories.cc linux_process.cc multi_metrics.cc multi_node.cc multi_node_members.cc
+    multi_node_options.cc observers.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.driver.driver
-    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
-    lockstep.runtime.node.node lockstep.runtime.posix.pooled lockstep.runtime.posix.posix
-    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log)
+    lockstep.runtime.multi.admin.admin lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
+    lockstep.runtime.multi.transport.transport lockstep.runtime.node.node lockstep.runtime.posix.pooled
+    lockstep.runtime.posix.posix lockstep.runtime.recording.recording lockstep.runtime.runtime
+    lockstep.runtime.storage.shared_log.shared_log)
 lockstep_component(groups
   LINKS Lockstep::node lockstep.runtime.node.multi.multi_node)
 lockstep_library(lockstep.runtime.rocks.rocks
@@ -441,10 +453,17 @@ lockstep_library(lockstep.client.caller
   PARTS 1
   LINKS absl::status absl::strings lockstep.runtime.codec.codec lockstep.runtime.driver.driver
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.runtime)
+lockstep_library(lockstep.client.admin.admin
+  DIRECTORY client/admin
+  SOURCES admin_caller.cc plans.cc survey.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.multi.admin.admin_protocol
+    lockstep.runtime.runtime)
 lockstep_library(lockstep.client.client
   DIRECTORY client
-  SOURCES client.cc
-  LINKS -pthread absl::status absl::strings lockstep.client.caller lockstep.runtime.posix.posix)
+  SOURCES client.cc group_admin.cc
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
+    lockstep.runtime.multi.admin.admin_protocol lockstep.runtime.posix.posix)
 lockstep_component(client
   LINKS Lockstep::node lockstep.client.client)
 lockstep_library(lockstep.runtime.objects.object_format
@@ -463,19 +482,20 @@ lockstep_library(lockstep.client.objects.object_client
   LINKS absl::statusor absl::strings lockstep.client.client lockstep.client.objects.objects)
 lockstep_library(lockstep.runtime.storage.packs.pack_store
   DIRECTORY runtime/storage/packs
-  SOURCES catalog.cc pack_file.cc pack_format.cc pack_store.cc pack_writer.cc
+  SOURCES catalog.cc pack_file.cc pack_format.cc pack_store.cc pack_writer.cc scrub_mark.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
-    lockstep.runtime.runtime)
+  LINKS absl::btree absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
+    lockstep.runtime.crc32c lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.objects.objects
   DIRECTORY runtime/objects
-  SOURCES chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc chunk_store.cc object_machine.cc object_reader.cc
-    object_replica.cc object_snapshots.cc object_state.cc object_table.cc pack_label.cc reclaimer.cc scrubber.cc
-    space_guard.cc state_encoding.cc
+  SOURCES chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc chunk_store.cc object.cc object_backup.cc object_machine.cc
+    object_reader.cc object_replica.cc object_report.cc object_snapshots.cc object_state.cc object_table.cc
+    pack_label.cc reclaimer.cc scrubber.cc space_guard.cc state_encoding.cc stored_objects.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.multi
-    lockstep.runtime.objects.object_format lockstep.runtime.runtime lockstep.runtime.storage.packs.pack_store)
+    lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.runtime
+    lockstep.runtime.storage.packs.pack_store lockstep.runtime.storage.snapshots.snapshots)
 lockstep_component(objects
   LINKS Lockstep::client Lockstep::groups lockstep.client.objects.object_client lockstep.runtime.objects.objects)
 lockstep_library(lockstep.spec.properties.properties
@@ -560,9 +580,11 @@ digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 ]==])
 lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   OUTPUT sim/recording/build_fingerprint.h
-  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/member_connection.h
-    client/multi_caller.cc client/multi_caller.h client/port_connection.cc client/port_connection.h
-    client/progress_clock.h client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
+  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/group_admin.cc
+    client/group_admin.h client/member_connection.h client/multi_caller.cc client/multi_caller.h
+    client/port_connection.cc client/port_connection.h client/progress_clock.h client/admin/admin_caller.cc
+    client/admin/admin_caller.h client/admin/plans.cc client/admin/plans.h client/admin/survey.cc
+    client/admin/survey.h client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
     client/objects/object_channel.cc client/objects/object_channel.h client/objects/object_client.cc
     client/objects/object_client.h client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc
     core/action.cc core/action.h core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc
@@ -650,36 +672,44 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
     runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
     runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
-    runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h runtime/multi/environment.h runtime/multi/group_id.h
-    runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
-    runtime/multi/group_set_options.h runtime/multi/kind_guard.cc runtime/multi/kind_guard.h
-    runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/process_directory.cc
-    runtime/multi/process_directory.h runtime/multi/replica.cc runtime/multi/replica.h runtime/multi/replica_files.cc
-    runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
-    runtime/multi/replica_records.h runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
-    runtime/multi/replica_table.h runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h
-    runtime/multi/transport_of.h runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h runtime/multi/data_disk.h runtime/multi/environment.h
+    runtime/multi/forwarding_transport.h runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h
+    runtime/multi/group_set_options.cc runtime/multi/group_set_options.h runtime/multi/kind_guard.cc
+    runtime/multi/kind_guard.h runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/majority.h
+    runtime/multi/process_directory.cc runtime/multi/process_directory.h runtime/multi/replica.cc
+    runtime/multi/replica.h runtime/multi/replica_files.cc runtime/multi/replica_files.h
+    runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
+    runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
+    runtime/multi/replica_table.h runtime/multi/restart_fence.cc runtime/multi/restart_fence.h
+    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/transport_of.h
+    runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h
+    runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h
+    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
     runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
-    runtime/multi/placement/replica_mover.h runtime/multi/transport/catch_up_limiter.cc
+    runtime/multi/placement/replica_mover.h runtime/multi/placement/replica_rebuilder.cc
+    runtime/multi/placement/replica_rebuilder.h runtime/multi/transport/catch_up_limiter.cc
     runtime/multi/transport/catch_up_limiter.h runtime/multi/transport/multi_transport.cc
     runtime/multi/transport/multi_transport.h runtime/multi/transport/records.cc runtime/multi/transport/records.h
     runtime/multi/transport/replica_catch_up.cc runtime/multi/transport/replica_id.h
     runtime/multi/transport/replica_transport.cc runtime/multi/transport/replica_transport.h
-    runtime/multi/transport/send_queues.cc runtime/multi/transport/send_queues.h runtime/objects/chunk_exchange.cc
-    runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h
-    runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc
-    runtime/objects/chunk_store.h runtime/objects/fields.h runtime/objects/object_format.cc
-    runtime/objects/object_format.h runtime/objects/object_machine.cc runtime/objects/object_machine.h
-    runtime/objects/object_options.h runtime/objects/object_reader.cc runtime/objects/object_reader.h
-    runtime/objects/object_replica.cc runtime/objects/object_replica.h runtime/objects/object_snapshots.cc
-    runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
-    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/pack_label.cc
-    runtime/objects/pack_label.h runtime/objects/reclaimer.cc runtime/objects/reclaimer.h
-    runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
-    runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
-    runtime/peers/group_transport.h runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h
-    runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
-    runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
+    runtime/multi/transport/send_queues.cc runtime/multi/transport/send_queues.h runtime/objects/bare_machine.h
+    runtime/objects/chunk_exchange.cc runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc
+    runtime/objects/chunk_fetcher.h runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h
+    runtime/objects/chunk_store.cc runtime/objects/chunk_store.h runtime/objects/disk_watch.h runtime/objects/fields.h
+    runtime/objects/object.cc runtime/objects/object.h runtime/objects/object_backup.cc
+    runtime/objects/object_backup.h runtime/objects/object_format.cc runtime/objects/object_format.h
+    runtime/objects/object_machine.cc runtime/objects/object_machine.h runtime/objects/object_options.h
+    runtime/objects/object_reader.cc runtime/objects/object_reader.h runtime/objects/object_replica.cc
+    runtime/objects/object_replica.h runtime/objects/object_report.cc runtime/objects/object_report.h
+    runtime/objects/object_snapshots.cc runtime/objects/object_snapshots.h runtime/objects/object_state.cc
+    runtime/objects/object_state.h runtime/objects/object_table.cc runtime/objects/object_table.h
+    runtime/objects/pack_label.cc runtime/objects/pack_label.h runtime/objects/read_only_files.h
+    runtime/objects/reclaimer.cc runtime/objects/reclaimer.h runtime/objects/replica_host.h
+    runtime/objects/scrubber.cc runtime/objects/scrubber.h runtime/objects/space_guard.cc
+    runtime/objects/space_guard.h runtime/objects/state_encoding.cc runtime/objects/stored_objects.cc
+    runtime/objects/stored_objects.h runtime/peers/group_transport.h runtime/peers/notice_buffer.cc
+    runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc
+    runtime/peers/peers.h runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
     runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
     runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h runtime/rocks/rocksdb_options.cc
     runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
@@ -691,9 +721,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
     runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
     runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
-    runtime/storage/packs/pack_writer.h runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc
-    runtime/storage/segments/segment_pool.h runtime/storage/shared_log/committer.cc
-    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/storage/packs/pack_writer.h runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h
+    runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
+    runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
+    runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
     runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
     runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc
@@ -859,20 +890,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
     sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
     sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
-    sim/member/zookeeper_import.h sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
-    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
-    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
-    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h
-    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
-    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc
+    sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
+    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
+    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
+    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
+    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
+    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
+    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
+    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
     sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
     sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
     sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
@@ -1116,6 +1147,13 @@ lockstep_library(lockstep.sim.application.application
     lockstep.sim.run lockstep.sim.sim)
 lockstep_component(sim_kv
   LINKS Lockstep::kv_server Lockstep::sim_disk lockstep.sim.application.application)
+lockstep_library(lockstep.cli.group_verbs
+  DIRECTORY cli
+  SOURCES group_reports.cc groups.cc objects.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.campaign_verbs
+    lockstep.client.admin.admin lockstep.client.client lockstep.runtime.multi.admin.admin_protocol
+    lockstep.runtime.objects.objects lockstep.runtime.posix.posix pkg:CLI11)
 lockstep_library(lockstep.sim.explore.explore
   DIRECTORY sim/explore
   SOURCES bounds.cc checkpoint.cc ghost.cc outcomes.cc process.cc rename.cc search.cc space.cc
@@ -1248,17 +1286,17 @@ lockstep_library(lockstep.sim.disk_runner
   LINKS lockstep.sim.run lockstep.sim.service.disk_application lockstep.sim.table_runner)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES client_process.cc context.cc file_mistakes.cc host.cc machines.cc nemesis.cc object_requests.cc operator.cc
-    procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc simulation.cc slow_network.cc
-    slow_transfers.cc space_checks.cc tuning.cc workload.cc
-  PARTS 2
-  LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.caller lockstep.client.objects.objects
-    lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
-    lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.objects.objects
-    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
-    lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
-    lockstep.spec.refinement.refinement)
+  SOURCES admin_command.cc client_process.cc context.cc disasters.cc file_mistakes.cc host.cc machines.cc nemesis.cc
+    object_requests.cc operator.cc procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc
+    simulation.cc slow_network.cc slow_transfers.cc space_checks.cc tuning.cc workload.cc
+  PARTS 3
+  LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
+    lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
+    lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.multi.admin.admin
+    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
+    lockstep.runtime.objects.object_format lockstep.runtime.objects.objects lockstep.runtime.runtime
+    lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires lockstep.sim.process.process
+    lockstep.sim.sim lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc host.cc
@@ -1282,8 +1320,8 @@ lockstep_library(lockstep.sim.member.member
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
-  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb lockstep.cli.other_verbs
-    lockstep.cli.replay_verbs lockstep.cli.version lockstep.sim.member.member)
+  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb lockstep.cli.group_verbs
+    lockstep.cli.other_verbs lockstep.cli.replay_verbs lockstep.cli.version lockstep.sim.member.member)
 lockstep_program(lockstep-fuzz
   DIRECTORY cli
   SOURCES fuzz_main.cc

@@ -72,9 +72,11 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   ~ClientConnection() override { account_->Close(); }
 
   uint64_t number() const { return number_; }
+  const std::string& name() const { return name_; }
   bool is_welcome() const { return is_welcome_ && !is_retired_; }
   void Welcome() {
     is_welcome_ = true;
+    name_ = connection_->peer_name();
     reader_.set_limits(port_.options_.frames);
     timer_.Stop();
   }
@@ -152,7 +154,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     }
     if (message.ok() && is_welcome_) {
       const auto* call = std::get_if<ClientCall>(&*message);
-      if (call != nullptr && (call->group != 0) == port_.serves_many()) return port_.HandleCall(*this, *call);
+      if (call != nullptr && port_.Takes(*call)) return port_.HandleCall(*this, *call);
       const auto* watch = std::get_if<ClientWatch>(&*message);
       if (watch != nullptr && port_.serves_many()) return port_.HandleWatch(*this, *watch);
     }
@@ -168,6 +170,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   BufferCharge unsent_charge_;  // Accounts for the messages that `connection_` has not sent.
   BufferCharge watch_charge_;
   std::set<uint64_t> watched_;
+  std::string name_;
   size_t unsent_bytes_ = 0;
   size_t unsent_messages_ = 0;
   bool is_welcome_ = false;
@@ -237,6 +240,11 @@ void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
         const ClientVerdict verdict = VerdictOn(answer, is_read);
         Reply(client, {id, verdict, std::move(answer.status), SharedBytes(std::move(answer.reply)), group});
       });
+  if (serves_many() && call.group == 0) return access_.administer(client.name(), call.bytes.view(), std::move(done));
+  if (access_.authorize != nullptr) {
+    const absl::Status why = access_.authorize(client.name(), call.group, !is_read);
+    if (!why.ok()) return Reply(client.number(), {call.id, ClientVerdict::kRefused, why, {}, call.group});
+  }
   const auto asked = Submit(call, std::move(done));
   if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}, call.group});
 }

@@ -64,6 +64,16 @@ class ClientPort {
   ClientPort(Scheduler& scheduler, Network& network, FindGroup find_group, ClientPortOptions options);
   ~ClientPort();
 
+  // Access extends a port for many groups. `client` is the name in the client's certificate. Either function may be
+  // null.
+  struct Access {
+    // Returns an error if the client may not make this call.
+    std::function<absl::Status(const std::string& client, uint64_t group, bool writes)> authorize;
+    // Answers a call that names no group.
+    std::function<void(const std::string& client, std::string_view request, AnswerDone done)> administer;
+  };
+  void SetAccess(Access access) { access_ = std::move(access); }
+
   // Returns an error if the address is invalid or cannot be bound.
   absl::Status Listen();
   std::string address() const { return listener_ == nullptr ? "" : listener_->address(); }
@@ -90,12 +100,16 @@ class ClientPort {
   ClientMemberStatus CurrentStatus() const;
   ClientGroupStatus CurrentStatus(uint64_t group) const;
   void AnnounceStatus();
+  bool Takes(const ClientCall& call) const {
+    return (call.group != 0) == serves_many() || access_.administer != nullptr;
+  }
   bool serves_many() const { return find_group_ != nullptr; }
 
   Scheduler& scheduler_;
   Network& network_;
   const Member member_;  // Exactly one of `member_` and `find_group_` is set.
   FindGroup find_group_;
+  Access access_;
   const ClientPortOptions options_;
   Lifetime lifetime_;
   const std::unique_ptr<BufferBudget> budget_;

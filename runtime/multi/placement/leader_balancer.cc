@@ -86,7 +86,7 @@ void LeaderBalancer::Request(uint64_t leaders, Candidates candidates) {
     const GroupId id = ids.back();
     ids.pop_back();
     if (ids.empty()) candidates.erase(busiest);
-    if (!IsFitToLead(*groups_.Find(id))) continue;
+    if (!IsFitToLead(*groups_.Find(id)) || !groups_.FindMachine(id)->Report().can_lead) continue;
     requests[process].push_back(id);
     requested_[id] = round_;
     --reports_.at(process).leaders;

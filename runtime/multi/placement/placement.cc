@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "runtime/multi/placement/leader_balancer.h"
 #include "runtime/multi/placement/replica_mover.h"
+#include "runtime/multi/placement/replica_rebuilder.h"
 
 namespace lockstep::runtime {
 
@@ -31,7 +32,8 @@ Placement::Placement(Scheduler& scheduler, Entropy& entropy, GroupSet& groups, c
     : mover_(std::make_unique<ReplicaMover>(scheduler, groups, options)),
       balancer_(options.balances_leaders
                     ? std::make_unique<LeaderBalancer>(scheduler, entropy, groups, *mover_, options)
-                    : nullptr) {
+                    : nullptr),
+      rebuilder_(options.rebuilds_replicas ? std::make_unique<ReplicaRebuilder>(scheduler, groups, *mover_) : nullptr) {
   LOCKSTEP_CHECK(ValidatePlacementOptions(options).ok());
 }
 
@@ -39,9 +41,12 @@ Placement::~Placement() = default;
 
 void Placement::MoveReplica(const ReplicaMove& move, AnswerDone done) { mover_->Start(move, std::move(done)); }
 
+bool Placement::IsMoving(GroupId group) const { return mover_->IsMoving(group); }
+
 PlacementStats Placement::stats() const {
   PlacementStats stats = balancer_ == nullptr ? PlacementStats() : balancer_->stats();
   stats.moves_completed = mover_->completed();
+  if (rebuilder_ != nullptr) stats.rebuilds_begun = rebuilder_->begun();
   return stats;
 }
 

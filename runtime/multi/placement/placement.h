@@ -22,6 +22,7 @@ namespace lockstep::runtime {
 class GroupSet;
 class LeaderBalancer;
 class ReplicaMover;
+class ReplicaRebuilder;
 
 struct PlacementOptions {
   // If false, this process neither requests nor gives up the leadership of any group. Set it to false if the
@@ -37,6 +38,9 @@ struct PlacementOptions {
   // MoveReplica fails with DeadlineExceeded after this long without progress. The value must exceed the time to send
   // one message and the time to restore a snapshot. Waiting behind other catch-ups (CatchUpOptions) does not count.
   int64_t move_stall_micros = 120'000'000;
+  // If true, a member whose replica has failed with DataLoss, or has been deleted by force, is rebuilt from its peers.
+  // The damaged files are deleted first, and only while a majority of the group works without them.
+  bool rebuilds_replicas = false;
 };
 
 // Returns InvalidArgument, naming the field, if a Placement cannot run with these options.
@@ -44,9 +48,10 @@ absl::Status ValidatePlacementOptions(const PlacementOptions& options);
 
 struct ReplicaMove {
   GroupId group = 0;
-  NodeId from;          // Identifies the replica that leaves the group.
-  NodeId to;            // Identifies the new replica, as returned by GroupSet::AddReplica on the destination.
-  std::string address;  // Holds the peer address of the process that hosts `to`.
+  NodeId from;              // Identifies the replica that leaves the group.
+  NodeId to;                // Identifies the new replica, as returned by GroupSet::AddReplica on the destination.
+  std::string address;      // Holds the peer address of the process that hosts `to`.
+  uint32_t voters_min = 0;  // The move is refused if it would leave fewer voters, as it may if `to` is one already.
 };
 
 // These counters start at 0 when the Placement is constructed.
@@ -55,6 +60,7 @@ struct PlacementStats {
   uint64_t transfers_failed = 0;  // Counts the balancer's transfers that were refused or timed out.
   uint64_t unknown_notes = 0;     // Counts the messages from other balancers that were not understood.
   uint64_t moves_completed = 0;
+  uint64_t rebuilds_begun = 0;  // Counts the replicas that this process has created in place of damaged ones.
 };
 
 class Placement {
@@ -75,16 +81,19 @@ class Placement {
   // abandon a move, remove `move.to` (Group::Remove).
   //
   // Errors: InvalidArgument; those of GroupSet::CheckRunning; Reason::kNotLeader, with the leader if it is known;
-  // FailedPrecondition if neither replica is a member; Unavailable while another move of the group is pending here, or
-  // if `move.to` does not respond at the address; Aborted if it is removed meanwhile;
+  // FailedPrecondition if neither replica is a member, or for `move.voters_min`; Unavailable while another move of the
+  // group is pending here, or if `move.to` does not respond at the address; Aborted if it is removed meanwhile;
   // DeadlineExceeded, with the step and its last error, after `move_stall_micros` without progress.
   void MoveReplica(const ReplicaMove& move, AnswerDone done);
 
+  // Returns true while a move of `group` is pending on this process.
+  bool IsMoving(GroupId group) const;
   PlacementStats stats() const;
 
  private:
   const std::unique_ptr<ReplicaMover> mover_;
-  const std::unique_ptr<LeaderBalancer> balancer_;  // The balancer is null if balancing is disabled.
+  const std::unique_ptr<LeaderBalancer> balancer_;     // The balancer is null if balancing is disabled.
+  const std::unique_ptr<ReplicaRebuilder> rebuilder_;  // The rebuilder is null unless it is enabled.
 };
 
 }  // namespace lockstep::runtime

@@ -78,6 +78,12 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
     const std::string why = absl::StrCat(DescribeMove(move.request), " names no member of ", ToString(members));
     return Finish(id, {.status = absl::FailedPreconditionError(why), .leader = state.leader});
   }
+  const size_t voters = members.voters.size() - (members.IsVoter(from) && members.IsVoter(to) ? 1 : 0);
+  if (voters < move.request.voters_min) {
+    const std::string why = absl::StrCat(DescribeMove(move.request), " would leave ", voters, " voters instead of ",
+                                         move.request.voters_min);
+    return Finish(id, {.status = absl::FailedPreconditionError(why), .leader = state.leader});
+  }
   if (!members.IsMember(to)) {
     if (move.catch_up_index == 0) return Take(id, group, Step::kAdd);
     const std::string why =

@@ -18,6 +18,7 @@ namespace {
 // The client and metrics ports leave this many more file descriptors unused than the peer port does, so that their
 // connections cannot lock peers out.
 constexpr uint32_t kFilesReservedForPeers = 150;
+constexpr int64_t kTroublePollMicros = 1'000'000;
 
 }  // namespace
 
@@ -89,7 +90,37 @@ absl::Status LinuxProcess::OpenGroups(MachineFactory make_machine) {
   if (!groups.ok()) return groups.status();
   groups_ = *std::move(groups);
   placement_ = std::make_unique<Placement>(loop_, entropy_, *groups_, options_.placement);
+  if (options_.log != nullptr) LogTroubles();
+  return ServeAdministrators();
+}
+
+absl::Status LinuxProcess::ServeAdministrators() {
+  AdminOptions admin = options_.admin;
+  std::error_code error;
+  if (!admin.backup_directory.empty())
+    admin.backup_directory = std::filesystem::absolute(admin.backup_directory, error);
+  if (error) return ErrnoStatus(error.value(), options_.admin.backup_directory, "resolve");
+  const AdminService::Host host{loop_, *groups_, [this]() -> Placement& { return *placement_; },
+                                std::bind_front(&BackupDirectories::Open, &backups_),
+                                [this](const std::string& line) { observers_->Log(LogSeverity::kInfo, line); }};
+  admin_ = std::make_unique<AdminService>(host, std::move(admin));
   return absl::OkStatus();
+}
+
+// Logs each change of a state machine's health. The observers log all other events.
+void LinuxProcess::LogTroubles() {
+  trouble_timer_.Set(kTroublePollMicros, [this] { LogTroubles(); });
+  std::map<GroupId, absl::Status> before = std::exchange(logged_troubles_, {});
+  for (const GroupId group : groups_->groups()) {
+    const ReplicaMachine* const machine = groups_->FindMachine(group);
+    if (machine == nullptr) continue;
+    const absl::Status health = machine->Report().health;
+    if (!health.ok()) logged_troubles_[group] = health;
+    if (health == before[group]) continue;
+    observers_->Log(
+        health.ok() ? LogSeverity::kInfo : LogSeverity::kError,
+        absl::StrCat("group ", group, ": ", health.ok() ? "the state machine is healthy again" : health.message()));
+  }
 }
 
 absl::StatusOr<std::shared_ptr<TlsContext>> LinuxProcess::LoadCertificates(const TlsPolicy& policy) {
@@ -127,6 +158,7 @@ std::string LinuxProcess::Metrics() { return MetricsOf(*groups_, placement_->sta
 void LinuxProcess::StopBalancing() {
   PlacementOptions options = options_.placement;
   options.balances_leaders = false;
+  options.rebuilds_replicas = false;
   placement_.reset();
   placement_ = std::make_unique<Placement>(loop_, entropy_, *groups_, options);
 }
@@ -137,6 +169,8 @@ void LinuxProcess::StopWorkers() {
 
 void LinuxProcess::Close(const std::function<void()>& done) {
   metrics_port_.reset();
+  trouble_timer_.Stop();
+  admin_.reset();
   placement_.reset();
   groups_->Flush();
   groups_.reset();

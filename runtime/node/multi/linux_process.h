@@ -6,6 +6,7 @@
 #define LOCKSTEP_RUNTIME_NODE_MULTI_LINUX_PROCESS_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/status/status.h"
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/placement/placement.h"
+#include "runtime/node/multi/backup_directories.h"
 #include "runtime/node/multi/multi_node_options.h"
 #include "runtime/node/multi/observers.h"
 #include "runtime/node/node_metrics.h"
@@ -48,8 +50,9 @@ class LinuxProcess final : private ReplicaDisks {
   std::string Metrics();
   std::string metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
 
-  // Any thread may call loop() and options().
+  // Any thread may call loop(), backups() and options().
   EventLoop& loop() { return loop_; }
+  BackupDirectories& backups() { return backups_; }
   const MultiNodeOptions& options() const { return options_; }
   // The results of groups() and placement() are valid until Close.
   GroupSet& groups() { return *groups_; }
@@ -70,6 +73,8 @@ class LinuxProcess final : private ReplicaDisks {
   absl::Status OpenDirectories();
   absl::Status OpenGroups(MachineFactory make_machine);
   absl::Status ServeMetrics();
+  absl::Status ServeAdministrators();
+  void LogTroubles();
   // Returns null if the options have no certificates.
   absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy);
 
@@ -90,8 +95,12 @@ class LinuxProcess final : private ReplicaDisks {
   std::unique_ptr<ProcessObservers> observers_;
   std::unique_ptr<TcpNetwork> network_;
   std::unique_ptr<TcpNetwork> client_network_;
+  BackupDirectories backups_{loop_};
   std::unique_ptr<GroupSet> groups_;
   std::unique_ptr<Placement> placement_;
+  std::unique_ptr<AdminService> admin_;
+  std::map<GroupId, absl::Status> logged_troubles_;
+  Timer trouble_timer_{loop_};
   std::unique_ptr<TcpNetwork> metrics_network_;
   std::unique_ptr<MetricsPort> metrics_port_;
 };

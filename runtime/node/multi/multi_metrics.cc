@@ -1,7 +1,9 @@
 #include "runtime/node/multi/multi_metrics.h"
 
+#include <map>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "runtime/multi/transport/multi_transport.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/prometheus_text.h"
@@ -18,15 +20,26 @@ void AddGauge(PrometheusText& page, const char* name, const char* help, uint64_t
   page.Gauge(name, help, static_cast<double>(value));
 }
 
-void AddReplicaMetrics(PrometheusText& page, const std::vector<ReplicaStatus>& replicas) {
+void AddReplicaMetrics(PrometheusText& page, std::vector<ReplicaStatus> replicas) {
   const auto labels = [](const ReplicaStatus& replica) {
     return PrometheusText::Labels{{"group", std::to_string(replica.group)}};
   };
-  std::vector<LabelledStatus> running;
-  for (const ReplicaStatus& replica : replicas) {
-    if (replica.phase == ReplicaPhase::kRunning) running.push_back({labels(replica), &replica.node});
+  std::vector<LabelledStatus> members;
+  std::map<std::string, std::vector<std::pair<const ReplicaStatus*, const MachineReport::Metric*>>> families;
+  for (ReplicaStatus& replica : replicas) {
+    // A node's own status knows neither the replica's phase nor the report of its state machine.
+    replica.node.ready = replica.health();
+    replica.node.stopped.Update(replica.failure);
+    members.push_back({labels(replica), &replica.node});
+    for (const MachineReport::Metric& metric : replica.machine.metrics)
+      families[metric.name].emplace_back(&replica, &metric);
   }
-  AddStatusMetrics(page, running);
+  AddStatusMetrics(page, members);
+  for (const auto& [name, samples] : families) {
+    const std::string& help = samples.front().second->help;
+    name.ends_with("_total") ? page.Counter("lockstep_" + name, help) : page.Gauge("lockstep_" + name, help);
+    for (const auto& [replica, metric] : samples) page.Value(static_cast<double>(metric->value), labels(*replica));
+  }
   page.Gauge("lockstep_replica_failed", "1 if the replica could not be opened or deleted.");
   for (const ReplicaStatus& replica : replicas) page.Value(replica.failure.ok() ? 0 : 1, labels(replica));
   page.Gauge("lockstep_replica_log_bytes", "The replica's records in the shared log that are still needed.");
@@ -80,6 +93,8 @@ std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const W
              placement.leaders_given);
   AddCounter(page, "lockstep_moved_replicas_total", "The moves that this process completed.",
              placement.moves_completed);
+  AddCounter(page, "lockstep_rebuilt_replicas_total", "The replicas created in place of damaged ones.",
+             placement.rebuilds_begun);
   AddGauge(page, "lockstep_worker_threads", "The threads of the worker pool, including spares.", workers.threads);
   AddGauge(page, "lockstep_blocked_worker_threads", "The threads whose job is taking long.", workers.blocked);
   AddCounter(page, "lockstep_long_loop_iterations_total", "The event loop iterations above 20 ms.", turns.long_count);
@@ -90,7 +105,18 @@ std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const W
 absl::Status HealthOf(const GroupSet& groups) {
   absl::Status status = groups.log().space(groups.usage().request_bytes);
   status.Update(groups.log().stats().rewrite_status);
-  return status;
+  if (!status.ok()) return status;
+  constexpr size_t kLinesMax = 100;
+  size_t count = 0;
+  std::string lines;
+  for (const ReplicaStatus& replica : StatusOfReplicas(groups)) {
+    // A replica that is joining or leaving its group is not expected to serve.
+    const bool is_voter = replica.node.configuration.configuration.IsVoter(replica.id) && replica.node.removed.ok();
+    const absl::Status health = is_voter ? replica.health() : replica.stopped();
+    if (!health.ok() && ++count <= kLinesMax)
+      absl::StrAppend(&lines, "\ngroup ", replica.group, ": ", health.message());
+  }
+  return count == 0 ? status : absl::UnavailableError(absl::StrCat("unhealthy replicas: ", count, lines));
 }
 
 }  // namespace lockstep::runtime

@@ -20,7 +20,8 @@ std::vector<ReplicaStatus> StatusOfReplicas(const GroupSet& groups);
 std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const WorkerPool::Stats& workers,
                       const LoopTurns& turns);
 
-// Returns an error if the shared log is damaged or about to run out of space. A failure of a single group is ignored.
+// Returns an error if the shared log is damaged or about to run out of space. It also does so, with a line for each
+// group, if a replica has failed or a voter cannot serve all requests.
 absl::Status HealthOf(const GroupSet& groups);
 
 }  // namespace lockstep::runtime

@@ -63,9 +63,12 @@ class MultiNode final {
 
   // Creates this process's replica of a new group whose voters are the processes `founders`, which include this one.
   // Each of them must make the same call, and the group serves requests once all have been up at the same time.
-  // Repeating the call, as at every start, succeeds while that replica exists. After its removal the call is refused.
+  // Repeating the call succeeds while that replica works. It fails once the replica has failed, moved or been rebuilt,
+  // so a program that creates its groups at every start skips those for which HasHosted is true.
   absl::Status CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
                            int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Returns true if this process has a replica of `group`, has had one, or has destroyed the group.
+  bool HasHosted(GroupId group);
   // Creates an empty replica of an existing group, for AddMember or MoveReplica. It is safe to repeat.
   absl::StatusOr<NewReplica> AddReplica(GroupId group, const std::string& kind,
                                         int64_t timeout_micros = kDefaultTimeoutMicros);
@@ -111,6 +114,9 @@ class MultiNode final {
   // Adds `to`, waits until it has caught up, promotes it, and removes the member on the process `from`, which may be
   // this one. After any failure, repeat the call on the group's leader; it continues where it stopped.
   Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros);
+  // This overload fails with FailedPrecondition instead of leaving fewer than `voters` voters, as a move to a replica
+  // that is a voter already would.
+  Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, CallTimeout timeout, uint32_t voters);
   // Transfers the leadership to the member on `process`. Unless `placement.balances_leaders` is false, the leadership
   // may move again later.
   Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
@@ -119,15 +125,18 @@ class MultiNode final {
   // process still leads one. Returns Unknown if the timeout expires, in which case transfers may still complete.
   absl::Status HandOver(int64_t timeout_micros = kDefaultTimeoutMicros);
 
-  // ---- Backups.
+  // ---- Backups and recovery.
 
-  // Creates `directory`, which must be missing or empty, and writes the state of this process's replica into it. If
-  // `level` is kStale, the backup needs no quorum. Otherwise it includes everything committed before the call.
+  // Creates `directory`, which must be missing or empty, and writes this process's replica into it, with its objects.
+  // If `level` is kStale, the backup needs no quorum. Otherwise it includes everything committed before the call.
   Answer Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros);
   // Creates a new group whose only member is on this process, and whose state is that of the backup in `directory`.
   // `group` must be an id that was never used. Add the other members afterwards.
   absl::Status RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
                             int64_t timeout_micros);
+  // Makes this process's replica the only member of a group that has lost its majority for good. Acknowledged writes
+  // that it lacks are lost. See GroupSet::ForceRestart.
+  absl::Status ForceRestart(GroupId group, CallTimeout timeout = kDefaultTimeout);
 
   // ---- Clients in other processes (client/client.h).
 

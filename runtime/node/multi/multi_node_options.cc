@@ -21,6 +21,10 @@ absl::Status ValidateMultiNodeOptions(const MultiNodeOptions& options) {
   if (options.recording_bytes != 0 && options.recording_bytes < kRecordingBytesMin) {
     return invalid("`recording_bytes` must be 0, or at least 1 MiB");
   }
+  for (const std::string& name : options.admin.administrators) {
+    if (!options.tls.has_value()) return invalid("`admin.administrators` needs `tls`");
+    if (name.empty()) return invalid("`admin.administrators` has an empty name");
+  }
   return CheckAddresses(options);
 }
 

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "runtime/group/observer.h"
+#include "runtime/multi/admin/admin_options.h"
 #include "runtime/multi/group_set_options.h"
 #include "runtime/multi/placement/placement.h"
 #include "runtime/node/event_logger.h"
@@ -60,6 +61,9 @@ struct MultiNodeOptions : GroupSetOptions {
   // observer's handlers run on the event loop of all groups: they must be brief, and must not call a blocking method of
   // the MultiNode.
   std::function<std::unique_ptr<NodeObserver>(GroupId group)> make_observer;
+
+  // These options enable GroupAdmin and `lockstep groups`. They need `tls`.
+  AdminOptions admin;
 };
 
 // Returns InvalidArgument, naming the field, if no process can run with these options.

@@ -51,6 +51,8 @@ struct ReplicaOnDataDisk final : ReplicaMachine {
   SnapshotStore& WrapSnapshots(SnapshotStore& store) override { return inner->WrapSnapshots(store); }
   void OnStarted(Group& group) override { inner->OnStarted(group); }
   void OnStopping() override { inner->OnStopping(); }
+  MachineReport Report() const override { return inner->Report(); }
+  BulkBackup* bulk_backup() override { return inner->bulk_backup(); }
 
   MemoryFiles files;
   const ReplicaContext context;

@@ -31,6 +31,7 @@ void Catalog::Update(const DataReference& reference, const Change& change) {
 }
 
 void Catalog::AddRecords(PackId id, uint64_t file_bytes, std::span<const Record> records) {
+  if (!packs_.empty() && packs_.rbegin()->first < id) packs_.rbegin()->second.records.shrink_to_fit();
   Pack& pack = packs_[id];
   pack.id = id;
   if (file_bytes > pack.file_bytes) disk_bytes_ += file_bytes - std::exchange(pack.file_bytes, file_bytes);

@@ -13,6 +13,7 @@
 #include <tuple>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "runtime/data_store.h"
 #include "runtime/storage/packs/pack_format.h"
 
@@ -65,9 +66,9 @@ class Catalog {
   struct Entry {
     Pack* pack = nullptr;  // The pointer is null if no pack file holds the entry.
     uint32_t offset = 0;
-    uint32_t pins = 0;
-    bool in_log = false;
-    bool damaged = false;
+    uint32_t pins : 30 = 0;
+    bool in_log : 1 = false;
+    bool damaged : 1 = false;
 
     bool live() const { return in_log || pins > 0; }
     bool IsAt(PackId id, const Record& record) const {
@@ -87,7 +88,7 @@ class Catalog {
 
   std::map<PackId, Pack> packs_;
   // An entry is in this map if a pack file holds it, or if the log or a pin refers to it.
-  std::map<DataReference, Entry, ByPosition> entries_;
+  absl::btree_map<DataReference, Entry, ByPosition> entries_;
   std::set<DataReference, ByPosition> missing_;
   uint64_t disk_bytes_ = 0;
   uint64_t live_entries_ = 0;

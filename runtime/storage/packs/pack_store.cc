@@ -12,6 +12,7 @@
 #include "runtime/storage/packs/catalog.h"
 #include "runtime/storage/packs/pack_file.h"
 #include "runtime/storage/packs/pack_writer.h"
+#include "runtime/storage/packs/scrub_mark.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -57,6 +58,8 @@ class PackStore::Impl {
 
   const PackStoreOptions options;
   packs::SharedState state;
+  // The next Scrub continues here. The position is empty between two passes. `state.mutex` guards it.
+  std::optional<packs::ScrubPosition> scrub_position;
 
  private:
   struct ThinPack {
@@ -69,6 +72,7 @@ class PackStore::Impl {
 
   absl::StatusOr<SharedBytes> ReadAndRecord(const absl::StatusOr<std::unique_ptr<File>>& file,
                                             const Location& location);
+  bool VerifyNext();
   bool MustBeKept(const Pack& pack) const;
   bool IsDead(const Pack& pack) const { return pack.live_bytes == 0 && !MustBeKept(pack); }
   bool IsThin(const Pack& pack) const;
@@ -82,15 +86,16 @@ class PackStore::Impl {
   // This mutex serializes all changes to the directory. It is acquired before `state.mutex`.
   std::mutex write_mutex_;
   packs::PackWriter writer_;
-  // The next Scrub continues at this pack and offset. `state.mutex` guards both.
-  PackId scrub_pack_;
-  uint64_t scrub_offset_ = 0;
+  // This mutex serializes the steps of the scrub. It is acquired before `state.mutex`.
+  std::mutex scrub_mutex_;
+  packs::ScrubMark scrub_mark_{files_, options.directory};
 };
 
 absl::Status PackStore::Impl::Open(std::span<const DataReference> held) {
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
   const std::lock_guard write_lock(write_mutex_);
   if (absl::Status status = writer_.Recover(); !status.ok()) return status;
+  scrub_position = scrub_mark_.Load();
   const std::lock_guard lock(state.mutex);
   for (const DataReference& reference : held) {
     state.catalog.SetInLog(reference, true);
@@ -126,6 +131,7 @@ absl::StatusOr<SharedBytes> PackStore::Impl::ReadAndRecord(const absl::StatusOr<
   absl::StatusOr<SharedBytes> data =
       file.ok() ? packs::ReadRecord(**file, writer_.PathOf(location.pack), location.record) : file.status();
   const std::lock_guard lock(state.mutex);
+  ++state.counters.reads;
   if (state.catalog.Find(location.record.reference) == location) {
     state.catalog.SetDamaged(location, !data.ok());
     if (!data.ok()) ++state.counters.damaged_reads;
@@ -153,20 +159,35 @@ absl::StatusOr<SharedBytes> PackStore::Impl::Load(const DataReference& reference
 }
 
 bool PackStore::Impl::Scrub() {
+  const std::lock_guard scrub_lock(scrub_mutex_);
+  const bool pass_is_done = VerifyNext();
   std::unique_lock lock(state.mutex);
-  const auto next = state.catalog.packs().lower_bound(scrub_pack_);
+  // Damage is known only in memory, so a restart after this pass goes back to the first pack that has some.
+  const auto& all = state.catalog.packs();
+  const auto damaged = std::ranges::find_if(all, [](const auto& each) { return each.second.damaged_bytes > 0; });
+  std::optional<packs::ScrubPosition> mark = scrub_position;
+  if (damaged != all.end() && pass_is_done) mark = {damaged->first, 0};
+  lock.unlock();
+  scrub_mark_.Save(mark);
+  return pass_is_done;
+}
+
+bool PackStore::Impl::VerifyNext() {
+  std::unique_lock lock(state.mutex);
+  const packs::ScrubPosition from = scrub_position.value_or(packs::ScrubPosition());
+  const auto next = state.catalog.packs().lower_bound(from.pack);
   if (next == state.catalog.packs().end()) {
-    scrub_pack_ = {};
-    scrub_offset_ = 0;
+    scrub_position.reset();
     return true;
   }
   const PackId id = next->first;
   const std::vector<Record> records =
-      state.catalog.ListLive(id, id == scrub_pack_ ? scrub_offset_ : 0, options.step_bytes, /*with_damaged=*/true);
+      state.catalog.ListLive(id, id == from.pack ? from.offset : 0, options.step_bytes, /*with_damaged=*/true);
   const bool pack_is_done = records.empty() || records.back() == next->second.records.back();
   const bool pass_is_done = pack_is_done && std::next(next) == state.catalog.packs().end();
-  scrub_pack_ = pass_is_done ? PackId{} : pack_is_done ? std::next(next)->first : id;
-  scrub_offset_ = pack_is_done ? 0 : records.back().end();
+  scrub_position.reset();
+  if (!pass_is_done)
+    scrub_position = {pack_is_done ? std::next(next)->first : id, pack_is_done ? 0 : records.back().end()};
   lock.unlock();
   if (records.empty()) return pass_is_done;
 
@@ -198,6 +219,7 @@ absl::Status PackStore::Impl::KeepPacksBeyond(Index last) {
 // Returns true if `pack` may hold entries of a newer log, or a missing entry in a part that recovery could not read.
 // Such a pack is left as it is. Requires: `state.mutex` is held.
 bool PackStore::Impl::MustBeKept(const Pack& pack) const {
+  if (state.collection_paused) return true;
   return state.kept.contains(pack.id) || (state.catalog.missing_entries() > 0 && state.doubtful.contains(pack.id));
 }
 
@@ -205,6 +227,8 @@ bool PackStore::Impl::MustBeKept(const Pack& pack) const {
 bool PackStore::Impl::IsThin(const Pack& pack) const {
   if (MustBeKept(pack)) return false;
   if (pack.live_bytes == pack.damaged_bytes) return false;  // The pack has no intact live record to copy.
+  const bool has_garbage = (pack.live_bytes + packs::kPackHeaderBytes) * 16 <= pack.file_bytes * 15;
+  if (has_garbage && pack.damaged_bytes == 0 && pack.live_bytes <= state.eager_room_bytes) return true;
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
   // Rewrite the pack that is being appended to only if that frees enough space. Otherwise many small files would
   // result.
@@ -388,6 +412,16 @@ void PackStore::EnableCollection() {
   impl_->state.collection_enabled = true;
 }
 
+void PackStore::PauseCollection(bool is_paused) {
+  const std::lock_guard lock(impl_->state.mutex);
+  impl_->state.collection_paused = is_paused;
+}
+
+void PackStore::CollectEagerly(uint64_t room_bytes) {
+  const std::lock_guard lock(impl_->state.mutex);
+  impl_->state.eager_room_bytes = room_bytes;
+}
+
 PackStoreStats PackStore::stats() const {
   const std::lock_guard lock(impl_->state.mutex);
   const packs::Catalog& catalog = impl_->state.catalog;
@@ -396,7 +430,12 @@ PackStoreStats PackStore::stats() const {
   stats.disk_bytes = catalog.disk_bytes();
   stats.live_entries = catalog.live_entries();
   stats.missing_entries = catalog.missing_entries();
-  for (const auto& [id, pack] : catalog.packs()) stats.live_bytes += pack.live_bytes;
+  stats.is_scrubbing = impl_->scrub_position.has_value();
+  const packs::ScrubPosition scrub = impl_->scrub_position.value_or(packs::ScrubPosition());
+  for (const auto& [id, pack] : catalog.packs()) {
+    stats.live_bytes += pack.live_bytes;
+    if (id <= scrub.pack) stats.scrubbed_bytes += id == scrub.pack ? scrub.offset : pack.file_bytes;
+  }
   return stats;
 }
 

@@ -52,6 +52,8 @@ struct PackStoreOptions {
   // This value is mixed into the checksums of record headers. Use a random number, which may differ at each start, so
   // that no client can craft data that recovery would take for a header.
   uint64_t salt = 0;
+  // The store preallocates its file for garbage collection only if the disk keeps this much free space.
+  uint64_t free_bytes_min = 0;
 };
 
 struct PackStoreStats {
@@ -66,6 +68,10 @@ struct PackStoreStats {
   uint64_t rewritten_bytes = 0;  // Counts the part of `written_bytes` that Collect copied.
   uint64_t removed_packs = 0;
   uint64_t damaged_reads = 0;  // Counts the reads that failed or found a wrong checksum.
+  uint64_t reads = 0;          // Counts the reads of entries that have ended.
+
+  bool is_scrubbing = false;    // A pass of the scrub is unfinished. It may have begun before the store was opened.
+  uint64_t scrubbed_bytes = 0;  // That pass has covered this part of `disk_bytes`.
 };
 
 class PackStore final : public DataStore {
@@ -118,7 +124,8 @@ class PackStore final : public DataStore {
   std::vector<DataReference> ListMissing(size_t count_max) const;
 
   // Blocks. Verifies the next `step_bytes` of live entries on the disk; ListMissing reports the damaged ones. Returns
-  // true if this step completed a pass over the store. The next call then starts a new pass.
+  // true if this step completed a pass over the store. The next call then starts a new pass. A pass continues
+  // after a restart.
   bool Scrub();
 
   // Blocks. Exempts the packs with an entry after `last` from garbage collection, until an operator removes their
@@ -128,6 +135,11 @@ class PackStore final : public DataStore {
   // Allows Collect to free space. Call it once the state machine has pinned every entry that it still needs from
   // before the restart.
   void EnableCollection();
+  // Keeps all entries, live or not, while `is_paused` is true.
+  void PauseCollection(bool is_paused);
+  // Makes Collect also rewrite each pack of which a sixteenth is garbage, if its live entries fit into `room_bytes`.
+  // That copies up to 15 bytes for each byte that it frees, so it suits a disk that is nearly full. Zero ends it.
+  void CollectEagerly(uint64_t room_bytes);
   // Returns true if Collect has work to do.
   bool NeedsCollection() const;
   // Performs one step of garbage collection, blocking on disk I/O. It removes packs without live entries, or else

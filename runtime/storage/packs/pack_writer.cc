@@ -213,6 +213,7 @@ void PackWriter::AdjustReserve() {
     return;
   }
   if (disk_bytes < options_.pack_bytes || reserved_bytes_ >= wanted_bytes) return;
+  if (options_.free_bytes_min != 0 && files_.FreeBytes() < options_.free_bytes_min + wanted_bytes) return;
   const auto file = files_.Open(path, OpenMode::kCreate);
   if (!file.ok()) return;
   const bool is_reserved = (*file)->Preallocate(wanted_bytes).ok() && (*file)->Sync().ok();

@@ -34,6 +34,8 @@ struct SharedState {
   std::set<PackId> doubtful;
   std::set<PackId> kept;  // These packs have a mark that exempts them from garbage collection.
   bool collection_enabled = false;
+  bool collection_paused = false;
+  uint64_t eager_room_bytes = 0;
 };
 
 class PackWriter {

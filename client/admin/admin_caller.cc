@@ -1,0 +1,176 @@
+#include "client/admin/admin_caller.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::client {
+namespace {
+
+constexpr size_t kRememberedActivitiesMax = 64;
+
+}  // namespace
+
+// ---- Surveys -------------------------------------------------------------------------------------------
+
+struct AdminCaller::Looking {
+  absl::StatusOr<Survey> Result() {
+    Survey survey;
+    for (auto& [address, report] : reports) {
+      if (!report.status.ok() && !absl::IsUnavailable(report.status)) {
+        return absl::Status(report.status.code(), absl::StrCat(address, ": ", report.status.message()));
+      }
+      report.client_address = address;
+      // A process may be known under several addresses.
+      const runtime::ProcessReport* const twin = survey.FindProcess(report.id.number);
+      if (twin != nullptr && twin->id != report.id) {
+        return absl::FailedPreconditionError(absl::StrCat("the processes at ", twin->client_address, " and ", address,
+                                                          " both have the number ", report.id.number,
+                                                          ": stop the older one"));
+      }
+      if (twin == nullptr) survey.processes.push_back(std::move(report));
+    }
+    std::ranges::stable_sort(survey.processes, {},
+                             [](const auto& each) { return std::pair(!each.status.ok(), each.id.number); });
+    if (!survey.processes.empty() && survey.processes.front().status.ok()) return survey;
+    return absl::UnavailableError("no process responds" + survey.DescribeSilence());
+  }
+
+  uint64_t group = 0;
+  SurveyDone done;
+  std::map<std::string, runtime::ProcessReport> reports;
+  size_t pending = 0;
+};
+
+void AdminCaller::Look(uint64_t group, SurveyDone done) {
+  AskOthers(std::make_shared<Looking>(Looking{group, std::move(done)}));
+}
+
+// Each process that answers may have made further ones known.
+void AdminCaller::AskOthers(const std::shared_ptr<Looking>& looking) {
+  for (const std::string& address : caller_.processes()) {
+    if (looking->reports.try_emplace(address).second) Ask(looking, address, 0);
+  }
+  if (looking->pending == 0) looking->done(looking->Result());
+}
+
+void AdminCaller::Ask(const std::shared_ptr<Looking>& looking, const std::string& address, uint64_t after) {
+  const auto answered = [this, looking, address](const absl::StatusOr<std::string>& reply) {
+    --looking->pending;
+    runtime::ProcessReport& report = looking->reports[address];
+    auto page = reply.ok() ? runtime::DecodeProcessReport(*reply) : reply.status();
+    if (page.ok()) {
+      if (page->replicas.size() == runtime::kReplicasPerPage) Ask(looking, address, page->replicas.back().group);
+      std::ranges::move(page->replicas, std::back_inserter(report.replicas));
+      page->replicas = std::move(report.replicas);
+    }
+    report = page.ok() ? *std::move(page) : runtime::ProcessReport{.status = page.status()};
+    AskOthers(looking);
+  };
+  ++looking->pending;
+  const bool lists = looking->group == 0;
+  const runtime::AdminRequest request{lists ? runtime::AdminVerb::kList : runtime::AdminVerb::kDescribe,
+                                      lists ? after : looking->group};
+  caller_.CallProcess(address, EncodeAdminRequest(request), lifetime_.Guard(answered));
+}
+
+// ---- Following a plan ----------------------------------------------------------------------------------
+
+void AdminCaller::Run(uint64_t group, Plan plan, Done done) {
+  running_ = {group, std::move(plan), std::move(done), now_micros()};
+  timer_.Set(0, [this] { Poll(); });
+}
+
+void AdminCaller::Poll() {
+  if (running_.group == 0) return Finish(absl::InvalidArgumentError("group ids begin at 1"));
+  // A survey that overlaps a step may not show the step's effect, so no further step follows from it.
+  Look(running_.group, [this, may_step = !running_.has_pending_step](const absl::StatusOr<Survey>& survey) {
+    survey.ok() ? Decide(*survey, may_step) : Finish(survey.status());
+  });
+}
+
+void AdminCaller::Decide(const Survey& survey, bool may_step) {
+  Decision decision = running_.plan(survey);
+  if (decision.result.has_value()) return Finish(*decision.result);
+  if (std::ranges::count(running_.activities, decision.activity) == 0) {
+    if (running_.activities.size() == kRememberedActivitiesMax) running_.activities.pop_front();
+    running_.activities.push_back(decision.activity);
+    running_.progress_micros = now_micros();
+    Report(absl::StrCat("group ", running_.group, ": ", decision.activity));
+  } else if (now_micros() - running_.progress_micros > options_.timeout_micros) {
+    return Finish(absl::DeadlineExceededError(
+        absl::StrCat("the call makes no progress (", decision.activity, "), and can be repeated",
+                     running_.last_error.ok() ? "" : "; last error: ", running_.last_error.message())));
+  }
+  timer_.Set(options_.poll_micros, [this] { Poll(); });
+  if (!decision.step.has_value() || !may_step) return;
+  decision.step->group = running_.group;
+  running_.has_pending_step = true;
+  caller_.CallProcess(survey.FindProcess(decision.step->process.number)->client_address,
+                      EncodeAdminRequest(*decision.step),
+                      lifetime_.Guard([this, is_last = decision.is_last](const absl::StatusOr<std::string>& reply) {
+                        OnStep(reply.status(), is_last);
+                      }));
+}
+
+void AdminCaller::OnStep(const absl::Status& status, bool is_last) {
+  running_.has_pending_step = false;
+  running_.last_error = status;
+  if (status.ok() ? is_last : !absl::IsUnavailable(status)) return Finish(status);
+  if (status.ok() && timer_.is_set()) timer_.Set(0, [this] { Poll(); });
+}
+
+void AdminCaller::Finish(const absl::Status& status) {
+  lifetime_.Renew();
+  timer_.Stop();
+  const Running ended = std::exchange(running_, {});
+  ended.done(absl::Status(status.code(), absl::StrCat("group ", ended.group, ": ", status.message())));
+}
+
+void AdminCaller::Report(const std::string& line) const {
+  if (options_.progress != nullptr) options_.progress(line);
+}
+
+// ---- Replacing a process -------------------------------------------------------------------------------
+
+struct AdminCaller::Replacing {
+  uint32_t from = 0;
+  uint32_t voters = 0;
+  Done done;
+  std::map<uint64_t, uint32_t> remaining;
+  size_t total = 0;
+  size_t failures = 0;
+  absl::Status first_error;
+};
+
+void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done) {
+  Look(0, [this, from, to, voters, done = std::move(done)](const absl::StatusOr<Survey>& listing) {
+    if (!listing.ok()) return done(listing.status());
+    const std::map<uint64_t, uint32_t> moves = ChooseReplacements(*listing, from, to);
+    if (moves.empty()) Report(absl::StrCat("no group has a member on process ", from));
+    ReplaceNext(std::make_shared<Replacing>(Replacing{from, voters, done, moves, moves.size()}));
+  });
+}
+
+void AdminCaller::ReplaceNext(const std::shared_ptr<Replacing>& replacing) {
+  if (replacing->remaining.empty()) {
+    const absl::Status& first = replacing->first_error;
+    return replacing->done({first.code(), absl::StrCat(replacing->failures, " of ", replacing->total,
+                                                       " groups have failed; ", first.message())});
+  }
+  const auto next = replacing->remaining.extract(replacing->remaining.begin());
+  const Plan refusal = [](const Survey&) {
+    return Decision{absl::FailedPreconditionError("every process that responds has a voter of it: start another one")};
+  };
+  Run(next.key(), next.mapped() != 0 ? PlanMove(replacing->from, next.mapped(), replacing->voters) : refusal,
+      [this, replacing, group = next.key()](const absl::Status& status) {
+        if (!status.ok()) ++replacing->failures;
+        replacing->first_error.Update(status);
+        Report(absl::StrCat(status.ok() ? absl::StrCat("group ", group, ": done") : std::string(status.message()), " (",
+                            replacing->total - replacing->remaining.size(), " of ", replacing->total, ")"));
+        ReplaceNext(replacing);
+      });
+}
+
+}  // namespace lockstep::client

@@ -1,0 +1,266 @@
+#include "client/admin/admin_caller.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/multi/admin/admin_service.h"
+#include "runtime/multi/testing/group_set_fixture.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using absl::StatusCode;
+using client::PlanCreate;
+using client::PlanForceRestart;
+using client::PlanMove;
+using client::PlanRemove;
+using Numbers = std::vector<uint32_t>;
+
+class AdminCallerTest : public GroupSetFixture {
+ protected:
+  struct Services {
+    std::optional<Placement> placement;
+    std::optional<AdminService> admin;
+  };
+
+  void Serve(uint32_t number, uint32_t incarnation = 0) {
+    Kill(number);
+    ASSERT_EQ(TryStart(number, incarnation), absl::OkStatus());
+    ASSERT_EQ(At(number).ServeClients(ProcessAt(number).host, ClientAddress(number)), absl::OkStatus());
+    Placement& placement = services_[number].placement.emplace(clock_, entropy_, At(number), placement_);
+    services_[number].admin.emplace(
+        AdminService::Host{clock_, At(number), [&placement]() -> Placement& { return placement; }, nullptr,
+                           [](const std::string&) {}},
+        admin_);
+  }
+  void Kill(uint32_t number) {
+    services_.erase(number);
+    LosePower(number);
+  }
+  // Starts five processes, and creates group 7 on the first three.
+  void Begin() {
+    for (uint32_t number = 1; number <= 5; ++number) Serve(number);
+    ASSERT_EQ(Follow(PlanCreate("map", {1, 2, 3})), absl::OkStatus());
+    ASSERT_EQ(Propose(7, "key=old").status, absl::OkStatus());
+    clock_.Advance(kSecond);
+  }
+
+  static std::string ClientAddress(uint32_t number) { return absl::StrCat(number, ":99"); }
+  std::unique_ptr<client::MultiCaller> Connect() {
+    std::vector<std::string> addresses;
+    for (uint32_t number = 1; number <= 5; ++number) addresses.push_back(ClientAddress(number));
+    return std::make_unique<client::MultiCaller>(client::MultiCaller::Host{clock_, clock_, entropy_, host_}, addresses,
+                                                 client::MultiCallerOptions());
+  }
+  template <typename Result = absl::Status>
+  Result Call(const auto& call) {
+    const auto caller = Connect();
+    client::AdminCaller admin(*caller, {.timeout_micros = 20 * kSecond});
+    return Await<Result>([&](const auto& done) { call(admin, done); });
+  }
+  absl::Status Follow(const client::Plan& plan, GroupId group = 7) {
+    return Call([&](client::AdminCaller& admin, const auto& done) { admin.Run(group, plan, done); });
+  }
+  absl::Status Replace(uint32_t from, uint32_t to = 0) {
+    return Call([&](client::AdminCaller& admin, const auto& done) { admin.Replace(from, to, 0, done); });
+  }
+  Numbers Voters(GroupId group = 7) {
+    Numbers numbers;
+    for (const NodeId voter : At(AwaitLeader(group)).Find(group)->state().configuration().voters)
+      numbers.push_back(voter.number);
+    return numbers;
+  }
+  void DamageSnapshot(uint32_t number) {
+    At(number).Find(7)->TakeSnapshot();
+    clock_.Advance(kSecond);
+    Kill(number);
+    MemoryDisk& disk = disks_[number].log;
+    for (const std::string& path : disk.Paths()) {
+      if (absl::StrContains(path, "/snapshot-")) disk.Damage(path, disk.Content(path).size() - 1, 1);
+    }
+  }
+
+  AdminOptions admin_{{""}};
+  PlacementOptions placement_{.balances_leaders = false};
+  MemoryHost host_{network_, clock_, "client"};
+  std::map<uint32_t, Services> services_;
+};
+
+TEST(AdminProtocolTest, TheEncodingIsStableAndMustBeComplete) {
+  const std::string bytes =
+      EncodeAdminRequest({.verb = AdminVerb::kMove, .group = 7, .peers = {{{4, 1}, "a"}}, .voters = 3});
+  EXPECT_EQ(bytes, std::string("\1\10\7\0\0\0\0\0\1\4\1\1a\3\0\0\0", 17));
+  EXPECT_EQ(EncodeAdminRequest(DecodeAdminRequest(bytes).value()), bytes);
+  for (size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(DecodeAdminRequest(bytes.substr(0, size)).ok());
+  EXPECT_FALSE(DecodeAdminRequest(bytes + "x").ok());
+  EXPECT_FALSE(DecodeAdminRequest("\2" + bytes.substr(1)).ok());
+}
+
+TEST_F(AdminCallerTest, OnlyAdministratorsAreServed) {
+  for (const AdminOptions& options : {AdminOptions(), AdminOptions{{"somebody else"}}}) {
+    admin_ = options;
+    Serve(1);
+    EXPECT_EQ(Follow(PlanCreate("map", {1})).code(), StatusCode::kPermissionDenied);
+    EXPECT_TRUE(At(1).groups().empty());
+  }
+}
+
+TEST_F(AdminCallerTest, TheProgramAuthorizesClientsForEachGroup) {
+  options_.authorize = [](const std::string&, GroupId group, bool writes) {
+    return group == 8 || (group == 7 && !writes);
+  };
+  Begin();
+  CreateGroups(8, 9);
+  const auto caller = Connect();
+  const auto call = [&](GroupId group, ClientCallKind kind, const std::string& bytes) {
+    return Await<absl::Status>([&](const auto& done) {
+             caller->Call(group, kind, bytes, [done](const auto& answer) { done(answer.why); });
+           })
+        .code();
+  };
+  EXPECT_EQ(call(7, ClientCallKind::kPropose, "key=new"), StatusCode::kPermissionDenied);
+  EXPECT_EQ(call(7, ClientCallKind::kReadLinearizable, "key"), StatusCode::kOk);
+  EXPECT_EQ(call(8, ClientCallKind::kPropose, "key=new"), StatusCode::kOk);
+  EXPECT_EQ(call(9, ClientCallKind::kReadStale, "key"), StatusCode::kPermissionDenied);
+  EXPECT_EQ(Read(7, "key").reply, "old");
+}
+
+TEST_F(AdminCallerTest, EveryCallCanBeRepeated) {
+  Begin();
+  const std::pair<client::Plan, Numbers> calls[] = {{PlanCreate("map", {3, 2, 1}), {1, 2, 3}},
+                                                    {PlanMove(1, 4, 0), {2, 3, 4}},
+                                                    {PlanMove(0, 1, 0), {1, 2, 3, 4}},
+                                                    {PlanRemove(2, 3), {1, 3, 4}}};
+  for (const auto& [plan, voters] : calls) {
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(Follow(plan), absl::OkStatus());
+    EXPECT_EQ(Voters(), voters);
+    for (uint32_t at = 1; at <= 5; ++at) EXPECT_EQ(std::ssize(At(at).groups()), std::ranges::count(voters, at));
+  }
+  Kill(4);
+  EXPECT_EQ(Follow(client::PlanDestroy()).code(), StatusCode::kUnavailable);
+  Serve(4);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Follow(client::PlanDestroy()), absl::OkStatus());
+  EXPECT_TRUE(At(4).groups().empty());
+  EXPECT_EQ(Follow(PlanCreate("map", {5})).code(), StatusCode::kFailedPrecondition);
+}
+
+TEST_F(AdminCallerTest, MistakesChangeNothing) {
+  Begin();
+  for (const client::Plan& plan :
+       {PlanMove(1, 2, 0), PlanMove(1, 4, 4), PlanMove(5, 4, 0), PlanRemove(1, 0), PlanForceRestart(1)}) {
+    EXPECT_EQ(Follow(plan).code(), StatusCode::kFailedPrecondition);
+  }
+  EXPECT_EQ(Replace(1, 2).code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(Follow(PlanCreate("map", {4, 5})).code(), StatusCode::kAlreadyExists);
+  EXPECT_EQ(Follow(PlanCreate("map", {4, 4, 5}), 8).code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(Follow(PlanCreate("unknown", {4}), 8).code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(Follow(PlanCreate("map", {4, 6}), 8).code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Follow(client::PlanDestroy(), 8).code(), StatusCode::kNotFound);
+  // The processes refuse as well, whatever a client has seen.
+  const auto moved = Await<Answer>([&](const auto& done) {
+    services_[AwaitLeader(7)].placement->MoveReplica({7, Id(1), Id(2), AddressOf(2), 3}, done);
+  });
+  EXPECT_EQ(moved.status.code(), StatusCode::kFailedPrecondition);
+  for (uint32_t at = 1; at <= 3; ++at)
+    EXPECT_FALSE(Await<absl::StatusOr<NodeId>>([&](const auto& done) { At(at).ForceRestart(7, done); }).ok());
+  EXPECT_EQ(Voters(), (Numbers{1, 2, 3}));
+  EXPECT_TRUE(At(4).groups().empty());
+}
+
+TEST_F(AdminCallerTest, FoundersFindEachOtherAfterARestartWithoutConfiguredAddresses) {
+  Begin();
+  ASSERT_EQ(Follow(PlanCreate("map", {4, 5}), 8), absl::OkStatus());
+  Kill(5);
+  Serve(4);
+  Serve(5);
+  EXPECT_EQ(Propose(8, "key=value").status, absl::OkStatus());
+}
+
+TEST_F(AdminCallerTest, AListingHasManyPages) {
+  Serve(1);
+  for (GroupId group = 1; group <= 2 * kReplicasPerPage; ++group) At(1).AddReplica(group, "map", [](const auto&) {});
+  const auto listing = Call<absl::StatusOr<client::Survey>>([](auto& admin, const auto& done) { admin.Look(0, done); });
+  EXPECT_EQ(listing.value().ListReplicas().size(), 2 * kReplicasPerPage);
+}
+
+TEST_F(AdminCallerTest, AProcessIsReplacedInAllGroups) {
+  Begin();
+  CreateGroups(8, 8);
+  clock_.Advance(kSecond);
+  for (const uint32_t incarnation : {0, 1}) {
+    Kill(1);
+    disks_.erase(1);
+    Serve(1, incarnation);
+    EXPECT_EQ(Replace(1), absl::OkStatus());
+    EXPECT_EQ(Voters(), (Numbers{1, 2, 3}));
+    clock_.Advance(kSecond);
+    EXPECT_EQ(At(1).status(8)->health(), absl::OkStatus());
+  }
+  Kill(2);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Replace(2), absl::OkStatus());
+  EXPECT_EQ(Voters(7), (Numbers{1, 3, 4}));
+  EXPECT_EQ(Voters(8), (Numbers{1, 3, 5}));
+}
+
+TEST_F(AdminCallerTest, ADamagedReplicaIsRebuiltOnlyWhileAMajorityWorks) {
+  placement_.rebuilds_replicas = true;
+  Begin();
+  MakeLeader(7, 1);
+  DamageSnapshot(3);
+  Kill(2);
+  clock_.Advance(kSecond / 10);
+  Serve(3);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(Replace(3).code(), StatusCode::kUnavailable);
+  EXPECT_EQ(At(3).status(7)->health().code(), StatusCode::kDataLoss);
+  Serve(2);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(At(3).status(7)->health(), absl::OkStatus());
+  EXPECT_EQ(Voters(), (Numbers{1, 2, 3}));
+}
+
+TEST_F(AdminCallerTest, ByDefaultADamagedReplicaWaitsForTheOperator) {
+  Begin();
+  DamageSnapshot(3);
+  Serve(3);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(At(3).status(7)->health().code(), StatusCode::kDataLoss);
+  EXPECT_EQ(Replace(3), absl::OkStatus());
+  EXPECT_EQ(At(3).status(7)->health(), absl::OkStatus());
+}
+
+TEST_F(AdminCallerTest, AForcedRestartStopsEvenMembersThatTheSurvivorNeverKnew) {
+  placement_.rebuilds_replicas = true;
+  Begin();
+  At(1).Find(7)->TakeSnapshot();
+  clock_.Advance(kSecond);
+  Kill(1);
+  ASSERT_EQ(Follow(PlanMove(2, 4, 0)), absl::OkStatus());
+  ASSERT_EQ(Propose(7, "key=lost").status, absl::OkStatus());
+  Kill(3);
+  Kill(4);
+  Serve(1);
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(Follow(PlanForceRestart(0)), absl::OkStatus());
+  for (const uint32_t number : {1, 3, 4}) Serve(number);
+  clock_.Advance(10 * kSecond);
+  Serve(4);
+  for (const uint32_t number : {3, 4}) {
+    EXPECT_TRUE(absl::StrContains(At(number).status(7)->health().message(), "by force"));
+    EXPECT_EQ(Follow(PlanMove(0, number, 0)), absl::OkStatus());
+  }
+  Kill(1);
+  Serve(3);
+  EXPECT_EQ(Read(7, "key").reply, "old");
+}
+
+}  // namespace
+}  // namespace lockstep::runtime

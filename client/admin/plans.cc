@@ -1,0 +1,347 @@
+#include "client/admin/plans.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace lockstep::client {
+namespace {
+
+using runtime::AdminRequest;
+using runtime::AdminVerb;
+using runtime::ProcessReport;
+using runtime::ReplicaReport;
+
+Decision Succeed() { return {absl::OkStatus()}; }
+Decision Refuse(const std::string& why) { return {absl::FailedPreconditionError(why)}; }
+Decision Wait(std::string activity) { return {.activity = std::move(activity)}; }
+
+// Requires: `process` has answered.
+Decision Step(const Survey& survey, uint32_t process, std::string activity, AdminRequest request) {
+  request.process = survey.FindProcess(process)->id;
+  return {.activity = std::move(activity), .step = std::move(request)};
+}
+
+Decision Last(Decision decision) {
+  decision.is_last = true;
+  return decision;
+}
+
+Decision Unreachable(const Survey& survey, uint32_t process) {
+  return {absl::UnavailableError(absl::StrCat(
+      "process ", process, " does not respond: start it, or give the client its address", survey.DescribeSilence()))};
+}
+
+bool IsDestroyed(const Survey& survey) { return std::ranges::any_of(survey.processes, &ProcessReport::has_destroyed); }
+Decision RefuseDestroyed() { return Refuse("it has been destroyed, and its id cannot be used again"); }
+
+Decision NoSuchGroup(const Survey& survey) {
+  return {absl::NotFoundError("no process that responds has a replica of it" + survey.DescribeSilence())};
+}
+
+Decision AwaitLeader(const Survey& survey) {
+  if (IsDestroyed(survey)) return RefuseDestroyed();
+  if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
+  const ReplicaReport* const newest = survey.FindNewest();
+  if (newest != nullptr && survey.HasMajority(*newest)) return Wait("waiting for a leader");
+  return {absl::UnavailableError(
+      "a majority of its voters do not work: start them, or force a restart if they are lost for good" +
+      survey.DescribeSilence())};
+}
+
+Decision AwaitReplica(uint32_t process) { return Wait(absl::StrCat("waiting for the replica on process ", process)); }
+
+Decision Delete(const Survey& survey, const ReplicaReport& replica) {
+  if (replica.is_changing) return AwaitReplica(replica.id.number);
+  return Step(survey, replica.id.number, absl::StrCat("deleting the old replica on process ", replica.id.number),
+              {.verb = AdminVerb::kDelete, .replica = replica.id});
+}
+
+std::set<uint32_t> ProcessesOf(const std::vector<NodeId>& replicas) {
+  std::set<uint32_t> processes;
+  for (const NodeId replica : replicas) processes.insert(replica.number);
+  return processes;
+}
+
+// Returns a member on `process` other than `except`, and prefers a voter. Returns kNoNode if there is none.
+NodeId FindMember(const ReplicaReport& view, uint32_t process, NodeId except = kNoNode) {
+  for (const std::vector<NodeId>* members : {&view.voters, &view.learners}) {
+    for (const NodeId member : *members) {
+      if (member.number == process && member != except) return member;
+    }
+  }
+  return kNoNode;
+}
+
+// Returns true if `replica` can never again be a member. One that another call is just adding does not qualify.
+bool IsLeftOver(const ReplicaReport& leader, const ReplicaReport& replica) {
+  if (IsMember(leader, replica.id)) return false;
+  return !replica.is_working ||
+         (IsMember(replica, replica.id) && replica.configuration_index < leader.configuration_index);
+}
+
+Decision RefuseTooFew(size_t remaining, uint32_t wanted, const std::string& advice) {
+  return Refuse(absl::StrCat("the number of voters would be ", remaining, " instead of ", wanted, ": ", advice,
+                             ", or ask for fewer voters"));
+}
+
+std::string Copied(const ReplicaReport* replica) {
+  return replica == nullptr || replica->copied_bytes == 0 ? "" : absl::StrCat(", ", replica->copied_bytes, " bytes");
+}
+
+class MovePlan {
+ public:
+  MovePlan(uint32_t from, uint32_t to, uint32_t voters) : from_(from), to_(to), voters_(voters) {}
+
+  Decision operator()(const Survey& survey) {
+    const ReplicaReport* const leader = survey.FindLeader();
+    if (leader == nullptr) return AwaitLeader(survey);
+    if (survey.FindProcess(to_) == nullptr) return Unreachable(survey, to_);
+    if (std::optional<Decision> objection = Check(*leader)) return *objection;
+    const ReplicaReport* const target = survey.FindReplica(to_);
+    if (target == nullptr) {
+      return Step(survey, to_, absl::StrCat("creating a replica on process ", to_),
+                  {.verb = AdminVerb::kAddReplica, .kind = leader->kind});
+    }
+    if (target->is_changing) return AwaitReplica(to_);
+    // The leader may have reported before the replica failed, and have counted on its vote.
+    const bool is_spare = survey.HasMajority(*leader) &&
+                          (target->configuration_index <= leader->configuration_index || !leader->is_moving);
+    if (!target->is_working && !is_spare) return Wait(absl::StrCat("waiting for a majority without process ", to_));
+    if (IsLeftOver(*leader, *target) || (!target->is_working && from_ == to_)) return Delete(survey, *target);
+    if (!target->is_working) {
+      return Refuse(absl::StrCat("the replica on process ", to_,
+                                 " has failed, so first replace or remove it: ", target->trouble));
+    }
+    return Advance(survey, *leader, *target);
+  }
+
+ private:
+  std::optional<Decision> Check(const ReplicaReport& leader) {
+    if (from_ == 0) return std::nullopt;
+    if (FindMember(leader, from_) == kNoNode) {
+      if (FindMember(leader, to_) != kNoNode) return std::nullopt;
+      return Refuse(absl::StrCat("it has no member on process ", from_));
+    }
+    std::set<uint32_t> after = ProcessesOf(leader.voters);
+    const auto wanted = voters_ != 0 ? voters_ : static_cast<uint32_t>(after.size());
+    if (after.erase(from_) != 0) after.insert(to_);
+    if (after.size() < wanted) {
+      if (leader.is_moving) return Wait("waiting for an earlier move");
+      return RefuseTooFew(after.size(), wanted, "choose a process without a voter");
+    }
+    voters_ = wanted;
+    return std::nullopt;
+  }
+
+  Decision Advance(const Survey& survey, const ReplicaReport& leader, const ReplicaReport& target) {
+    // A member on the destination that is not the replica there has lost its data, and leaves too.
+    NodeId leaving = FindMember(leader, to_, target.id);
+    if (leaving == kNoNode) leaving = FindMember(leader, from_, target.id);
+    const bool is_voter = IsVoter(leader, target.id);
+    if (leaving != kNoNode || (from_ == 0 && !is_voter)) {
+      left_ = leaving;
+      return Step(
+          survey, leader.id.number,
+          is_voter ? absl::StrCat("removing the old member on process ", leaving.number)
+                   : absl::StrCat("copying to process ", to_, ", ", target.applied_index, " entries", Copied(&target)),
+          {.verb = leaving != kNoNode ? AdminVerb::kMove : AdminVerb::kJoin,
+           .replica = leaving,
+           .peers = {{target.id, survey.FindProcess(to_)->peer_address}},
+           .voters = voters_});
+    }
+    // An empty replica has a member's id if its process has lost its disk but kept its incarnation. It soon stops.
+    if (!IsMember(target, target.id)) return AwaitReplica(to_);
+    const ReplicaReport* const old = survey.FindReplica(from_);
+    return old != nullptr && (old->id == left_ || IsLeftOver(leader, *old)) ? Delete(survey, *old) : Succeed();
+  }
+
+  uint32_t from_;
+  uint32_t to_;
+  uint32_t voters_;
+  NodeId left_;  // This call has asked the leader to remove this member.
+};
+
+}  // namespace
+
+Plan PlanMove(uint32_t from, uint32_t to, uint32_t voters) { return MovePlan(from, to, voters); }
+
+Plan PlanRemove(uint32_t process, uint32_t voters) {
+  return [process, voters](const Survey& survey) mutable {
+    const ReplicaReport* const leader = survey.FindLeader();
+    if (leader == nullptr) return AwaitLeader(survey);
+    const NodeId member = FindMember(*leader, process);
+    if (member == kNoNode) {
+      const ReplicaReport* const replica = survey.FindReplica(process);
+      return replica != nullptr ? Delete(survey, *replica) : Succeed();
+    }
+    std::set<uint32_t> after = ProcessesOf(leader->voters);
+    if (voters == 0) voters = static_cast<uint32_t>(after.size());
+    if (after.erase(process) != 0 && after.size() < voters)
+      return RefuseTooFew(after.size(), voters, "move the member");
+    return Step(survey, leader->id.number, absl::StrCat("removing the member on process ", process),
+                {.verb = AdminVerb::kLeave, .replica = member, .voters = voters});
+  };
+}
+
+Plan PlanCreate(std::string kind, std::vector<uint32_t> processes) {
+  return [kind = std::move(kind), processes = std::move(processes), turn = size_t{0}](const Survey& survey) mutable {
+    const std::set<uint32_t> wanted(processes.begin(), processes.end());
+    if (wanted.empty() || wanted.size() != processes.size()) {
+      return Decision{absl::InvalidArgumentError("name at least one process, and none twice")};
+    }
+    if (IsDestroyed(survey)) return RefuseDestroyed();
+    const ReplicaReport* const leader = survey.FindLeader();
+    for (const ReplicaReport* replica : leader != nullptr ? std::vector{leader} : survey.ListReplicas()) {
+      const std::set<uint32_t> voters =
+          replica->voters.empty() ? std::set{replica->id.number} : ProcessesOf(replica->voters);
+      if (replica->kind == kind && (replica->voters.empty() ? wanted.contains(replica->id.number) : voters == wanted))
+        continue;
+      return Decision{
+          absl::AlreadyExistsError(absl::StrCat("it exists already, with the kind '", absl::CHexEscape(replica->kind),
+                                                "' on the processes ", absl::StrJoin(voters, ",")))};
+    }
+    if (leader != nullptr) {
+      if (leader->has_addresses) return Succeed();
+      // The founders need each other's addresses after a restart, and may not have them among their options.
+      const ProcessReport& host = *survey.FindProcess(leader->id.number);
+      return Step(survey, host.id.number, "storing the addresses",
+                  {.verb = AdminVerb::kJoin, .peers = {{leader->id, host.peer_address}}});
+    }
+    if (const ReplicaReport* const newest = survey.FindNewest(); newest != nullptr && newest->has_addresses)
+      return AwaitLeader(survey);
+    AdminRequest request{.verb = AdminVerb::kCreate, .kind = kind};
+    for (const uint32_t number : processes) {
+      const ProcessReport* const process = survey.FindProcess(number);
+      if (process == nullptr) return Unreachable(survey, number);
+      request.peers.emplace_back(process->id, process->peer_address);
+    }
+    for (const uint32_t number : processes) {
+      if (survey.FindReplica(number) == nullptr)
+        return Step(survey, number, absl::StrCat("creating a replica on process ", number), request);
+    }
+    // A founder that has restarted meanwhile needs the addresses again.
+    constexpr size_t kTurnsPerReminder = 10;
+    if (++turn % kTurnsPerReminder != 0) return Wait("waiting for a leader");
+    return Step(survey, processes[turn / kTurnsPerReminder % processes.size()], "waiting for a leader", request);
+  };
+}
+
+Plan PlanDestroy() {
+  return [members = std::set<uint32_t>(), knows_all = false](const Survey& survey) mutable {
+    if (survey.ListReplicas().empty() && !IsDestroyed(survey)) return NoSuchGroup(survey);
+    knows_all = knows_all || survey.FindLeader() != nullptr;
+    for (const ReplicaReport* replica : survey.ListReplicas()) {
+      members.merge(ProcessesOf(replica->voters));
+      members.merge(ProcessesOf(replica->learners));
+    }
+    for (const ProcessReport& process : survey.processes) {
+      if (!process.status.ok() || (process.has_destroyed && process.replicas.empty())) continue;
+      return Step(survey, process.id.number, absl::StrCat("destroying it on process ", process.id.number),
+                  {.verb = AdminVerb::kDestroy});
+    }
+    const auto responds = [&survey](uint32_t number) { return survey.FindProcess(number) != nullptr; };
+    if ((knows_all || survey.DescribeSilence().empty()) && std::ranges::all_of(members, responds)) return Succeed();
+    return Decision{absl::UnavailableError(
+        "it is destroyed on the processes that respond: repeat the call when the others are back" +
+        survey.DescribeSilence())};
+  };
+}
+
+Plan PlanForceRestart(uint32_t survivor) {
+  return [survivor](const Survey& survey) {
+    if (IsDestroyed(survey)) return RefuseDestroyed();
+    const std::vector<const ReplicaReport*> replicas = survey.ListReplicas();
+    if (replicas.empty()) return NoSuchGroup(survey);
+    for (const ReplicaReport* replica : replicas) {
+      if (replica->is_changing) return AwaitReplica(replica->id.number);
+    }
+    const ReplicaReport* const newest = survey.FindNewest();
+    if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest))) {
+      if (std::ranges::none_of(replicas, &ReplicaReport::was_forced))
+        return Refuse("a majority of its voters work, so it needs no forced restart");
+      return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
+    }
+    const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
+    if (chosen == nullptr || !chosen->is_working)
+      return Refuse("there is no working replica to restart it from" + survey.DescribeSilence());
+    return Step(survey, chosen->id.number,
+                absl::StrCat("restarting it from process ", chosen->id.number, ", whose log ends at entry ",
+                             chosen->last_index),
+                {.verb = AdminVerb::kForceRestart});
+  };
+}
+
+Plan PlanBackup(std::string name, uint32_t process, bool is_stale) {
+  return [name = std::move(name), process, is_stale, before = std::optional<uint64_t>()](const Survey& survey) mutable {
+    if (!before.has_value()) {
+      const ReplicaReport* const best = is_stale ? survey.FindNewest() : survey.FindLeader();
+      if (best == nullptr) return AwaitLeader(survey);
+      if (process == 0) process = best->id.number;
+    }
+    if (survey.FindProcess(process) == nullptr) return Unreachable(survey, process);
+    const ReplicaReport* const replica = survey.FindReplica(process);
+    if (replica == nullptr) return Refuse(absl::StrCat("it has no replica on process ", process));
+    before = std::min(before.value_or(UINT64_MAX), replica->copied_bytes);
+    return Last(
+        Step(survey, process,
+             absl::StrCat("writing the backup on process ", process, ", ", replica->copied_bytes - *before, " bytes"),
+             {.verb = AdminVerb::kBackup, .name = name, .is_stale = is_stale}));
+  };
+}
+
+Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t process) {
+  const AdminRequest request{
+      .verb = AdminVerb::kRestore, .kind = std::move(kind), .name = std::move(name), .source = source};
+  return [request, process, has_begun = false](const Survey& survey) mutable {
+    if (IsDestroyed(survey)) return RefuseDestroyed();
+    if (survey.FindProcess(process) == nullptr) return Unreachable(survey, process);
+    for (const ReplicaReport* replica : survey.ListReplicas()) {
+      if (replica->id.number == process && (has_begun || !replica->is_working)) continue;
+      return Decision{absl::AlreadyExistsError(
+          absl::StrCat("it exists already on process ", replica->id.number, ", and has not been changed"))};
+    }
+    has_begun = true;
+    const ReplicaReport* const replica = survey.FindReplica(process);
+    if (replica != nullptr && replica->is_working)
+      return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
+    return Step(survey, process, absl::StrCat("restoring it on process ", process, Copied(replica)), request);
+  };
+}
+
+std::map<uint64_t, uint32_t> ChooseReplacements(const Survey& listing, uint32_t from, uint32_t to) {
+  std::map<uint32_t, size_t> loads;
+  std::map<uint64_t, const ReplicaReport*> views;
+  std::set<std::pair<uint64_t, uint32_t>> hosted;
+  for (const ProcessReport& process : listing.processes) {
+    if (process.status.ok()) loads[process.id.number] = process.replicas.size();
+    for (const ReplicaReport& replica : process.replicas) {
+      if (replica.is_working) hosted.emplace(replica.group, process.id.number);
+      const ReplicaReport*& view = views[replica.group];
+      if (view == nullptr ||
+          std::tie(replica.last_term, replica.last_index) > std::tie(view->last_term, view->last_index))
+        view = &replica;
+    }
+  }
+  if (to == 0 && loads.contains(from)) to = from;
+  std::map<uint64_t, uint32_t> choices;
+  for (const auto& [group, view] : views) {
+    if (FindMember(*view, from) == kNoNode) continue;
+    // A replica that is no voter comes first, because an earlier attempt has begun to fill it.
+    std::set<std::tuple<bool, size_t, uint32_t>> candidates;
+    for (const auto& [number, load] : loads) {
+      if (!ProcessesOf(view->voters).contains(number))
+        candidates.emplace(!hosted.contains({group, number}), load, number);
+    }
+    const uint32_t choice = choices[group] = to != 0 || candidates.empty() ? to : std::get<2>(*candidates.begin());
+    if (loads.contains(choice)) ++loads[choice];
+  }
+  return choices;
+}
+
+}  // namespace lockstep::client

@@ -1,0 +1,75 @@
+#include "client/admin/survey.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::client {
+
+using runtime::ProcessReport;
+using runtime::ReplicaReport;
+
+bool IsVoter(const ReplicaReport& view, NodeId replica) { return std::ranges::count(view.voters, replica) != 0; }
+
+bool IsMember(const ReplicaReport& view, NodeId replica) {
+  return IsVoter(view, replica) || std::ranges::count(view.learners, replica) != 0;
+}
+
+const ProcessReport* Survey::FindProcess(uint32_t number) const {
+  const auto at = std::ranges::find_if(
+      processes, [number](const ProcessReport& each) { return each.status.ok() && each.id.number == number; });
+  return at == processes.end() ? nullptr : &*at;
+}
+
+std::vector<const ReplicaReport*> Survey::ListReplicas() const {
+  std::vector<const ReplicaReport*> replicas;
+  for (const ProcessReport& process : processes) {
+    for (const ReplicaReport& replica : process.replicas) replicas.push_back(&replica);
+  }
+  return replicas;
+}
+
+std::string Survey::DescribeSilence() const {
+  std::string text;
+  for (const ProcessReport& process : processes) {
+    if (process.status.ok()) continue;
+    const bool has_address = absl::StartsWith(process.status.message(), process.client_address);
+    absl::StrAppend(&text, "; ", has_address ? "" : process.client_address + ": ", process.status.message());
+  }
+  return text;
+}
+
+const ReplicaReport* Survey::FindReplica(uint32_t process) const {
+  const ProcessReport* const found = FindProcess(process);
+  return found == nullptr || found->replicas.empty() ? nullptr : &found->replicas.front();
+}
+
+const ReplicaReport* Survey::FindLeader() const {
+  const ReplicaReport* leader = nullptr;
+  for (const ReplicaReport* replica : ListReplicas()) {
+    if (replica->is_confirmed && (leader == nullptr || replica->term > leader->term)) leader = replica;
+  }
+  return leader;
+}
+
+const ReplicaReport* Survey::FindNewest() const {
+  const auto rank = [](const ReplicaReport* replica) { return std::pair(replica->last_term, replica->last_index); };
+  const ReplicaReport* newest = nullptr;
+  for (const ReplicaReport* replica : ListReplicas()) {
+    if (replica->is_working && !replica->voters.empty() && (newest == nullptr || rank(replica) > rank(newest)))
+      newest = replica;
+  }
+  return newest;
+}
+
+bool Survey::HasMajority(const ReplicaReport& view) const {
+  const auto works = [this](NodeId voter) {
+    const ReplicaReport* const replica = FindReplica(voter.number);
+    return replica != nullptr && replica->id == voter && replica->is_working;
+  };
+  return 2 * std::ranges::count_if(view.voters, works) > std::ssize(view.voters);
+}
+
+}  // namespace lockstep::client

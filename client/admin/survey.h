@@ -1,0 +1,39 @@
+// A Survey holds what all known processes have reported about one group, or about all groups.
+#ifndef LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
+#define LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "runtime/multi/admin/reports.h"
+
+namespace lockstep::client {
+
+struct Survey {
+  // Returns the process with this number if it has answered, and otherwise null.
+  const runtime::ProcessReport* FindProcess(uint32_t number) const;
+  // Returns the replicas of all processes.
+  std::vector<const runtime::ReplicaReport*> ListReplicas() const;
+  // Returns "; ADDRESS: ERROR" for each process that has not answered.
+  std::string DescribeSilence() const;
+
+  // The following methods are for the survey of one group. They return null if there is no such replica.
+  const runtime::ReplicaReport* FindReplica(uint32_t process) const;
+  // Returns the leader, if a majority has confirmed it.
+  const runtime::ReplicaReport* FindLeader() const;
+  // Returns the working replica with the most recent log.
+  const runtime::ReplicaReport* FindNewest() const;
+  // Returns true if a majority of the voters that `view` knows are working members.
+  bool HasMajority(const runtime::ReplicaReport& view) const;
+
+  std::vector<runtime::ProcessReport> processes;
+};
+
+// These functions return true if `view` lists `replica` as a voter, and as a voter or a learner, respectively.
+bool IsVoter(const runtime::ReplicaReport& view, NodeId replica);
+bool IsMember(const runtime::ReplicaReport& view, NodeId replica);
+
+}  // namespace lockstep::client
+
+#endif  // LOCKSTEP_CLIENT_ADMIN_SURVEY_H_

@@ -1,0 +1,59 @@
+// This header defines the administrative requests to one process, and their replies. They are the payloads of client
+// calls that name no group. Every request can be repeated. Unavailable means that a later attempt may succeed.
+//
+// A message is its version (1), followed by its fields in the order of admin_protocol.cc. Numbers and flags are
+// varints, and a string or a list begins with its size. Only kList and kDescribe have a reply, a ProcessReport.
+#ifndef LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
+#define LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "runtime/multi/admin/reports.h"
+
+namespace lockstep::runtime {
+
+inline constexpr size_t kReplicasPerPage = 500;
+
+// The numeric values are part of the wire format.
+enum class AdminVerb : uint8_t {
+  kList = 1,        // Reports up to kReplicasPerPage replicas, of the groups above `group`.
+  kDescribe = 2,    // Reports the replica of `group`.
+  kCreate = 3,      // Creates a founder of `kind`. `peers` are the processes of all founders.
+  kAddReplica = 4,  // Creates an empty replica of `kind`.
+  kDelete = 5,      // Deletes `replica` by force.
+  kDestroy = 6,
+  kJoin = 7,   // Promotes the replica in `peers` if it is a learner. Otherwise adds it, or renews its address.
+  kMove = 8,   // Moves the member `replica` to the replica in `peers`, unless fewer than `voters` would remain.
+  kLeave = 9,  // Removes the member `replica`, unless fewer than `voters` would remain.
+  kForceRestart = 10,
+  kBackup = 11,   // Writes the backup `name`. If `is_stale`, it needs no majority.
+  kRestore = 12,  // Restores the backup `name` of the group `source` as a group of `kind`.
+};
+
+struct AdminRequest {
+  AdminVerb verb = AdminVerb::kList;
+  uint64_t group = 0;
+  NodeId process;  // Any other process refuses the request, unless this is kNoNode.
+  std::string kind;
+  NodeId replica;
+  std::vector<std::pair<NodeId, std::string>> peers;  // Holds ids with their peer addresses.
+  uint32_t voters = 0;
+  std::string name;
+  uint64_t source = 0;
+  bool is_stale = false;
+};
+
+std::string EncodeAdminRequest(AdminRequest request);
+std::string EncodeProcessReport(ProcessReport report);
+// These functions return InvalidArgument if `bytes` are malformed or of a later version.
+absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes);
+absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_

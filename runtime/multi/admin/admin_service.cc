@@ -1,0 +1,236 @@
+#include "runtime/multi/admin/admin_service.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kTroubleBytesMax = 2000;
+constexpr size_t kBackupNameBytesMax = 100;
+// A leader that no majority has confirmed within this many election timeouts reports without the confirmation.
+constexpr int64_t kConfirmationTimeouts = 2;
+
+// Returns the description of a request that changes something, or null if there is no such verb.
+const char* DescribeVerb(AdminVerb verb) {
+  switch (verb) {
+    case AdminVerb::kCreate:
+      return "create the group";
+    case AdminVerb::kAddReplica:
+      return "create a replica";
+    case AdminVerb::kDelete:
+      return "delete the replica";
+    case AdminVerb::kDestroy:
+      return "destroy the group";
+    case AdminVerb::kJoin:
+      return "add or promote a member";
+    case AdminVerb::kMove:
+      return "move a member";
+    case AdminVerb::kLeave:
+      return "remove a member";
+    case AdminVerb::kForceRestart:
+      return "force a restart";
+    case AdminVerb::kBackup:
+      return "take a backup";
+    case AdminVerb::kRestore:
+      return "restore a backup";
+    default:
+      return nullptr;
+  }
+}
+
+bool IsBackupName(const std::string& name) {
+  const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.'; };
+  return !name.empty() && name.size() <= kBackupNameBytesMax && name[0] != '.' && std::ranges::all_of(name, is_allowed);
+}
+
+// Turns the errors that another attempt or another leader may not meet into Unavailable.
+Answer AsRetryable(const Answer& answer) {
+  const absl::Status& status = answer.status;
+  const bool is_transient =
+      (answer.reason != effect::Reason::kNone && answer.reason != effect::Reason::kInvalidChange) ||
+      absl::IsUnknown(status) || absl::IsCancelled(status) || absl::IsAborted(status);
+  return {.status = !status.ok() && is_transient ? absl::UnavailableError(status.message()) : status};
+}
+
+}  // namespace
+
+AdminService::AdminService(Host host, AdminOptions options) : host_(std::move(host)), options_(std::move(options)) {
+  if (!options_.administrators.empty()) host_.groups.SetAdministration(std::bind_front(&AdminService::Handle, this));
+}
+
+AdminService::~AdminService() { host_.groups.SetAdministration(nullptr); }
+
+void AdminService::Handle(const std::string& client, std::string_view bytes, const AnswerDone& done) {
+  if (std::ranges::count(options_.administrators, client) == 0) {
+    return done(
+        {absl::PermissionDeniedError(absl::StrCat("the certificate of '", client, "' is not an administrator's"))});
+  }
+  const absl::StatusOr<AdminRequest> request = DecodeAdminRequest(bytes);
+  if (!request.ok()) return done({request.status()});
+  if (request->process != kNoNode && request->process != host_.groups.options().id) {
+    return done({absl::UnavailableError("another process has taken this address")});
+  }
+  if (request->verb == AdminVerb::kDescribe) return Describe(request->group, done);
+  if (request->verb == AdminVerb::kList) {
+    ProcessReport page;
+    for (const GroupId id : host_.groups.groups()) {
+      if (id <= request->group || page.replicas.size() == kReplicasPerPage) continue;
+      ReplicaReport& replica = page.replicas.emplace_back(ReportOn(id));
+      replica.lost_keys.clear();
+      replica.metrics.clear();
+    }
+    return done(Reply(std::move(page)));
+  }
+  const char* const what = DescribeVerb(request->verb);
+  if (what == nullptr) return done({absl::InvalidArgumentError("this release does not know the request")});
+  host_.log(absl::StrCat("group ", request->group, ": the administrator '", client, "' asks to ", what));
+  Change(*request, [done](const Answer& answer) { done(AsRetryable(answer)); });
+}
+
+// ---- Changes -------------------------------------------------------------------------------------------
+
+void AdminService::Change(const AdminRequest& request, const AnswerDone& done) {
+  GroupSet& groups = host_.groups;
+  const auto started = [done](const absl::StatusOr<NodeId>& id) { done({id.status()}); };
+  const auto ended = [done](const absl::Status& status) { done({status}); };
+  switch (request.verb) {
+    case AdminVerb::kCreate: {
+      std::vector<NodeId> founders;
+      for (const auto& [process, address] : request.peers) {
+        founders.push_back(process);
+        if (process != groups.options().id) groups.transport().peers().SuggestAddress(process, address);
+      }
+      return groups.CreateGroup(request.group, request.kind, FoundersOn(founders), started);
+    }
+    case AdminVerb::kAddReplica:
+      return groups.AddReplica(request.group, request.kind, started);
+    case AdminVerb::kDelete:
+      if (groups.log().Find(request.group).replica != request.replica) return done({});
+      return groups.RemoveReplica(request.group, Removal::kForced, ended);
+    case AdminVerb::kDestroy:
+      return groups.DestroyGroup(request.group, ended);
+    case AdminVerb::kForceRestart:
+      return groups.ForceRestart(request.group, started);
+    case AdminVerb::kBackup:
+    case AdminVerb::kRestore:
+      return Copy(request, done);
+    default:
+      // The request rests on a view of the group that may be out of date, so the client must look again after any
+      // error.
+      return ChangeMembers(request, [done](const Answer& answer) {
+        done({answer.status.ok() ? answer.status : absl::UnavailableError(answer.status.message())});
+      });
+  }
+}
+
+void AdminService::ChangeMembers(const AdminRequest& request, const AnswerDone& done) {
+  Group* const group = host_.groups.Find(request.group);
+  if (group == nullptr) return done({host_.groups.CheckRunning(request.group)});
+  const Configuration& members = group->state().configuration();
+  if (request.verb == AdminVerb::kLeave) {
+    if (members.IsVoter(request.replica) && members.voters.size() <= request.voters) {
+      return done({absl::FailedPreconditionError(absl::StrCat("fewer than ", request.voters, " voters would remain"))});
+    }
+    return group->Remove(request.replica, done);
+  }
+  if (request.peers.size() != 1) return done({absl::InvalidArgumentError("the request must name one new replica")});
+  const auto& [replica, address] = request.peers.front();
+  if (request.verb == AdminVerb::kMove) {
+    return host_.placement().MoveReplica({request.group, request.replica, replica, address, request.voters}, done);
+  }
+  members.learners.contains(replica) ? group->Promote(replica, done) : group->AddMember(replica, address, done);
+}
+
+void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
+  if (options_.backup_directory.empty()) {
+    return done(
+        {absl::FailedPreconditionError("this process has no directory for backups: set `admin.backup_directory`")});
+  }
+  if (!IsBackupName(request.name)) {
+    return done({absl::InvalidArgumentError(
+        "the name of a backup has 1 to 100 letters, digits, '-', '_' and '.', and does not begin with '.'")});
+  }
+  const bool writes = request.verb == AdminVerb::kBackup;
+  const auto place = host_.open_backup(
+      absl::StrCat(options_.backup_directory, "/", request.name, "/", writes ? request.group : request.source), writes);
+  if (!place.ok()) return done({place.status()});
+  const auto finish = [close = place->close, done](const Answer& answer) {
+    close(answer);
+    done(answer);
+  };
+  const ReadLevel level = request.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable;
+  if (writes) return host_.groups.Backup(request.group, *place->files, level, finish);
+  host_.groups.RestoreGroup(request.group, request.kind, *place->files,
+                            [finish](const absl::StatusOr<NodeId>& id) { finish({id.status()}); });
+}
+
+// ---- Reports -------------------------------------------------------------------------------------------
+
+void AdminService::Describe(GroupId id, const AnswerDone& done) {
+  const auto pending = std::make_shared<AnswerDone>(done);
+  const auto answer = lifetime_.Guard([this, id, pending](bool has_majority) {
+    if (*pending == nullptr) return;
+    ProcessReport report{.has_destroyed = host_.groups.log().Find(id).state == LoggedGroup::State::kDestroyed};
+    if (host_.groups.status(id).has_value()) {
+      ReplicaReport& replica = report.replicas.emplace_back(ReportOn(id));
+      if (has_majority && replica.leads) {
+        const State& state = host_.groups.Find(id)->state();
+        replica.is_confirmed = replica.configuration_index <= state.commit_index && !state.configuration().joint();
+      }
+    }
+    std::exchange(*pending, nullptr)(Reply(std::move(report)));
+  });
+  Group* const group = host_.groups.Find(id);
+  if (group == nullptr || group->state().role != Role::kLeader) return answer(false);
+  host_.scheduler.RunAfter(kConfirmationTimeouts * group->options().driver.election_timeout_micros,
+                           [answer] { answer(false); });
+  if (!group->AwaitCurrentState([answer](const Answer& read) { answer(read.status.ok()); }).ok()) answer(false);
+}
+
+ReplicaReport AdminService::ReportOn(GroupId id) const {
+  ReplicaStatus status = *host_.groups.status(id);
+  const NodeStatus& node = status.node;
+  const Configuration& members = node.configuration.configuration;
+  const bool is_working = status.phase == ReplicaPhase::kRunning && node.stopped.ok() && node.removed.ok();
+  ReplicaReport report{
+      .group = id,
+      .id = status.id,
+      .kind = status.kind,
+      .trouble = std::string(status.health().message().substr(0, kTroubleBytesMax)),
+      .is_working = is_working,
+      .is_changing = status.phase == ReplicaPhase::kCreating || status.phase == ReplicaPhase::kRemoving,
+      .leads = is_working && node.role == Role::kLeader,
+      .is_moving = host_.placement().IsMoving(id),
+      .was_forced = status.was_forced,
+      .has_addresses = !members.addresses.empty(),
+      .term = node.term,
+      .last_index = node.last_index,
+      .applied_index = node.applied_index,
+      .configuration_index = node.configuration.index,
+      .copied_bytes = status.machine.copied_bytes,
+      .lost_keys = std::move(status.machine.lost_keys)};
+  for (const NodeId member : members.Members())
+    (members.IsVoter(member) ? report.voters : report.learners).push_back(member);
+  for (const MachineReport::Metric& metric : status.machine.metrics)
+    report.metrics.emplace_back(metric.name, metric.value);
+  if (const Group* const group = host_.groups.Find(id)) {
+    const State& state = group->state();
+    report.last_term = state.log.TermAt(node.last_index).value_or(0);
+    if (state.incoming.has_value()) report.copied_bytes += state.incoming->next_offset;
+  }
+  return report;
+}
+
+Answer AdminService::Reply(ProcessReport report) const {
+  report.id = host_.groups.options().id;
+  report.peer_address = host_.groups.announced_address();
+  return {.reply = EncodeProcessReport(std::move(report))};
+}
+
+}  // namespace lockstep::runtime

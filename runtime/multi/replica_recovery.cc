@@ -1,0 +1,196 @@
+// This file implements the backups, restores and forced restarts of a Replica.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/driver/driver.h"
+#include "runtime/group/backup.h"
+#include "runtime/group/offline_files.h"
+#include "runtime/machine/rest_of_source.h"
+#include "runtime/multi/process_directory.h"
+#include "runtime/multi/replica.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// A forced restart skips this many terms. Clients follow the leader with the highest term, so they prefer the survivor
+// to former members that have returned and elected a leader.
+constexpr Term kForcedTerms = 1'000'000;
+
+ConfigurationEntry SoleVoter(NodeId id, Index index) {
+  ConfigurationEntry entry{index, {}};
+  entry.configuration.voters.insert(id);
+  return entry;
+}
+
+// Writes the state in `backup` as the only snapshot in `files`, and returns the snapshot's log position. It blocks.
+absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind, Files& files,
+                                                 const SnapshotStoreOptions& options, NodeId id) {
+  auto opened = OpenBackup(backup, kind);
+  if (!opened.ok()) return opened.status();
+  const LogPosition last = opened->reader->header().last_included;
+  if (last.index == 0) return last;
+  OfflineFiles offline(files, "");
+  const auto store = FileSnapshotStore::Open(offline, options);
+  if (!store.ok()) return store.status();
+  absl::Status result = absl::InternalError("the snapshot has not been taken");
+  (*store)->Take(last, SoleVoter(id, last.index),
+                 std::make_unique<RestOfSource>(std::move(opened->first_piece), *opened->reader),
+                 [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
+  offline.Settle();
+  if (!result.ok()) return result;
+  return last;
+}
+
+}  // namespace
+
+// ---- Taking a backup -----------------------------------------------------------------------------------
+
+void Replica::Backup(Files& destination, ReadLevel level, AnswerDone done) {
+  BulkBackup* const bulk = machine_->bulk_backup();
+  if (bulk == nullptr || !group_->has_driver()) return group_->Backup(destination, level, std::move(done));
+  const auto answer = std::make_shared<Answer>();
+  const auto save_state = [this, &destination, level, answer](const Completion& saved) {
+    ExportState(destination, level, [answer, saved](const Answer& exported) { saved((*answer = exported).status); });
+  };
+  bulk->Save(destination, save_state, [answer, done = std::move(done)](const absl::Status& status) {
+    answer->status = status;
+    done(*answer);
+  });
+}
+
+void Replica::ExportState(Files& destination, ReadLevel level, const AnswerDone& done) {
+  if (!group_->has_driver() || group_->state().log.last_index() == 0) {
+    return done({.status = absl::UnavailableError("this replica has no state to back up")});
+  }
+  const auto write = [this, &destination, level, done](const Answer& current) {
+    if (!current.status.ok()) return done(current);
+    const auto make_sink = level == ReadLevel::kStale ? MakeBackupSinkWithLog : MakeBackupSink;
+    const auto id = driver_->ExportState(0, make_sink(destination, group_->options(), machine_kind()), done);
+    if (!id.ok()) done({.status = id.status()});
+  };
+  if (level == ReadLevel::kStale) return write({});
+  if (const auto id = group_->AwaitCurrentState(write); !id.ok()) done({.status = id.status()});
+}
+
+// ---- Restoring a backup --------------------------------------------------------------------------------
+
+void Replica::CheckBackup(Files& backup, Completion done) {
+  const auto check = [&backup, kind = machine_kind(), own = snapshot_options()] {
+    const auto opened = OpenBackup(backup, kind);
+    if (!opened.ok()) return opened.status();
+    const ImageHeader& header = opened->reader->header();
+    if (header.cluster != own.cluster || header.group != own.group) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "this is the group of the backup: choose a new id, so that surviving replicas cannot join the restored group");
+  };
+  snapshot_files_.RunInBackground(check, lifetime_.Guard(std::move(done)));
+}
+
+void Replica::Restore(Files& backup, Completion done) {
+  const auto last = std::make_shared<LogPosition>();
+  const auto entries = std::make_shared<ReadBackupEntries>();
+  const auto copy = [this, &backup, kind = machine_kind(), last, entries] {
+    // Delete existing snapshots first, because an interrupted restore may have left one from a different backup.
+    const SnapshotStoreOptions options = snapshot_options();
+    const std::string directory = ReplicaDirectory(DiskRole::kLog, {group_id_, id_.incarnation});
+    absl::Status status =
+        host_.environment.disks.RemoveTree(DiskRole::kLog, absl::StrCat(directory, "/", options.directory));
+    if (!status.ok()) return status;
+    const auto copied = CopyBackupToSnapshot(backup, kind, snapshot_files_, options, id_);
+    if (!copied.ok()) return copied.status();
+    *last = *copied;
+    const auto opened = OpenBackupEntries(backup, kind);
+    if (opened.ok()) *entries = *opened;
+    return opened.status();
+  };
+  const Completion begin_log =
+      lifetime_.Guard([this, last, entries, done = std::move(done)](const absl::Status& status) {
+        status.ok() ? BeginLogAfter(*last, *entries, done) : done(status);
+      });
+  snapshot_files_.RunInBackground(copy, lifetime_.Guard([this, &backup, begin_log](const absl::Status& status) {
+    BulkBackup* const bulk = machine_->bulk_backup();
+    status.ok() && bulk != nullptr ? bulk->Restore(backup, begin_log) : begin_log(status);
+  }));
+}
+
+void Replica::BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done) {
+  auto opened = host_.log.OpenReplica(group_id_);
+  if (!opened.ok()) return done(opened.status());
+  log_ = std::move(opened->log);
+  log_->Reset(last, SoleVoter(id_, last.index));
+  CommitRestored(std::max(last.term, opened->stored.term), entries, done);
+}
+
+// Commits what the restore has collected, and continues with the backup's next log entries.
+void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done) {
+  const auto batch = std::make_shared<absl::StatusOr<BackupEntries>>();
+  const auto append = lifetime_.Guard([this, term, entries, done, batch](const absl::Status& status) {
+    if (!status.ok() || (*batch)->write.entries.empty()) {
+      log_.reset();
+      return status.ok() ? records_->SaveRestored(done) : done(status);
+    }
+    // The log gets only references to the commands that BulkBackup::Restore has stored.
+    const DataStore* const store = machine_->bulk_backup() != nullptr ? machine_->machine().data() : nullptr;
+    for (Payload& payload : (*batch)->payloads) {
+      if (store != nullptr && store->TakesCommand(payload.bytes.view())) payload.bytes = {};
+    }
+    log_->Append((*batch)->write, std::move((*batch)->payloads));
+    CommitRestored(std::max(term, (*batch)->write.entries.back().term), entries, done);
+  });
+  log_->SaveVote(term, kNoNode);
+  // The background work also keeps `log_` from being destroyed within its own callback.
+  log_->Commit([this, entries, batch, append](const absl::Status& status) {
+    snapshot_files_.RunInBackground(
+        [entries, batch, status] { return status.ok() ? (*batch = entries()).status() : status; }, append);
+  });
+}
+
+// ---- Forced restarts -----------------------------------------------------------------------------------
+
+// The new identity is durable first, so that the replica never acts alone while it admits the former members.
+void Replica::Force(Completion done) {
+  const auto finish = lifetime_.Guard([this, done](const absl::Status& status) {
+    log_.reset();
+    done(status);
+  });
+  records_->SaveForced(host_.environment.entropy.Draw(), [this, finish](absl::Status status) {
+    if (status.ok()) status = AppendSoleVoter();
+    if (!status.ok()) return finish(status);
+    log_->Commit([this, finish](const absl::Status& result) {
+      host_.environment.scheduler.RunAfter(0, [finish, result] { finish(result); });
+    });
+  });
+}
+
+absl::Status Replica::AppendSoleVoter() {
+  const auto snapshots = FileSnapshotStore::Open(snapshot_files_, snapshot_options());
+  if (!snapshots.ok()) return snapshots.status();
+  auto opened = host_.log.OpenReplica(group_id_);
+  if (!opened.ok()) return opened.status();
+  log_ = std::move(opened->log);
+  const Log& log = opened->stored.log;
+  Index last = log.last_index();
+  // The replica may have stopped between the installation of a snapshot and the reset of its log.
+  const Snapshot snapshot = (*snapshots)->current().value_or(Snapshot());
+  if (snapshot.last_included.index > log.base_index() && !log.Matches(snapshot.last_included)) {
+    log_->Reset(snapshot.last_included, snapshot.configuration);
+    last = snapshot.last_included.index;
+  }
+  const Term term = std::max(opened->stored.term, snapshot.last_included.term) + kForcedTerms;
+  log_->SaveVote(term, kNoNode);
+  log_->Append({0, last + 1, {{term, 0, EntryKind::kConfiguration}}, {SoleVoter(id_, last + 1)}}, {});
+  return absl::OkStatus();
+}
+
+void Replica::OnSuperseded(NodeId survivor) {
+  const absl::Status why = absl::FailedPreconditionError(
+      absl::StrCat("process ", survivor.number, " has restarted the group by force, without this replica. It may hold ",
+                   "writes that the group has lost: save what you need, and then remove the replica"));
+  records_->SaveSuperseded(why);
+  host_.superseded(group_id_, why);
+}
+
+}  // namespace lockstep::runtime

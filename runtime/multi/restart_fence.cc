@@ -1,0 +1,35 @@
+#include "runtime/multi/restart_fence.h"
+
+#include "runtime/group/bootstrap/roster.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr std::string_view kSupersededNote = "\1superseded";
+
+}  // namespace
+
+void RestartFence::SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) {
+  if (receive != nullptr && topic == Topic::kAcknowledgedPositions) {
+    receive = [this, group, next = std::move(receive)](NodeId source, std::string_view note) {
+      if (note == kSupersededNote) return superseded_(source);
+      if (forced_identity_ == 0 || Passes(group, source, note)) next(source, note);
+    };
+  }
+  inner_->SetNoteReceiver(group, topic, std::move(receive));
+}
+
+bool RestartFence::Passes(uint64_t group, NodeId source, std::string_view note) {
+  if (note.size() < 2) return false;
+  const absl::StatusOr<roster::Roster> theirs = roster::Decode(note.substr(1));
+  // The handshake of an earlier release names no identity, so its sender may be a former member.
+  if (!theirs.ok() || theirs->Find(source).identity.value == 0) return false;
+  if (theirs->group == forced_identity_ || theirs->group == 0) return true;
+  // Another group that merely has the same id does not know this replica, and must go on.
+  if (theirs->Find(self_).identity.value == disk_) {
+    inner_->SendNote(group, Topic::kAcknowledgedPositions, source, kSupersededNote);
+  }
+  return false;
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,33 @@
+// BackupDirectories opens the directories that backups are written to and restored from.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_BACKUP_DIRECTORIES_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_BACKUP_DIRECTORIES_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "runtime/multi/admin/admin_service.h"
+#include "runtime/posix/event_loop.h"
+
+namespace lockstep::runtime {
+
+class BackupDirectories {
+ public:
+  // `loop` outlives this object, and this object outlives the GroupSet.
+  explicit BackupDirectories(EventLoop& loop) : loop_(loop) {}
+
+  // Opens a backup, or creates and locks a directory for one if `writes`. Any thread may call it, but only the loop's
+  // may close the result. Errors: NotFound; AlreadyExists unless a directory to write is empty or has an interrupted
+  // backup; Unavailable if it is locked.
+  absl::StatusOr<AdminService::BackupPlace> Open(const std::string& path, bool writes);
+
+ private:
+  EventLoop& loop_;
+  // These directories stay open, because the background work of a replica that has stopped may still use them.
+  std::vector<std::shared_ptr<Files>> interrupted_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_BACKUP_DIRECTORIES_H_

@@ -1,0 +1,57 @@
+// ObjectBackup adds the file `chunks` to the backup of an object group (FORMAT.md), and restores packs from it.
+//
+//     pause garbage collection --> save the state --> pin its chunks, and resume --> copy them in batches --> unpin
+//
+// The group keeps serving meanwhile, and one batch is in memory at a time. A chunk that cannot be read is taken from a
+// peer. All methods run on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_BACKUP_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_BACKUP_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/objects/chunk_fetcher.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+class ObjectBackup final : public BulkBackup {
+ public:
+  // `host` and `fetcher` outlive this object. `pack_options` are those of the replica's PackStore.
+  ObjectBackup(const ReplicaHost& host, ChunkFetcher& fetcher, PackStoreOptions pack_options)
+      : host_(host), fetcher_(fetcher), pack_options_(std::move(pack_options)) {}
+
+  void Save(Files& destination, std::function<void(Completion)> save_state, Completion done) override;
+  void Restore(Files& backup, Completion done) override;
+  // Ends a pending Save, because the replica stops.
+  void Stop();
+
+  uint64_t copied_bytes() const { return copied_bytes_; }
+
+ private:
+  struct Saving;
+  struct Restoring;
+
+  // Returns a callback that runs `next` after a success, and otherwise ends the backup.
+  Completion Then(std::function<void()> next);
+  void ListChunks();
+  void LoadBatch();
+  void WriteBatch();
+  void End(const absl::Status& status);
+  void RestoreBatch(const std::shared_ptr<Restoring>& job, const Completion& done);
+
+  const ReplicaHost& host_;
+  ChunkFetcher& fetcher_;
+  const PackStoreOptions pack_options_;
+  std::shared_ptr<Saving> saving_;
+  Completion saved_;
+  uint64_t copied_bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_BACKUP_H_
