@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "runtime/memory/memory_files.h"
 #include "sim/multi/goals.h"
 #include "sim/multi/group_record.h"
 #include "sim/multi/tuning.h"
@@ -41,6 +43,11 @@ struct Context : StackContext {
   // If false, replicas' steps are no longer checked. It becomes false once a process has been restarted on an outdated
   // copy of its disk, because that breaks the assumptions of Raft.
   bool checks_steps = true;
+  bool rebuilds_replicas = false;  // The processes that start from now on set the option of this name.
+  // Holds the backups that clients have asked for, by their paths. All processes can reach them.
+  std::map<std::string, std::shared_ptr<runtime::MemoryDisk>> backups;
+  // Maps the length and the checksum of each object that a client has written to its value in the history.
+  std::map<std::pair<uint64_t, uint32_t>, uint64_t> object_values;
 };
 
 }  // namespace lockstep::sim::multi

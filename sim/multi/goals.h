@@ -59,6 +59,17 @@ enum class Goal : uint8_t {
   kPackRemoved,
   kPackRewritten,
   kSlowLinksServed,
+  kCreatedRemotely,
+  kMovedRemotely,
+  kRemovedRemotely,
+  kDestroyedRemotely,
+  kBackedUpRemotely,
+  kTooFewVotersRefused,
+  kObjectsRestored,
+  kProcessReplaced,
+  kReplicaRebuilt,
+  kRestartForced,
+  kReadOffline,
 };
 
 inline constexpr auto kGoalNames = std::to_array<const char*>({
@@ -111,8 +122,19 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "pack removed",
     "thin pack rewritten",
     "large objects crossed slow links",
+    "group created through a client",
+    "replica moved through a client",
+    "member removed through a client",
+    "group destroyed through a client",
+    "backup taken through a client",
+    "loss of a voter refused",
+    "objects restored from a backup",
+    "process replaced in all groups",
+    "damaged replica rebuilt by its leader",
+    "group restarted from one survivor",
+    "objects read from a stopped process",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kSlowLinksServed) + 1);
+static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kReadOffline) + 1);
 
 }  // namespace lockstep::sim::multi
 

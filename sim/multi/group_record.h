@@ -53,9 +53,11 @@ struct GroupRecord : GroupChecks {
   Configuration founders;
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
+  uint32_t destination = 0;  // A command is filling a replica on this server, and replaces it if it fails.
 
   History history{0};
-  // For a group that stores registers, holds the executed commands by log index.
+  // For a group that stores registers, holds the executed commands by log index. For one that stores objects, holds the
+  // listing of all objects after each batch of commands.
   std::map<Index, std::string> executed;
 };
 

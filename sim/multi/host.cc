@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/multi/admin/admin_service.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/replica_checker.h"
@@ -52,6 +53,7 @@ struct Host::Program {
   ReplicaChecker* newest_checker = nullptr;
   std::unique_ptr<runtime::GroupSet> groups;
   std::unique_ptr<runtime::Placement> placement;
+  std::unique_ptr<runtime::AdminService> admin;
 };
 
 Host::Host(Context& context, uint32_t number)
@@ -284,10 +286,27 @@ void Host::Open() {
     if (!is_full && !process.IsInjectedIoError(status)) world_.Fail("UnexpectedExit", id(), status.ToString());
     return;
   }
-  program_->placement =
-      std::make_unique<runtime::Placement>(process.tasks(), process, *program_->groups, context_.tuning.placement);
+  runtime::PlacementOptions placement = context_.tuning.placement;
+  placement.rebuilds_replicas = context_.rebuilds_replicas;
+  program_->placement = std::make_unique<runtime::Placement>(process.tasks(), process, *program_->groups, placement);
+  ServeAdministrators();
   process.EndStartup();
   program_->checker.CheckStart(*program_->groups);
+}
+
+// The simulated network has no certificates, so every client has the empty name.
+void Host::ServeAdministrators() {
+  using Place = runtime::AdminService::BackupPlace;
+  const auto open_backup = [this](const std::string& path, bool writes) -> absl::StatusOr<Place> {
+    if (writes && !context_.backups.try_emplace(path, std::make_shared<runtime::MemoryDisk>()).second) {
+      return absl::AlreadyExistsError(path);
+    }
+    return Place{&Mount(context_.backups.at(path)), [](const runtime::Answer&) {}};
+  };
+  const runtime::AdminService::Host host{process_->tasks(), *program_->groups,
+                                         [this]() -> runtime::Placement& { return *placement(); }, open_backup,
+                                         [this](const std::string& line) { context_.Log(number_, line); }};
+  program_->admin = std::make_unique<runtime::AdminService>(host, runtime::AdminOptions{{""}, "backups"});
 }
 
 void Host::OnRemoving(GroupRecord& group, NodeId replica) {
@@ -308,6 +327,7 @@ void Host::OnRemoved(GroupRecord& group, NodeId replica) {
 
 void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
+  if (group.destination == number_) group.replicas[replica].may_go = true;
   if (!context_.checks_steps || damage_.has_value()) return;
   ReplicaRecord& record = group.replicas[replica];
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
@@ -321,7 +341,7 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   if (has_thrown || is_full || process_->IsInjectedIoError(why)) {
     if (!restart_timer_.is_set()) restart_timer_.Set(2 * context_.DrawDuration(), [this] { Shutdown(); });
   } else if (record.is_damaged && absl::IsDataLoss(why)) {
-    record.is_lost = true;
+    record.is_lost = !context_.rebuilds_replicas;
   } else {
     context_.Fail("UnexpectedStop", group, replica, why.ToString());
   }
@@ -336,6 +356,7 @@ void Host::RunNextTask() {
 }
 
 void Host::StopProgram() {
+  program_->admin.reset();
   program_->placement.reset();
   program_->groups.reset();
 }

@@ -70,6 +70,7 @@ class Host final : public Supervisor {
   void CheckForeignPacksKept();
   void EndDamage();
   void Open();
+  void ServeAdministrators();
   runtime::GroupSetOptions MakeOptions() const;
   runtime::GroupSetHooks MakeHooks();
   void OnRemoving(GroupRecord& group, NodeId replica);

@@ -11,6 +11,7 @@
 #include "runtime/crc32c.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
+#include "runtime/objects/object_format.h"
 #include "sim/multi/replica_checker.h"
 
 namespace lockstep::sim::multi {
@@ -77,6 +78,8 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
   }
   absl::Status RecognizeBulkData() override { return replica_->RecognizeBulkData(); }
   void OnStarted(runtime::Group& group) override { replica_->OnStarted(group); }
+  runtime::MachineReport Report() const override { return replica_->Report(); }
+  runtime::BulkBackup* bulk_backup() override { return replica_->bulk_backup(); }
   void OnStopping() override {
     is_stopping_ = true;
     replica_->OnStopping();
@@ -97,6 +100,10 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
     }
     const size_t applied = inner_.ApplySome(commands, replies);
     if (!is_checking) return applied;
+    if (objects_ != nullptr && applied > 0 && context_.has_fault(Fault::kBackup)) {
+      const std::string query = runtime::objects::EncodeList("", "", runtime::objects::kListObjectsMax);
+      group_.executed[commands[applied - 1].index] = inner_.Lookup(query).value_or("");
+    }
     for (const runtime::Command& command : commands.first(applied)) {
       const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
       group_.monitor.AppliedCommand(world.step, id_, command.index, payload, /*operation=*/0);

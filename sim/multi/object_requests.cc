@@ -22,6 +22,7 @@ const ObjectRequests::Content& ObjectRequests::MakeContent(const Operation& oper
       bytes.push_back(static_cast<char>(random.Below(256)));
     }
   }
+  context_.object_values[{bytes.size(), runtime::Crc32c(bytes)}] = command.argument;
   Content& content = contents_[{bytes.size(), runtime::Crc32c(bytes)}];
   content = {operation.group().id, KeyName(command.key), command.argument, std::move(bytes)};
   return content;
@@ -35,7 +36,8 @@ const ObjectRequests::Content* ObjectRequests::Identify(const GroupRecord& group
     return nullptr;
   }
   const Content& content = at->second;
-  if (content.value == kEmptyObject || (content.group == group.id && content.key == info.key)) return &content;
+  const bool is_own = content.group == group.id || (group.origin != nullptr && content.group == group.origin->id);
+  if (content.value == kEmptyObject || (is_own && content.key == info.key)) return &content;
   context_.Fail("GroupIsolation", group, kNoNode,
                 absl::StrCat(info.key, " has the content of ", content.key, " of group ", content.group));
   return nullptr;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/multi/transport/replica_id.h"
+#include "runtime/objects/object_format.h"
 #include "sim/multi/machines.h"
 
 namespace lockstep::sim::multi {
@@ -91,6 +92,13 @@ bool Operator::CreateGroup() {
   }
   group.founders = runtime::FoundersOn(processes);
   group.voters = group.founders.voters;
+  if (DrawRemote()) {
+    std::vector<uint32_t> numbers;
+    for (const NodeId founder : group.voters) numbers.push_back(founder.number);
+    procedure.Administer("create the group", [&group, numbers] { return client::PlanCreate(group.kind, numbers); });
+    procedure.Do([this] { context_.Reach(Goal::kCreatedRemotely); });
+  }
+  // After a client's call, these calls must find the same founders.
   for (const NodeId process : processes) {
     procedure.RetryOn(process.number, "create the group of " + group.kind,
                       [&group](Host& host, runtime::Completion done) {
@@ -111,6 +119,16 @@ bool Operator::DestroyGroup() {
   if (procedure == nullptr) return false;
   GroupRecord& group = procedure->group();
   group.is_destroyed = true;
+  if (DrawRemote()) {
+    procedure->Administer("destroy the group", client::PlanDestroy);
+    procedure->Do([this, &group] {
+      for (Host& host : hosts_) {
+        if (host.FindWorking(group.id) != nullptr)
+          context_.Fail("RemovedStaysRemoved", group, host.id(), "the destroyed group runs");
+      }
+      context_.Reach(Goal::kDestroyedRemotely);
+    });
+  }
   const uint64_t first = world_.choices.Below(hosts_.size());
   for (size_t i = 0; i < hosts_.size(); ++i) {
     const uint32_t server = hosts_[(first + i) % hosts_.size()].number();
@@ -135,8 +153,15 @@ bool Operator::DestroyGroup() {
 void Operator::Replace(Procedure& procedure, NodeId replica, uint32_t server) {
   const bool is_lost = procedure.group().replicas[replica].is_lost;
   const bool in_place = server == replica.number;
-  if (in_place && !is_lost) procedure.Leave(replica);
+  const bool is_remote = DrawRemote();
+  if (in_place && !is_lost) is_remote ? procedure.RemoveRemotely(replica) : procedure.Leave(replica);
   if (in_place) procedure.Delete(replica, is_lost ? runtime::Removal::kForced : runtime::Removal::kIfNotVoter);
+  if (is_remote) {
+    procedure.MoveRemotely(in_place && !is_lost ? kNoNode : replica, server);
+    // The client deletes the old replica only if its process responds.
+    if (!in_place) procedure.Delete(replica, runtime::Removal::kIfNotVoter);
+    return;
+  }
   const Procedure::FutureId successor = procedure.AddReplica(server);
   if (in_place && !is_lost) return procedure.Join(successor);
   // Pause, so that the group keeps sending messages to the lost replica for a while.
@@ -204,13 +229,22 @@ bool Operator::WipeServer() {
 
 // ---- Backups.
 
-// Begins the linearizability history of the group `restored` with one write per key. Each write has the value that
-// follows from the origin's commands up to the backup's snapshot, and from the commands in the backup's log.
-void Operator::SeedRestoredHistory(GroupRecord& restored) {
+// Returns the value of each key that follows from the origin's commands up to the backup's snapshot, and from the
+// commands in the backup's log.
+std::map<std::string, uint64_t> Operator::FindRestoredValues(const GroupRecord& restored) {
   const auto& inherited = restored.origin->executed;
   std::map<Index, std::string> commands(inherited.begin(), inherited.upper_bound(restored.first_snapshot_index));
   commands.insert(restored.executed.begin(), restored.executed.end());
   if (!restored.executed.empty()) context_.Reach(Goal::kLogRestored);
+  std::map<std::string, uint64_t> values;
+  if (restored.stores_objects()) {
+    if (commands.empty()) return values;
+    const auto listing = runtime::objects::DecodeListReply(commands.rbegin()->second);
+    for (const ObjectInfo& object : listing.value().objects)
+      values[object.key] = context_.object_values.at({object.length, object.crc32c});
+    if (!values.empty()) context_.Reach(Goal::kObjectsRestored);
+    return values;
+  }
   runtime::MapMachine model;
   std::vector<std::string> replies;
   for (const auto& [index, text] : commands) {
@@ -218,21 +252,28 @@ void Operator::SeedRestoredHistory(GroupRecord& restored) {
     model.Apply({&command, 1}, replies);
   }
   for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
-    const uint64_t value = DecodeRegisterValue(model.Lookup(KeyName(key)).value_or("")).value_or(0);
-    restored.history.Begin(0, {.kind = OperationKind::kWrite, .key = key, .argument = value});
+    values[KeyName(key)] = DecodeRegisterValue(model.Lookup(KeyName(key)).value_or("")).value_or(0);
+  }
+  return values;
+}
+
+// Begins the linearizability history of the group `restored` with one write per key.
+void Operator::SeedRestoredHistory(GroupRecord& restored) {
+  std::map<std::string, uint64_t> values = FindRestoredValues(restored);
+  for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
+    restored.history.Begin(0, {.kind = OperationKind::kWrite, .key = key, .argument = values[KeyName(key)]});
     restored.history.End(0, Answer::kOk, 0);
   }
 }
 
-// Groups that store objects refuse backups, because their snapshots do not contain the objects' data.
 bool Operator::BackUpAndRestore() {
-  Procedure* const source =
-      PickIdle([](const GroupRecord& any) { return IsServing(any) && !any.stores_objects() && any.origin == nullptr; });
+  Procedure* const source = PickIdle([](const GroupRecord& any) { return IsServing(any) && any.origin == nullptr; });
   if (source == nullptr || context_.groups.size() >= kGroupsMax) return false;
   GroupRecord& origin = source->group();
   struct Backup {
     std::shared_ptr<runtime::MemoryDisk> disk;
     Index needed = 0;
+    std::string name;  // Only a backup that a client has asked for has a name.
   };
   const auto backup = std::make_shared<Backup>();
   const ReadLevel level = context_.Pick<ReadLevel>({ReadLevel::kLinearizable, ReadLevel::kStale});
@@ -247,20 +288,38 @@ bool Operator::BackUpAndRestore() {
     // A stale backup has all that the replica has stored. Only the entries of an earlier term can be replaced
     // meanwhile.
     const Term term = is_stale && state.log.Matches({stored, state.current_term}) ? state.current_term : 0;
-    replica->Backup(host.Mount(backup->disk), level, [=, &state](const runtime::Answer& answer) {
+    host.groups()->Backup(origin.id, host.Mount(backup->disk), level, [=, &state](const runtime::Answer& answer) {
       if (answer.status.ok() && state.current_term == term) backup->needed = stored;
       done(answer.status);
     });
   };
-  level == ReadLevel::kStale ? source->RetryOnVoter("take a stale backup", take)
-                             : source->RetryOnLeader("take a backup", take);
+  const auto plan = [this, &origin, backup, is_stale = level == ReadLevel::kStale] {
+    *backup = {nullptr, is_stale ? 0 : origin.monitor.committed_index(), absl::StrCat(world_.now)};
+    return client::PlanBackup(backup->name, 0, is_stale);
+  };
+  if (DrawRemote()) {
+    source->Administer("take a backup", plan);
+  } else if (level == ReadLevel::kStale) {
+    source->RetryOnVoter("take a stale backup", take);
+  } else {
+    source->RetryOnLeader("take a backup", take);
+  }
   source->Do([this, &origin, backup] {
+    const bool is_remote = !backup->name.empty();
+    if (is_remote) backup->disk = context_.backups.at(absl::StrCat("backups/", backup->name, "/", origin.id));
     backup->disk->Crash([] { return false; });
     Procedure& procedure = AddGroup(origin.kind);
     GroupRecord& group = procedure.group();
     group.origin = &origin;
     const NodeId first = runtime::ReplicaId(context_.Pick(context_.processes), 0);
     group.voters.insert(first);
+    if (is_remote) {
+      context_.Reach(Goal::kBackedUpRemotely);
+      const auto restore = [&origin, backup, first] {
+        return client::PlanRestore(origin.kind, backup->name, origin.id, first.number);
+      };
+      procedure.Administer("restore a backup", restore, absl::StatusCode::kAlreadyExists);
+    }
     procedure.RetryOn(first.number, "restore a backup", [&group, backup](Host& host, runtime::Completion done) {
       // An earlier attempt may have succeeded even though the operator did not receive its result.
       if (host.FindWorking(group.id) != nullptr) return done(absl::OkStatus());
@@ -345,6 +404,9 @@ bool Operator::MakeMistake() {
     ReuseDestroyedId(*procedure);
   } else if (removed != group.founders.voters.end()) {
     ReuseRemovedId(*procedure, *removed);
+  } else if (DrawRemote()) {
+    const NodeId voter = context_.Pick(VotersOf(group));
+    procedure->TryToLoseVoter(voter, context_.Pick(VotersOf(group)));
   } else {
     procedure->TryToDeleteVoter(context_.Pick(VotersOf(group)));
   }

@@ -50,6 +50,9 @@ class Operator {
   // Returns the servers without a voter of `group`.
   std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;
   void Replace(Procedure& procedure, NodeId replica, uint32_t server);
+  // Returns true if the next procedure is to use a client instead of calls within the processes.
+  bool DrawRemote() { return world_.choices.Below(3) == 2; }
+  std::map<std::string, uint64_t> FindRestoredValues(const GroupRecord& restored);
   void SeedRestoredHistory(GroupRecord& restored);
   void ReuseDestroyedId(Procedure& procedure);
   void ReuseRemovedId(Procedure& procedure, NodeId founder);

@@ -1,5 +1,6 @@
 #include "sim/multi/procedure.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -173,11 +174,7 @@ void Procedure::Move(NodeId from, const FutureId& to) {
     };
     host.placement()->MoveReplica({group_.id, from, *to, StackWires::Address(to->number)}, check);
   });
-  const auto is_moved = [from, to](const Configuration& now) { return now.IsVoter(*to) && !now.IsMember(from); };
-  Reconfigure("verify the move", is_moved, [this, from](runtime::Group& leader, const runtime::AnswerDone&) {
-    context_.Fail("MoveCompletes", group_, from,
-                  "the move has succeeded, but the members are " + ToString(leader.state().configuration()));
-  });
+  VerifyMembers([from, to](const Configuration& now) { return now.IsVoter(*to) && !now.IsMember(from); });
   Do([this] { context_.Reach(Goal::kReplicaMoved); });
 }
 
@@ -193,6 +190,61 @@ void Procedure::Delete(NodeId replica, runtime::Removal removal) {
     host.groups()->RemoveReplica(group_.id, believes ? runtime::Removal::kForced : removal, std::move(done));
   });
   Do([this, replica] { group_.replicas[replica].is_removed = true; });
+}
+
+void Procedure::VerifyMembers(Condition condition) {
+  Reconfigure("verify the members", std::move(condition), [this](runtime::Group& leader, const runtime::AnswerDone&) {
+    context_.Fail("MoveCompletes", group_, kNoNode,
+                  "after the call, the members are " + ToString(leader.state().configuration()));
+  });
+}
+
+void Procedure::Administer(const std::string& what, std::function<client::Plan()> make_plan,
+                           absl::StatusCode tolerated) {
+  Retry(what + " through a client", [this, make_plan = std::move(make_plan), tolerated](const Done& done) {
+    command_.Run(group_.id, make_plan(), [this, done, tolerated](const absl::Status& status) {
+      SetError(status.ToString());
+      done(status.ok() || status.code() == tolerated);
+    });
+  });
+}
+
+void Procedure::MoveRemotely(NodeId from, uint32_t server) {
+  if (from != kNoNode) BeginToRemove(from);
+  Involve(server);
+  const auto voters = std::make_shared<uint32_t>();
+  Do([this, from, server, voters] {
+    group_.destination = server;
+    *voters = static_cast<uint32_t>(group_.voters.size() + (from == kNoNode ? 1 : 0));
+  });
+  Administer(absl::StrCat("put a voter on server ", server),
+             [=] { return client::PlanMove(from.number, server, *voters); });
+  Do([this] { group_.destination = 0; });
+  VerifyMembers([=](const Configuration& now) {
+    return !now.IsMember(from) && now.voters.size() == *voters &&
+           std::ranges::count(now.voters, server, &NodeId::number) == 1;
+  });
+  Do([this] { context_.Reach(Goal::kMovedRemotely); });
+}
+
+void Procedure::RemoveRemotely(NodeId replica) {
+  BeginToRemove(replica);
+  Administer("remove the member " + ToString(replica), [this, replica] {
+    return client::PlanRemove(replica.number, static_cast<uint32_t>(group_.voters.size() - 1));
+  });
+  VerifyMembers([replica](const Configuration& now) { return !now.IsMember(replica); });
+  Do([this] { context_.Reach(Goal::kRemovedRemotely); });
+}
+
+void Procedure::TryToLoseVoter(NodeId voter, NodeId other) {
+  Administer(
+      "try to lose a voter",
+      [=] {
+        return voter == other ? client::PlanRemove(voter.number, 0) : client::PlanMove(voter.number, other.number, 0);
+      },
+      absl::StatusCode::kFailedPrecondition);
+  VerifyMembers([voter](const Configuration& now) { return now.IsVoter(voter); });
+  Do([this] { context_.Reach(Goal::kTooFewVotersRefused); });
 }
 
 }  // namespace lockstep::sim::multi

@@ -9,6 +9,7 @@
 
 #include "runtime/group/group.h"
 #include "sim/links.h"
+#include "sim/multi/admin_command.h"
 #include "sim/multi/context.h"
 #include "sim/multi/host.h"
 #include "sim/process/step_queue.h"
@@ -55,6 +56,17 @@ class Procedure : public StepQueue {
   // Deletes a replica from its process, unless that process's disk has been lost.
   void Delete(NodeId replica, runtime::Removal removal);
 
+  // ---- The same through a client.
+
+  // Repeats an administrative call until it succeeds, or fails with the code `tolerated`. Each attempt gets a new plan.
+  void Administer(const std::string& what, std::function<client::Plan()> make_plan,
+                  absl::StatusCode tolerated = absl::StatusCode::kOk);
+  // Replaces the member `from` with a voter on `server`. If `from` is kNoNode, it only adds that voter.
+  void MoveRemotely(NodeId from, uint32_t server);
+  void RemoveRemotely(NodeId replica);
+  // Tries to move `voter` onto the server of another one, or to remove it, without accepting fewer voters.
+  void TryToLoseVoter(NodeId voter, NodeId other);
+
   // Asks the process of `voter` at once, beside the queued steps, to delete it without force. The process must refuse
   // as long as the replica knows itself as a voter of the committed or the latest configuration.
   void TryToDeleteVoter(NodeId voter);
@@ -64,6 +76,7 @@ class Procedure : public StepQueue {
 
   void BeginToRemove(NodeId replica);
   void Involve(uint32_t server);
+  void VerifyMembers(Condition condition);
   void AttemptOn(Host& host, const Action& action, Done done);
   // Repeats `request` until the group has committed a configuration for which `condition` holds.
   void Reconfigure(const std::string& what, Condition condition,
@@ -74,6 +87,7 @@ class Procedure : public StepQueue {
   Hosts& hosts_;
   GroupRecord& group_;
   ServerSet servers_ = 0;
+  AdminCommand command_{context_};
 };
 
 }  // namespace lockstep::sim::multi

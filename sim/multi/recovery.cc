@@ -48,6 +48,10 @@ void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
   workload_.Stop();
   if (!Settle() || !RefuseNamesake() || !Serve()) return;
   if (world_.choices.Below(4) == 3 && !ServeUnderLoad()) return;
+  if (world_.choices.Below(5) == 4) {
+    if (SurviveDisaster()) context_.Reach(Goal::kRecovered);
+    return;
+  }
   if (!RepairRottenPacks() || !ReadObjectsOnAllReplicas() || !ReturnSpace() || !TransferOverSlowLinks()) return;
   const bool has_copy = older_copy.has_value() && hosts_[older_copy->process.number - 1].id() == older_copy->process;
   if (has_copy ? RefuseOlderCopy(*older_copy) : ServeBesideStalledGroup()) context_.Reach(Goal::kRecovered);

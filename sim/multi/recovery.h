@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/multi/admin_command.h"
 #include "sim/multi/context.h"
 #include "sim/multi/host.h"
 #include "sim/multi/nemesis.h"
@@ -52,6 +53,15 @@ class Recovery {
   bool RefuseOlderCopy(const OlderCopy& copy);
   void RecreateReplicas(Host& host);
 
+  // The following methods are defined in disasters.cc.
+  bool SurviveDisaster();
+  void ReplaceProcess(Host& host);
+  void RebuildReplicas(Host& host);
+  void ForceRestart(Host& host);
+  void ReadOffline(Host& host);
+  void Administer(const std::string& what, const AdminCommand::Call& call);
+  void AwaitVoters(GroupRecord& group, NodeId gone);
+
   std::string FindUnsettled();
   std::string FindLaggard();
   std::string FindImbalance();
@@ -65,6 +75,7 @@ class Recovery {
   Operator& operator_;
   Workload& workload_;
   StepQueue steps_;
+  AdminCommand command_{context_};
 };
 
 }  // namespace lockstep::sim::multi

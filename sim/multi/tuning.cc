@@ -69,6 +69,7 @@ runtime::objects::ObjectOptions DrawObjectOptions(Choices& choices, int64_t elec
   options.scrub_bytes_per_second = 100'000'000'000 / static_cast<uint64_t>(election);
   options.fetch_batch_bytes = DrawOneOf<uint64_t>(choices, {1, 600});
   options.fetch_timeout_micros = election;
+  options.disk_timeout_micros = 3 * election;
   return options;
 }
 

@@ -1,0 +1,170 @@
+// This file has the phase of Recovery in which a disaster strikes a cluster that has recovered from all other faults.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/objects/stored_objects.h"
+#include "sim/multi/process_checker.h"
+#include "sim/multi/recovery.h"
+#include "sim/process/directories.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+NodeId VoterOn(const GroupRecord& group, const Host& host) {
+  const auto voter = std::ranges::find(group.voters, host.number(), &NodeId::number);
+  return voter == group.voters.end() ? kNoNode : *voter;
+}
+
+}  // namespace
+
+// All replicas have applied all entries, so no disaster may lose a write.
+bool Recovery::SurviveDisaster() {
+  Host& host = hosts_[world_.choices.Below(hosts_.size())];
+  const auto disaster = context_.Pick<void (Recovery::*)(Host&)>(
+      {&Recovery::ReplaceProcess, &Recovery::RebuildReplicas, &Recovery::ForceRestart, &Recovery::ReadOffline});
+  (this->*disaster)(host);
+  return Finish("DisasterSurvived") && Serve() && ReadObjectsOnAllReplicas();
+}
+
+void Recovery::Administer(const std::string& what, const AdminCommand::Call& call) {
+  steps_.Retry(what, [this, call](StepQueue::Done done) { command_.Run(call, Conclude(std::move(done))); });
+}
+
+// Waits until `group` has as many voters as now, without `gone`.
+void Recovery::AwaitVoters(GroupRecord& group, NodeId gone) {
+  group.replicas[gone].may_go = true;
+  steps_.Await(absl::StrCat("group ", group.id, " has replaced ", ToString(gone)), [this, &group, gone] {
+    for (Host* leader : FindLeaders(hosts_, group.id)) {
+      const Configuration& members = leader->FindWorking(group.id)->state().configuration();
+      if (members.IsMember(gone) || members.voters.size() != group.voters.size()) continue;
+      group.voters = members.voters;
+      return true;
+    }
+    return false;
+  });
+}
+
+// A server loses its disk. It returns at once, or only after other servers have taken its members.
+void Recovery::ReplaceProcess(Host& host) {
+  bool stays_down = world_.choices.Below(2) == 0;
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    if (VoterOn(*group, host) == kNoNode) continue;
+    if (!operator_.CanLose(*group, VoterOn(*group, host))) return;
+    stays_down = stays_down && group->voters.size() < hosts_.size();
+  }
+  context_.Log(host.number(), "loses its disk");
+  host.SetHeldDown(stays_down);
+  host.ReplaceDisk(std::make_shared<runtime::MemoryDisk>());
+  ++context_.processes[host.number() - 1].incarnation;
+  steps_.Await("the server is back", [&host, stays_down] { return stays_down || host.groups() != nullptr; });
+  Administer("replace the process",
+             [&host](client::AdminCaller& admin, auto done) { admin.Replace(host.number(), 0, 0, done); });
+  for (GroupRecord* group : context_.OpenGroups()) {
+    if (VoterOn(*group, host) == kNoNode) continue;
+    AwaitVoters(*group, VoterOn(*group, host));
+    steps_.Do([this] { context_.Reach(Goal::kProcessReplaced); });
+  }
+  steps_.Do([&host] { host.SetHeldDown(false); });
+}
+
+// A server's snapshots rot, and any server crashes while the leaders rebuild those replicas.
+void Recovery::RebuildReplicas(Host& host) {
+  if (context_.has_fault(Fault::kDamagedBlock)) return;  // The operator would replace those replicas at the same time.
+  context_.rebuilds_replicas = true;
+  const auto crash = [](Host& victim) {
+    if (victim.process() != nullptr) victim.Crash();
+  };
+  std::ranges::for_each(hosts_, crash);
+  steps_.Sleep(2 * context_.election_micros() + context_.DrawDuration());
+  steps_.Do([this, crash] { crash(hosts_[world_.choices.Below(hosts_.size())]); });
+  for (GroupRecord* group : context_.OpenGroups()) {
+    const NodeId voter = VoterOn(*group, host);
+    if (voter == kNoNode || !operator_.CanLose(*group, voter)) continue;
+    auto paths = FilesAt(host.disk(), DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group->id, voter));
+    std::erase_if(paths, [](const std::string& path) { return path.find("/snapshot-") == std::string::npos; });
+    if (paths.empty()) continue;
+    for (const std::string& path : paths) host.disk().Damage(path, host.disk().Content(path).size() - 1, 1);
+    group->replicas[voter].is_damaged = true;
+    AwaitVoters(*group, voter);
+    steps_.Do([this] { context_.Reach(Goal::kReplicaRebuilt); });
+  }
+}
+
+// All other servers are gone. They return after the forced restarts, and must get new replicas.
+void Recovery::ForceRestart(Host& host) {
+  std::vector<GroupRecord*> groups = context_.OpenGroups();
+  std::erase_if(groups, [&host](GroupRecord* group) {
+    const NodeId voter = VoterOn(*group, host);
+    return voter == kNoNode || group->voters.size() == 1 || group->replicas[voter].is_damaged;
+  });
+  if (groups.empty() || Has(context_.once_damaged, host.number()) || context_.has_fault(Fault::kDamagedBlock)) return;
+  context_.checks_steps = false;
+  for (Host& other : hosts_) {
+    other.SetHeldDown(&other != &host);
+    if (other.process() != nullptr && (&other != &host || world_.choices.Below(2) == 0)) other.Crash();
+  }
+  for (const GroupRecord* group : groups) {
+    Administer("force a restart", [group](client::AdminCaller& admin, auto done) {
+      admin.Run(group->id, client::PlanForceRestart(0), done);
+    });
+  }
+  steps_.Do([this] { std::ranges::for_each(hosts_, [](Host& each) { each.SetHeldDown(false); }); });
+  for (GroupRecord* group : groups) {
+    NodeId former;
+    for (const NodeId voter : group->voters) {
+      if (voter.number == host.number()) continue;
+      former = voter;
+      steps_.Await(absl::StrCat("group ", group->id, ": the former member ", ToString(voter), " stops"),
+                   [&other = hosts_[voter.number - 1], group] {
+                     return other.groups() != nullptr && other.FindWorking(group->id) == nullptr;
+                   });
+      Administer("add a voter", [group, voter](client::AdminCaller& admin, auto done) {
+        admin.Run(group->id, client::PlanMove(0, voter.number, 0), done);
+      });
+    }
+    AwaitVoters(*group, former);
+    steps_.Do([this] { context_.Reach(Goal::kRestartForced); });
+  }
+}
+
+// A copy of a server's disk must hold exactly the objects of its running replicas.
+void Recovery::ReadOffline(Host& host) {
+  if (host.groups() == nullptr || Has(context_.once_damaged, host.number())) return;
+  runtime::MemoryDisk disk = host.disk().Clone();
+  runtime::DiskFaults no_faults;
+  runtime::MemoryFiles files(disk, context_.tasks, no_faults);
+  runtime::objects::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
+  runtime::objects::ReadOnlyFiles bulk(files, PathOn(context_.tuning, runtime::DiskRole::kData, "") + "/");
+  const auto log = runtime::SharedLog::Open(own, context_.tasks, MakeLogOptions(host.groups()->options()));
+  if (!log.ok()) return world_.Fail("DisasterSurvived", host.id(), log.status().ToString());
+  for (GroupRecord* group : context_.OpenGroups()) {
+    const NodeId voter = VoterOn(*group, host);
+    if (voter == kNoNode || group->replicas[voter].is_damaged) continue;
+    runtime::objects::StoredObjects stored(own, bulk, {group->id, voter.incarnation});
+    absl::Status status = stored.Open(context_.tuning.process.cluster, log->get()).status();
+    status.Update(stored.gaps());
+    uint64_t intact = 0;
+    stored.objects().Scan("", [&](const runtime::objects::Object& object) {
+      std::string bytes;
+      status.Update(stored.Read(object, [&bytes](std::string_view chunk) {
+        bytes += chunk;
+        return absl::OkStatus();
+      }));
+      const ObjectRequests::Content* const content = workload_.objects().Identify(*group, object.info());
+      if (content != nullptr && content->bytes == bytes) ++intact;
+      context_.Reach(Goal::kReadOffline);
+      return true;
+    });
+    const runtime::objects::ObjectReplica* const running = FindObjects(*host.groups(), group->id);
+    if (status.ok() && intact == (running != nullptr ? running->status().objects : 0)) continue;
+    context_.Fail("DisasterSurvived", *group, voter,
+                  absl::StrCat("the files hold ", intact, " objects: ", status.ToString()));
+  }
+}
+
+}  // namespace lockstep::sim::multi
