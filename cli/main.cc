@@ -12,6 +12,8 @@ int main(int argc, char** argv) {
   verbs.push_back({"recording", "save a cluster member's recording as one file, for replay", RunRecording});
   verbs.push_back({"check", "decide whether recorded histories are linearizable", RunCheck});
   verbs.push_back({"explore", "check all schedules of the Raft core within bounds", RunExplore});
+  verbs.push_back({"groups", "list, create, move, repair and back up the groups of running processes", RunGroups});
+  verbs.push_back({"objects", "list, verify or export the objects of a stopped process", RunObjects});
   verbs.push_back({"version", "print the version and the build options", RunVersion});
   return Dispatch("lockstep", verbs, argc, argv);
 }

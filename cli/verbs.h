@@ -45,6 +45,12 @@ int RunExplore(int argc, char** argv);
 // The same with `--model`: every state of the specification within bounds.
 int RunExploreModel(int argc, char** argv);
 
+// Administers the groups of running processes.
+int RunGroups(int argc, char** argv);
+
+// Lists, verifies or exports the objects of a stopped process.
+int RunObjects(int argc, char** argv);
+
 // Prints the version and how the program was built.
 int RunVersion(int argc, char** argv);
 

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lockstep/client.h"
 
 namespace filestore {
 
@@ -47,6 +48,14 @@ class Arguments {
     if (!text.has_value() || (absl::SimpleAtoi(*text, &number) && number >= min && number <= max)) return number;
     status_.Update(absl::InvalidArgumentError(absl::StrCat(name, " needs a number from ", min, " to ", max)));
     return fallback;
+  }
+
+  // Returns the files of the certificate `name` in the directory that --tls names, if that flag is given.
+  std::optional<lockstep::TlsFiles> Tls(const std::string& name) {
+    const std::optional<std::string> directory = Text("--tls");
+    if (!directory.has_value()) return std::nullopt;
+    return lockstep::TlsFiles{*directory + "/" + name + ".pem", *directory + "/" + name + ".key",
+                              *directory + "/ca.pem"};
   }
 
   // Returns an error if a number was invalid, or if a flag has not been consumed.

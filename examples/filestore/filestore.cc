@@ -42,6 +42,8 @@ constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
   status [GROUP]   counts the objects of the data groups, including garbage that is not collected yet
 
   --servers=HOST:PORT,...   the client addresses of some servers (default: $FILESTORE_SERVERS, or 127.0.0.1:7401-7403)
+  --tls=DIRECTORY           connects with client.pem, client.key and ca.pem in that directory
+  --cluster=N               the servers' --cluster, if they have one
   --timeout=SECONDS         how long one request may take (default: 30)
   --lease=SECONDS           a put that is out of contact for this long is abandoned (default: 60)
   --progress                reports progress even if the standard error is not a terminal
@@ -135,7 +137,8 @@ int Main(Arguments arguments) {
   const std::string servers =
       arguments.Text("--servers")
           .value_or(configured != nullptr ? configured : "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403");
-  lockstep::ClientOptions options{.cluster = kCluster};
+  lockstep::ClientOptions options{.cluster = arguments.Number("--cluster", kCluster, 1),
+                                  .tls = arguments.Tls("client")};
   options.default_timeout = std::chrono::seconds(arguments.Number("--timeout", 30, 1, 600));
   const auto command = ParseCommand(arguments);
   if (const absl::Status flags = arguments.Check(); command == nullptr || !flags.ok()) {

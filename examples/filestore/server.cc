@@ -30,6 +30,13 @@ Runs server NUMBER, which listens for clients at CLIENTS and for the other serve
   --upload-seconds=N    discards an upload that has been idle for this long (default: 600)
   --scrub-seconds=N     the pause between verifications of all data on the disk (default: 86400)
   --min-free-mib=N      refuses new data while the disk has less free space (default: 256)
+  --max-objects=N       refuses new files in a data group that has this many (default: no such limit)
+  --tls=DIRECTORY       uses lockstep-node-NUMBER.pem, lockstep-node-NUMBER.key and ca.pem in that directory
+  --admin=NAME          lets the certificate with this common name use `lockstep groups`; needs --tls
+  --backups=DIRECTORY   lets that administrator write and restore backups there
+  --incarnation=N       must be raised whenever the server has lost a disk and starts empty (default: 0)
+  --join                creates no groups: for a server that is added later, or that is to restore backups
+  --cluster=N           another cluster id, for a store that is restored from backups
 )";
 constexpr int64_t kSecond = 1'000'000;
 constexpr uint64_t kSecondsMax = 1'000'000'000;
@@ -48,12 +55,13 @@ lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
       };
 }
 
-// Creates this server's replicas unless they exist. Group N is on server N and the next two, wrapping around.
-absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t servers) {
+// Creates this server's first replicas. Group N begins on server N and the next two, wrapping around.
+absl::Status CreateGroups(lockstep::MultiNode& node, lockstep::NodeId self, size_t servers) {
   for (uint64_t group = kNamesGroup; group <= kLastDataGroup; ++group) {
     std::vector<lockstep::NodeId> founders;
     for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
-    if (std::ranges::count(founders, lockstep::NodeId{number, 0}) == 0) continue;
+    // A replica that has failed or moved since an earlier start must not keep the others from serving.
+    if (std::ranges::count(founders, self) == 0 || node.HasHosted(group)) continue;
     absl::Status status =
         node.CreateGroup(group, group == kNamesGroup ? "names" : "objects", founders, std::chrono::minutes(1));
     if (!status.ok()) return status;
@@ -62,13 +70,15 @@ absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t ser
 }
 
 // Collects garbage periodically until one of `signals` arrives. The caller must have blocked these signals.
-void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, time_t interval_seconds) {
+void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, const lockstep::MultiNodeOptions& options,
+                         time_t interval_seconds) {
   bool stopping = false;
   const auto wait = [&](time_t seconds) {
     const timespec timeout{seconds, 0};
     return stopping = stopping || sigtimedwait(&signals, nullptr, &timeout) > 0;
   };
-  lockstep::Client client({node.client_address()}, {.cluster = kCluster, .default_timeout = std::chrono::seconds(5)});
+  lockstep::Client client({node.client_address()},
+                          {.cluster = options.cluster, .tls = options.tls, .default_timeout = std::chrono::seconds(5)});
   FileStore store(client);
   while (!wait(interval_seconds)) {
     const absl::StatusOr<lockstep::ReplicaStatus> names = node.status(kNamesGroup);
@@ -89,11 +99,19 @@ int Main(Arguments arguments) {
   objects.upload_timeout_micros = micros("--upload-seconds", 600);
   objects.scrub_interval_micros = micros("--scrub-seconds", 86'400);
   objects.free_bytes_min = arguments.Number("--min-free-mib", 256, 0, UINT32_MAX) << 20;
+  objects.objects_max = arguments.Number("--max-objects", 0);
   lockstep::MultiNodeOptions options;
   options.data_directory = arguments.Text("--bulk").value_or("");
   options.metrics_address = arguments.Text("--metrics").value_or("");
+  options.cluster = arguments.Number("--cluster", kCluster, 1);
+  options.id.incarnation = static_cast<uint32_t>(arguments.Number("--incarnation", 0, 0, UINT16_MAX));
+  options.placement.rebuilds_replicas = true;
+  if (const auto name = arguments.Text("--admin")) options.admin.administrators = {*name};
+  options.admin.backup_directory = arguments.Text("--backups").value_or("");
+  const bool joins = arguments.Text("--join").has_value();
 
   const std::vector<std::string>& words = arguments.positional();
+  options.tls = arguments.Tls("lockstep-node-" + (words.empty() ? "" : words[0]));
   const absl::Status flags = arguments.Check();
   uint32_t number = 0;
   if (!flags.ok() || words.size() < 6 || words.size() > 8 || !absl::SimpleAtoi(words[0], &number) || number == 0 ||
@@ -102,11 +120,10 @@ int Main(Arguments arguments) {
     std::cerr << kUsage;
     return 2;
   }
-  options.cluster = kCluster;
-  options.id = {number, 0};
+  options.id.number = number;
   options.directory = words[1];
   for (uint32_t i = 1; i + 2 < words.size(); ++i) options.addresses[{i, 0}] = words[i + 2];
-  options.listen_address = options.addresses[options.id];
+  options.listen_address = options.addresses.extract({number, 0}).mapped();
 
   // The signals are blocked before any other thread starts, so that only this thread receives them.
   sigset_t signals;
@@ -117,11 +134,11 @@ int Main(Arguments arguments) {
 
   const auto node = lockstep::MultiNode::Start(options, MakeFactory(objects));
   if (!node.ok()) return Fail(node.status());
-  absl::Status status = CreateGroups(**node, number, options.addresses.size());
+  absl::Status status = joins ? absl::OkStatus() : CreateGroups(**node, options.id, words.size() - 3);
   if (status.ok()) status = (*node)->ServeClients(words[2]);
   if (!status.ok()) return Fail(status);
   std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
-  CollectGarbageUntil(signals, **node, gc_micros / kSecond);
+  CollectGarbageUntil(signals, **node, options, gc_micros / kSecond);
   // The leadership transfer fails if the other servers are stopping too, which is harmless.
   (*node)->HandOver(std::chrono::seconds(1)).IgnoreError();
   return 0;

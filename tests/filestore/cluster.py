@@ -130,11 +130,16 @@ class Cluster:
         assert len(counts) == 4
         return sum(map(int, counts))
 
+    def page(self, number, path):
+        """Returns the status and the text of a page on a server's metrics port."""
+        with contextlib.closing(http.client.HTTPConnection(HOST, 7420 + number, timeout=TIMEOUT_SECONDS)) as connection:
+            connection.request('GET', path)
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
     def metric(self, number, name):
         """Returns the value for each group on a server."""
-        with contextlib.closing(http.client.HTTPConnection(HOST, 7420 + number, timeout=TIMEOUT_SECONDS)) as connection:
-            connection.request('GET', '/metrics')
-            page = connection.getresponse().read().decode()
+        page = self.page(number, '/metrics')[1]
         return {int(group): int(value)
                 for group, value in re.findall(rf'^lockstep_{name}{{group="(\d+)"}} (\d+)$', page, re.MULTILINE)}
 

@@ -21,22 +21,30 @@ def packs_of(directory):
 
 
 class ReleasedTest(ClusterTest):
-    def expect_others_packs_refused(self):
+    def expect_others_packs_refused(self, is_migrated):
         directory = self.scratch / 'mixed'
         shutil.copytree(self.scratch / 'other/bulk1', directory / 'bulk1')
         (directory / 'state1').symlink_to(self.scratch / 'state1')
-        result = subprocess.run(Cluster(directory, 3, []).server_command(1), capture_output=True,
-                                timeout=TIMEOUT_SECONDS)
-        self.assertNotEqual(result.returncode, 0)
-        self.assertIn(b'another store', result.stderr)
+        mixed = Cluster(directory, 3, [])
+        self.addCleanup(mixed.close)
+        if is_migrated:
+            result = subprocess.run(mixed.server_command(1), capture_output=True, timeout=TIMEOUT_SECONDS)
+            self.assertNotEqual(result.returncode, 0)
+            self.assertIn(b'another store', result.stderr)
+        else:
+            # Without identities, only the object replicas can tell, and each of them fails alone.
+            mixed.start(1)
+            self.assertEqual(mixed.metric(1, 'replica_failed'), {1: 0, 2: 1, 3: 1, 4: 1, 5: 1})
+            self.assertIn('another store', mixed.page(1, '/health')[1])
+            mixed.stop(1, how=signal.SIGTERM)
         self.assertEqual(packs_of(directory / 'bulk1'), packs_of(self.scratch / 'other/bulk1'))
         shutil.rmtree(directory)
 
     def test_only_its_own_bulk_data_is_adopted(self):
         with tarfile.open(ARCHIVE) as archive:
             archive.extractall(self.scratch)
-        for _ in 'before the migration', 'after it':
-            self.expect_others_packs_refused()
+        for is_migrated in False, True:
+            self.expect_others_packs_refused(is_migrated)
             cluster = self.start_cluster(3)
             self.assertEqual({name: cluster.must('get', name, '-') for name in FILES}, FILES)
             wait_for(lambda: len(list(cluster.bulk(1).rglob('owner-*'))) == 4, 'the labels of the packs')

@@ -1,0 +1,80 @@
+#include "cli/group_reports.h"
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/admin/survey.h"
+
+namespace lockstep::cli {
+namespace {
+
+using runtime::ProcessReport;
+using runtime::ReplicaReport;
+
+std::string JoinProcesses(const std::vector<NodeId>& members) {
+  return absl::StrJoin(members, ",", [](std::string* to, NodeId member) { absl::StrAppend(to, member.number); });
+}
+
+void PrintReplica(const ReplicaReport& replica, std::ostream& out) {
+  out << "process " << replica.id.number << ": term " << replica.term << ", " << replica.applied_index << " of "
+      << replica.last_index << " entries applied: " << (replica.trouble.empty() ? "healthy" : replica.trouble) << "\n";
+  for (const auto& [name, value] : replica.metrics) out << "  " << name << " " << value << "\n";
+  for (const std::string& key : replica.lost_keys) out << "  lost \"" << absl::CHexEscape(key) << "\"\n";
+}
+
+// Returns true if the group is healthy. `group` has only the processes with a replica of it.
+bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& responding, std::ostream& out) {
+  const std::vector<const ReplicaReport*> replicas = group.ListReplicas();
+  const ReplicaReport* view = group.FindNewest() != nullptr ? group.FindNewest() : replicas.front();
+  for (const ReplicaReport* replica : replicas) {
+    if (replica->leads && replica->term >= view->term) view = replica;
+  }
+  std::vector<std::string> troubles;
+  const bool has_majority = group.HasMajority(*view);
+  if (!has_majority || !view->leads) troubles.emplace_back(has_majority ? "no leader" : "no majority");
+  for (const NodeId voter : view->voters) {
+    const ReplicaReport* const replica = group.FindReplica(voter.number);
+    if (replica != nullptr && replica->id == voter) continue;
+    troubles.push_back(absl::StrCat("process ", voter.number,
+                                    responding.contains(voter.number) ? " has lost its replica" : " does not respond"));
+  }
+  for (const ReplicaReport* replica : replicas) {
+    if (!replica->trouble.empty())
+      troubles.push_back(absl::StrCat("process ", replica->id.number, ": ", replica->trouble));
+  }
+  out << "group " << view->group << " (" << absl::CHexEscape(view->kind) << "): voters "
+      << (view->voters.empty() ? "unknown" : JoinProcesses(view->voters));
+  if (!view->learners.empty()) out << ", learners " << JoinProcesses(view->learners);
+  if (view->leads && has_majority) out << ", leader " << view->id.number;
+  out << ": " << (troubles.empty() ? "healthy" : absl::StrJoin(troubles, "; ")) << "\n";
+  return troubles.empty();
+}
+
+}  // namespace
+
+bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_replicas, std::ostream& out) {
+  std::map<uint64_t, client::Survey> groups;
+  std::set<uint32_t> responding;
+  for (const ProcessReport& process : processes) {
+    responding.insert(process.id.number);
+    if (!process.status.ok()) {
+      out << "no response from " << process.client_address << " (" << process.status.message() << ")\n";
+    } else if (!with_replicas) {
+      out << "process " << process.id.number << " at " << process.client_address << ": incarnation "
+          << process.id.incarnation << ", replicas " << process.replicas.size() << "\n";
+    }
+    for (const ReplicaReport& replica : process.replicas) {
+      groups[replica.group].processes.push_back({.id = process.id, .replicas = {replica}});
+      if (with_replicas) PrintReplica(replica, out);
+    }
+  }
+  bool is_healthy = true;
+  for (const auto& [id, group] : groups) is_healthy = PrintGroup(group, responding, out) && is_healthy;
+  return is_healthy;
+}
+
+}  // namespace lockstep::cli

@@ -1,0 +1,18 @@
+// This function prints the results of `lockstep groups list` and `status`.
+#ifndef LOCKSTEP_CLI_GROUP_REPORTS_H_
+#define LOCKSTEP_CLI_GROUP_REPORTS_H_
+
+#include <ostream>
+#include <vector>
+
+#include "runtime/multi/admin/reports.h"
+
+namespace lockstep::cli {
+
+// Prints a line for each process or, if `with_replicas`, the details of each replica. Then prints a line for each
+// group. Returns true if all groups are healthy.
+bool PrintGroupReports(const std::vector<runtime::ProcessReport>& processes, bool with_replicas, std::ostream& out);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_GROUP_REPORTS_H_

@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Runs the commands of docs/operations/groups.md, and tests what an operator sees of damage."""
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import unittest
+
+from cluster import CLIENT, HOST, SERVER, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
+
+LOCKSTEP = os.path.abspath(os.environ['LOCKSTEP'])
+PAGE = pathlib.Path('docs/operations/groups.md').absolute()
+# These commands and their outputs are inserted before the page's last command.
+MORE = [
+    ('lockstep groups list --cert=tls/client.pem --key=tls/client.key 2>&1 || echo $?',
+     "...'client' is not an administrator's\n1\n"),
+    ('lockstep groups backup 3 ../outside 2>&1 | tail -n 1', '...the name of a backup has...\n'),
+    ('lockstep groups backup 3 monday 2>&1 | tail -n 1', '...is not an empty directory...\n'),
+    ('lockstep groups create 9 objects 1,2; lockstep groups move 9 1 3; lockstep groups remove 9 2 --voters=1', ''),
+    ('lockstep groups status 9 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
+    ('lockstep groups destroy 9 --yes; lockstep groups status 9 || echo $?', '1\n'),
+]
+
+
+def flip(path: pathlib.Path, offset: int) -> None:
+    byte = path.read_bytes()[offset]
+    with path.open('r+b') as file:
+        file.seek(offset)
+        file.write(bytes([byte ^ 1]))
+
+
+class OperationsTest(ClusterTest):
+    def test_the_manual(self) -> None:
+        text = ''.join(re.findall(r'^```console\n(.*?)^```', PAGE.read_text(), re.M | re.S))
+        parts = re.split(r'^\$ (.*)\n', text.replace('127.0.0.1', HOST), flags=re.M)
+        steps = list(zip(parts[1::2], parts[2::2]))
+        steps[-1:-1] = MORE
+        for name, program in {'lockstep': LOCKSTEP, 'filestore': CLIENT, 'filestore_server': SERVER}.items():
+            (self.scratch / name).symlink_to(program)
+        script = ''.join(f'{command}\necho "== $?"\n' for command, _ in steps)
+        with subprocess.Popen(['bash', '-ec', script], cwd=self.scratch, stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, text=True, start_new_session=True,
+                              env={**os.environ, 'PATH': f'{self.scratch}:{os.environ["PATH"]}'}) as shell:
+            try:
+                outputs = shell.communicate(timeout=2 * TIMEOUT_SECONDS)[0].split('== 0\n')
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(shell.pid, signal.SIGKILL)
+        for (command, expected), output in zip(steps, outputs):
+            self.assertRegex(output, r'\A' + '.*'.join(map(re.escape, expected.split('...'))) + r'\Z', command)
+        self.assertEqual([], steps[len(outputs) - 1:], 'the first of these commands has failed')
+
+    def objects(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([LOCKSTEP, 'objects', *arguments, 'state1', '--bulk=bulk1'], cwd=self.scratch, text=True,
+                              capture_output=True, timeout=TIMEOUT_SECONDS)
+
+    def test_damage_is_repaired_or_reported(self) -> None:
+        cluster = self.start_cluster(3, '--scrub-seconds=1')
+        for name in ('in group 3', 'in group 4'):
+            cluster.must('put', name, '-', data=contents(name, 5000))
+        wait_for(lambda: all(cluster.metric(n, 'snapshot_index')[group] for n in cluster.numbers for group in (3, 4)),
+                 'snapshots')
+        self.assertIn('another process is using', self.objects('list').stderr)
+
+        cluster.stop(1)
+        for snapshot in cluster.state(1).glob('groups/4-0/snapshots/snapshot-*'):
+            flip(snapshot, snapshot.stat().st_size - 1)
+        cluster.start(1)
+        wait_for(lambda: cluster.metric(1, 'objects').get(4) == 1 and cluster.page(1, '/health')[0] == 200, 'a rebuild')
+
+        cluster.stop(1, 2, 3)
+        for pack in self.scratch.glob('bulk?/data/3-0/packs/*.pack'):
+            flip(pack, 2500)
+        cluster.start(1, 2, 3)
+        report = 'group 3: no replica has intact chunks of 1 object ("1")'
+        wait_for(lambda: report in cluster.output(1).read_text() and report in cluster.page(1, '/health')[1], report)
+        self.assertEqual(503, cluster.page(1, '/health')[0])
+        self.assertEqual((1, 0), (cluster.metric(1, 'lost_objects')[3], cluster.metric(1, 'healthy')[3]))
+
+        cluster.stop(1, 2, 3)
+        before = {path: path.stat().st_mtime_ns for path in self.scratch.glob('*1/**/*')}
+        result = self.objects('export', '--output=saved')
+        self.assertEqual(before, {path: path.stat().st_mtime_ns for path in self.scratch.glob('*1/**/*')})
+        self.assertEqual(1, result.returncode)
+        self.assertRegex(result.stderr, 'group 3: "1": .* wrong checksum')
+        self.assertEqual(['4'], os.listdir(self.scratch / 'saved'))
+        self.assertEqual(contents('in group 4', 5000), (self.scratch / 'saved/4/2').read_bytes())
+
+        for segment in cluster.state(1).glob('shared-log/*'):
+            segment.unlink()
+        result = self.objects('list')
+        self.assertEqual((1, '3\t5000\t1\n4\t5000\t2\n'), (result.returncode, result.stdout))
+
+
+if __name__ == '__main__':
+    unittest.main()
