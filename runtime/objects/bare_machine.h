@@ -25,7 +25,7 @@ struct BareMachine final : StateMachine {
   std::unique_ptr<SnapshotSource> Freeze() override { return state.Freeze(); }
   absl::Status Restore(SnapshotSource& source) override {
     absl::StatusOr<ObjectState> restored = ObjectState::Restore(source);
-    if (restored.ok()) state = *std::move(restored);
+    if (restored.ok()) state = std::move(*restored);
     return restored.status();
   }
 

@@ -25,7 +25,7 @@ absl::Status ListBackup(Files& backup, ImageHeader& header, std::vector<DataRefe
   header = opened->reader->header();
   RestOfSource source(std::move(opened->first_piece), *opened->reader);
   auto listed = ListSnapshotEntries(source);
-  if (listed.ok()) entries = *std::move(listed);
+  if (listed.ok()) entries = std::move(*listed);
   return listed.status();
 }
 
