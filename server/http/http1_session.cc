@@ -211,7 +211,9 @@ void Http1Session::Refuse(const absl::Status& why) {
 void Http1Session::Respond(HttpResponse response) {
   const bool more = response.more;
   if (websocket_ != nullptr) {
-    if (!response.body.empty()) out_.Append(WebSocketFrameHeader(WebSocketOpcode::kText, response.body.size()));
+    const bool continues = std::exchange(is_within_message_, response.is_partial);
+    const WebSocketOpcode opcode = continues ? WebSocketOpcode::kContinuation : WebSocketOpcode::kText;
+    if (!response.body.empty()) out_.Append(WebSocketFrameHeader(opcode, response.body.size(), !response.is_partial));
     out_.Adopt(std::move(response.body));
     if (!more) out_.Append(WebSocketCloseFrame(WebSocketCloseCode::kNormal, ""));
   } else if (!head_sent_ && !more && response.body.size() > kShortBytes && !charge_.Admits(response.body.size())) {

@@ -89,6 +89,7 @@ class Http1Session {
   bool with_body_ = true;   // The answer has one: the request was no HEAD.
   bool head_sent_ = false;  // Of an answer of several pieces.
   bool chunked_ = false;
+  bool is_within_message_ = false;  // A WebSocket message has been sent in part.
   bool last_request_ = false;  // The connection ends with the answer under way.
   bool closing_ = false;
   size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.

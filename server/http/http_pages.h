@@ -30,6 +30,8 @@ struct HttpResponse {
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
   bool more = false;  // Further pieces of the body follow.
+  // If true, the next piece belongs to the same WebSocket message. Neither piece may be empty.
+  bool is_partial = false;
 };
 
 // The way back to who asked. Whoever answers may hold it as long as they like.

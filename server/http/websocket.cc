@@ -44,8 +44,8 @@ std::optional<std::string> WebSocketAccept(const std::string& key) {
   return absl::Base64Escape(std::string(digest.begin(), digest.end()));
 }
 
-std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes) {
-  std::string header(1, static_cast<char>(kFinalBit | static_cast<uint8_t>(opcode)));
+std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes, bool is_final) {
+  std::string header(1, static_cast<char>((is_final ? kFinalBit : 0) | static_cast<uint8_t>(opcode)));
   if (payload_bytes < kLength16) {
     header += static_cast<char>(payload_bytes);
   } else if (payload_bytes <= UINT16_MAX) {

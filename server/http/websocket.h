@@ -26,8 +26,8 @@ enum class WebSocketCloseCode : uint16_t {
 // Returns the Sec-WebSocket-Accept value for a Sec-WebSocket-Key, or nothing if `key` is not 16 bytes in base64.
 std::optional<std::string> WebSocketAccept(const std::string& key);
 
-// Returns the header of an unfragmented frame from the server.
-std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes);
+// Returns the header of a frame from the server. `is_final` is false if more frames of its message follow.
+std::string WebSocketFrameHeader(WebSocketOpcode opcode, size_t payload_bytes, bool is_final = true);
 
 // Returns a complete Close frame. `reason` must be ASCII, and is truncated to fit.
 std::string WebSocketCloseFrame(WebSocketCloseCode code, std::string_view reason);

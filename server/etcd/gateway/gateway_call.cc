@@ -8,15 +8,15 @@
 namespace lockstep::runtime {
 namespace {
 
-// A call writes at most this many bytes at a time, and only while fewer than this many are waiting in the HttpReply.
+// A call writes about this many bytes at a time, and only while fewer than this many are waiting in the HttpReply.
 constexpr size_t kPieceBytes = 256 << 10;
-// Messages above this size are converted to or from JSON on another thread.
+// Requests above this size are converted from JSON on another thread.
 constexpr size_t kShortBytes = 64 << 10;
 constexpr int kRequestsPerIteration = 256;
 // This is an estimate of the memory that the gRPC service uses for each unfinished call.
 constexpr size_t kServiceBytes = 512;
 // A queued response takes this much memory in addition to its own bytes.
-constexpr size_t kResponseOverheadBytes = 96;
+constexpr size_t kResponseOverheadBytes = 32;
 
 size_t SizeOf(const std::vector<std::string>& pieces) {
   size_t bytes = 0;
@@ -52,19 +52,7 @@ void GatewayCall::Begin(const HttpRequest& request) {
 
 size_t GatewayCall::HeldBytes() const {
   return sizeof(GatewayCall) + kServiceBytes + metadata_.token.size() + requests_.capacity() + request_bytes_ +
-         response_bytes_ + responses_.size() * kResponseOverheadBytes + text_.capacity();
-}
-
-void GatewayCall::Convert(size_t bytes, std::function<void()> work, std::function<void()> done) {
-  if (bytes <= kShortBytes || aside_ == nullptr) {
-    work();
-    return done();
-  }
-  aside_(std::move(work), [self = shared_from_this(), done = std::move(done)] {
-    if (self->is_closed_) return;
-    done();
-    self->Advance();
-  });
+         responses_.capacity() + response_sizes_.size() * kResponseOverheadBytes;
 }
 
 void GatewayCall::AdvanceSoon() {
@@ -81,7 +69,7 @@ void GatewayCall::Advance() {
   DeliverRequests();
   if (ended()) stream_.reset();
   WriteResponses();
-  if (ended() || stream_ == nullptr || buffered_response_bytes() + reply_->unsent_bytes() > 0) return;
+  if (ended() || stream_ == nullptr || responses_.size() + reply_->unsent_bytes() > 0) return;
   if (std::exchange(owes_progress_, false)) stream_->OnProgress();
 }
 
@@ -89,24 +77,31 @@ void GatewayCall::Advance() {
 
 void GatewayCall::ParseRequests(std::string text) {
   if (!charge_.Admits(text.size())) return Abort({RpcCode::kResourceExhausted, kRequestRefused});
+  if (text.size() <= kShortBytes || aside_ == nullptr) return OnParsed(RequestsFromJson(method_, text));
   is_parsing_ = true;
   request_bytes_ = text.size();
   UpdateCharge();
   auto parsed = std::make_shared<absl::StatusOr<RequestBuffer>>();
-  Convert(
-      request_bytes_, [&method = method_, text = std::move(text), parsed] { *parsed = RequestsFromJson(method, text); },
-      [this, parsed] {
-        is_parsing_ = false;
-        request_bytes_ = 0;
-        if (parsed->ok()) {
-          requests_ = *std::move(*parsed);
-          return;
-        }
-        const RpcStatus status{RpcCode::kInvalidArgument, std::string(parsed->status().message())};
-        Abort(status);
-        // Report a malformed request body in the JSON error format of unary calls, even for a streaming method.
-        if (!is_websocket_) Write(HttpStatusOf(status.code), ErrorJson(status), false);
-      });
+  aside_([&method = method_, text = std::move(text),
+          parsed]() mutable { *parsed = RequestsFromJson(method, std::exchange(text, {})); },
+         [self = shared_from_this(), parsed] {
+           if (self->is_closed_) return;
+           self->OnParsed(std::move(*parsed));
+           self->Advance();
+         });
+}
+
+void GatewayCall::OnParsed(absl::StatusOr<RequestBuffer> parsed) {
+  is_parsing_ = false;
+  request_bytes_ = 0;
+  if (parsed.ok()) {
+    requests_ = *std::move(parsed);
+    return;
+  }
+  const RpcStatus status{RpcCode::kInvalidArgument, std::string(parsed.status().message())};
+  Abort(status);
+  // Report a malformed request body in the JSON error format of unary calls, even for a streaming method.
+  if (!is_websocket_) Write(HttpStatusOf(status.code), ErrorJson(status), false);
 }
 
 void GatewayCall::DeliverRequests() {
@@ -161,7 +156,7 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   const size_t bytes = SizeOf(pieces);
   // A short response is sent even if the buffers are full. Dropping it would free almost no memory, and the client
   // would not learn the outcome of its write.
-  const bool is_short = buffered_response_bytes() == 0 && bytes <= kServiceBytes;
+  const bool is_short = responses_.size() == 0 && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
     // Notify the service in a later task that the call has ended, because the service's code is still on the call
     // stack.
@@ -171,8 +166,8 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
     });
     return Finish({RpcCode::kUnavailable, kResponseDropped});
   }
-  response_bytes_ += bytes;
-  responses_.push_back(std::move(pieces));
+  for (std::string& piece : pieces) responses_.Adopt(std::move(piece));
+  response_sizes_.push_back(bytes);
   owes_progress_ = true;
   UpdateCharge();
   AdvanceSoon();
@@ -185,7 +180,7 @@ void GatewayCall::Finish(RpcStatus status) {
 }
 
 size_t GatewayCall::unsent_bytes() const {
-  const size_t bytes = buffered_response_bytes() + reply_->unsent_bytes();
+  const size_t bytes = responses_.size() + reply_->unsent_bytes();
   // A unary call sees backpressure only from its own connection, so that other clients cannot delay small reads.
   if (ended() || (method_.server_streaming() ? charge_.MayProduce() : charge_.MayStart())) return bytes;
   owes_progress_ = true;
@@ -203,73 +198,50 @@ void GatewayCall::Close() {
   is_closed_ = true;
   stream_.reset();
   std::exchange(requests_, {});
-  for (const auto& response : std::exchange(responses_, {})) response_bytes_ -= SizeOf(response);
-  std::string().swap(text_);
-  text_written_ = 0;
-  // The service or the JSON conversion thread may still hold a request or a response. In that case, the memory stays
-  // charged to the connection until this object is destroyed.
-  if (is_aborted_ || is_converting_) {
+  writer_.reset();
+  responses_.Clear();
+  response_sizes_.clear();
+  // The service or the JSON conversion thread may still hold a request. In that case, the memory stays charged to the
+  // connection until this object is destroyed.
+  if (is_aborted_) {
     UpdateCharge();
     charge_.ReleaseWith(weak_from_this());
   }
   charge_.Release();
-  response_bytes_ = 0;
 }
 
 // ---- Responses.
 
 // A stream's responses are written as they come. A unary response is written once the call is known to have succeeded.
 void GatewayCall::WriteResponses() {
-  while (!is_closed_ && !is_converting_ && reply_->unsent_bytes() < kPieceBytes) {
-    if (!text_.empty() && method_.server_streaming()) {
-      WriteText(/*is_last=*/false);
-    } else if (!responses_.empty()) {
-      ConvertResponse();
-    } else if (!ended()) {
-      break;
-    } else if (!text_.empty() && status_->ok()) {
-      WriteText(/*is_last=*/true);
-    } else {
+  while (!is_closed_ && reply_->unsent_bytes() < kPieceBytes) {
+    if (has_response() && (method_.server_streaming() || (ended() && status_->ok()))) {
+      WriteText();
+    } else if (ended()) {
       WriteStatus();
+    } else {
+      break;
     }
   }
   UpdateCharge();
 }
 
-void GatewayCall::ConvertResponse() {
-  std::vector<std::string> pieces = std::move(responses_.front());
-  responses_.pop_front();
-  const size_t bytes = SizeOf(pieces);
-  is_converting_ = true;
-  auto text = std::make_shared<std::string>();
-  Convert(
-      bytes,
-      [&method = method_, pieces = std::move(pieces), bytes, text]() mutable {
-        std::string response;
-        response.reserve(bytes);
-        for (const std::string& piece : std::exchange(pieces, {})) response += piece;
-        *text = ResponseToJson(method, response);
-      },
-      [this, bytes, text] {
-        is_converting_ = false;
-        response_bytes_ -= bytes;
-        text_ = std::move(*text);
-        text_written_ = 0;
-        if (method_.server_streaming() && !is_websocket_) text_ += '\n';
-      });
-}
-
-// Writes the next chunk of the JSON in `text_` to the client. `is_last` is true if no other response follows.
-void GatewayCall::WriteText(bool is_last) {
-  // On a WebSocket, each write becomes one message, so the text must not be split.
-  const bool is_whole = is_websocket_ || text_.size() <= kPieceBytes;
-  std::string piece = is_whole ? std::exchange(text_, {}) : text_.substr(text_written_, kPieceBytes);
-  text_written_ += piece.size();
-  if (text_written_ >= text_.size()) {
-    std::string().swap(text_);
-    text_written_ = 0;
+// Writes the next part of the first response.
+void GatewayCall::WriteText() {
+  const bool is_stream = method_.server_streaming();
+  std::string text;
+  if (!writer_.has_value()) {
+    writer_.emplace(*method_.output_type(), responses_, response_sizes_.front());
+    response_sizes_.pop_front();
+    if (is_stream) text = R"({"result":)";
   }
-  Write(200, std::move(piece), !is_last || !text_.empty());
+  const bool is_partial = writer_->Write(kPieceBytes, text);
+  if (!is_partial) {
+    writer_.reset();
+    if (is_stream) text += is_websocket_ ? "}" : "}\n";
+  }
+  text.shrink_to_fit();
+  Write(200, std::move(text), is_stream || is_partial, is_partial);
 }
 
 void GatewayCall::WriteStatus() {
@@ -279,10 +251,14 @@ void GatewayCall::WriteStatus() {
   Write(has_written_ ? 200 : http_status, status.ok() ? "" : StreamErrorJson(status), false);
 }
 
-void GatewayCall::Write(int http_status, std::string body, bool more) {
+void GatewayCall::Write(int http_status, std::string body, bool more, bool is_partial) {
   has_written_ = true;
   if (!more) Close();
-  reply_->Respond({.status = http_status, .content_type = "application/json", .body = std::move(body), .more = more});
+  reply_->Respond({.status = http_status,
+                   .content_type = "application/json",
+                   .body = std::move(body),
+                   .more = more,
+                   .is_partial = is_partial});
 }
 
 }  // namespace lockstep::runtime

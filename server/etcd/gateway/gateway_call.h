@@ -18,6 +18,8 @@
 #include "runtime/buffer_budget.h"
 #include "server/etcd/gateway/json_gateway.h"
 #include "server/etcd/gateway/json_messages.h"
+#include "server/etcd/gateway/json_writer.h"
+#include "server/http/send_queue.h"
 
 namespace lockstep::runtime {
 
@@ -40,11 +42,8 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   size_t unsent_bytes() const override;
 
  private:
-  // Runs `work`, a conversion between JSON and protobuf, and then `done`. `bytes` is the size of the input to
-  // convert. If it is large, `work` runs on another thread, so `work` must not touch this object.
-  void Convert(size_t bytes, std::function<void()> work, std::function<void()> done);
   void ParseRequests(std::string text);
-  void ConvertResponse();
+  void OnParsed(absl::StatusOr<RequestBuffer> parsed);
 
   // Schedules Advance as a separate task, because it must not run while the gRPC service is calling this object.
   void AdvanceSoon();
@@ -52,17 +51,17 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void DeliverRequests();
   void Deliver(std::string_view request);
   void WriteResponses();
-  void WriteText(bool is_last);
+  void WriteText();
   void WriteStatus();
-  void Write(int http_status, std::string body, bool more);
+  void Write(int http_status, std::string body, bool more, bool is_partial = false);
   // Ends the call with `status` when the gateway, rather than the service, has to stop it.
   void Abort(RpcStatus status);
   // Frees the buffers when nothing more will be written.
   void Close();
 
-  size_t buffered_response_bytes() const { return response_bytes_ + text_.size() - text_written_; }
+  bool has_response() const { return writer_.has_value() || !response_sizes_.empty(); }
   size_t HeldBytes() const;
-  void UpdateCharge() { charge_.Set(HeldBytes(), buffered_response_bytes()); }
+  void UpdateCharge() { charge_.Set(HeldBytes(), responses_.size()); }
 
   Scheduler& scheduler_;
   const RpcMethods& methods_;
@@ -85,11 +84,9 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   bool is_aborted_ = false;
   mutable bool owes_progress_ = false;
 
-  std::list<std::vector<std::string>> responses_;
-  size_t response_bytes_ = 0;  // Sums the sizes of `responses_` and of the response that is being converted.
-  bool is_converting_ = false;
-  std::string text_;  // Holds the JSON of the current response.
-  size_t text_written_ = 0;
+  SendQueue responses_;               // Holds the serialized responses, as far as they have not been converted.
+  std::list<size_t> response_sizes_;  // Lists those that `writer_` has not begun.
+  std::optional<JsonWriter> writer_;
 
   bool is_scheduled_ = false;
   bool has_written_ = false;

@@ -1,5 +1,6 @@
 #include "server/etcd/gateway/json_gateway.h"
 
+#include <google/protobuf/util/json_util.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -168,6 +169,35 @@ TEST_F(JsonGatewayTest, ASlowClientHoldsItsStreamBack) {
   EXPECT_TRUE(client->ended);
   EXPECT_NE(client->body.find(R"({"error":{"grpc_code":14,"http_code":503,"message":"no leader","http_status":"Serv)"),
             std::string::npos);
+}
+
+TEST_F(JsonGatewayTest, ALongResponseIsConvertedAsItIsReadAndEqualsProtobufsJson) {
+  etcdserverpb::WatchResponse response;
+  response.mutable_header()->set_member_id(UINT64_MAX);
+  response.set_watch_id(-1);
+  response.set_fragment(true);
+  response.set_cancel_reason("a \"b\"\n\u65e5");
+  for (size_t i = 0; i < 3000; ++i) {
+    mvccpb::Event& event = *response.add_events();
+    event.set_type(static_cast<mvccpb::Event::EventType>(i % 3));
+    if (i % 5 != 0) event.mutable_kv()->set_value(std::string(i == 7 ? 1'000'000 : i % 11, static_cast<char>(i)));
+    if (i % 7 == 0) event.mutable_prev_kv()->set_lease(INT64_MIN);
+  }
+  google::protobuf::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  std::string expected;
+  ASSERT_TRUE(google::protobuf::util::MessageToJsonString(response, &expected, options).ok());
+  // The suffix holds an unknown group, and a known field of the wrong type.
+  const std::string bytes = response.SerializeAsString() + "\x7b\x10\x01\x7c\x15zzzz";
+  std::vector<std::string> pieces;
+  for (size_t at = 0; at < bytes.size(); at += 20'000) pieces.push_back(bytes.substr(at, 20'000));
+
+  const auto client = Post("/v3/watch", "{}");
+  kept->SendPieces(pieces);
+  clock.Advance(0);
+  EXPECT_LT(kept->unsent_bytes(), bytes.size() + 100'000);
+  while (client->unsent > 0) client->TakeAll();
+  EXPECT_TRUE(client->body == "{\"result\":" + expected + "}\n");
 }
 
 TEST_F(JsonGatewayTest, AClientThatLeavesEndsItsCall) {

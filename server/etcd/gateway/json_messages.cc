@@ -1,11 +1,8 @@
 #include "server/etcd/gateway/json_messages.h"
 
 #include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver_util.h>
-#include <google/protobuf/wire_format_lite.h>
 
 #include <memory>
 
@@ -18,8 +15,6 @@ namespace {
 using google::protobuf::Descriptor;
 using google::protobuf::Message;
 using google::protobuf::MethodDescriptor;
-
-constexpr size_t kLargeBytes = 64 << 10;
 
 std::unique_ptr<Message> NewMessage(const Descriptor* type) {
   static auto* const factory = new google::protobuf::DynamicMessageFactory;
@@ -34,62 +29,6 @@ absl::StatusOr<std::string> FromJson(const Descriptor* type, std::string_view js
   if (!status.ok())
     return absl::InvalidArgumentError(absl::string_view(status.message().data(), status.message().size()));
   return message->SerializeAsString();
-}
-
-// Estimates the size of the JSON for the serialized message in `input`, erring on the high side.
-size_t EstimateJsonBytes(const Descriptor* type, google::protobuf::io::CodedInputStream& input) {
-  using google::protobuf::internal::WireFormatLite;
-  constexpr size_t kPunctuationBytes = 8;
-  size_t bytes = kPunctuationBytes;
-  while (const uint32_t tag = input.ReadTag()) {
-    const auto* const field = type->FindFieldByNumber(WireFormatLite::GetTagFieldNumber(tag));
-    const bool is_sized = WireFormatLite::GetTagWireType(tag) == WireFormatLite::WIRETYPE_LENGTH_DELIMITED;
-    if (field != nullptr) bytes += field->name().size() + kPunctuationBytes;
-    if (is_sized && field != nullptr && field->message_type() != nullptr) {
-      const auto limit = input.ReadLengthAndPushLimit();
-      bytes += EstimateJsonBytes(field->message_type(), input);
-      input.PopLimit(limit);
-      continue;
-    }
-    const int begin = input.CurrentPosition();
-    if (!WireFormatLite::SkipField(&input, tag)) break;
-    const auto size = static_cast<size_t>(input.CurrentPosition() - begin);
-    bytes += is_sized ? size * 4 / 3 : size * 3;  // Bytes become base64, and numbers become decimal digits.
-  }
-  return bytes;
-}
-
-// Converts a large message to JSON. It avoids parsing the whole message into a copy and reallocating the output, which
-// together would take ten times the message's size in memory. Requires: the elements of each repeated field are
-// adjacent, as in every response of the services.
-std::string LargeToJson(const Descriptor* type, const std::string& bytes,
-                        const google::protobuf::util::JsonPrintOptions& options) {
-  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(bytes.data()),
-                                               static_cast<int>(bytes.size()));
-  constexpr size_t kWrapperBytes = 16;  // This leaves room for {"result":...} and a newline.
-  std::string json;
-  json.reserve(EstimateJsonBytes(type, input) + kWrapperBytes);
-  const std::unique_ptr<google::protobuf::util::TypeResolver> resolver(
-      google::protobuf::util::NewTypeResolverForDescriptorPool("type.googleapis.com", type->file()->pool()));
-  const std::string url = "type.googleapis.com/" + std::string(type->full_name());
-  if (!google::protobuf::util::BinaryToJsonString(resolver.get(), url, bytes, &json, options).ok()) return "{}";
-  return json;
-}
-
-std::string ToJson(const Descriptor* type, const std::string& bytes) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
-  if (bytes.size() > kLargeBytes) return LargeToJson(type, bytes, options);
-  const std::unique_ptr<Message> message = NewMessage(type);
-  std::string json;
-  if (!message->ParseFromString(bytes) || !google::protobuf::util::MessageToJsonString(*message, &json, options).ok()) {
-    return "{}";
-  }
-  return json;
-}
-
-std::string Quoted(std::string_view text) {
-  return nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
 }
 
 // Returns the size of the JSON object at the start of `text`, or of all of `text` if no object ends in it.
@@ -164,23 +103,32 @@ absl::StatusOr<RequestBuffer> RequestsFromJson(const MethodDescriptor& method, s
   return requests;
 }
 
-std::string ResponseToJson(const MethodDescriptor& method, const std::string& response) {
-  std::string json = ToJson(method.output_type(), response);
-  if (method.server_streaming()) json.insert(0, R"({"result":)").append("}");
+std::string MessageToJson(const Descriptor& type, const std::string& bytes) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  const std::unique_ptr<Message> message = NewMessage(&type);
+  std::string json;
+  if (!message->ParseFromString(bytes) || !google::protobuf::util::MessageToJsonString(*message, &json, options).ok()) {
+    return "{}";
+  }
   return json;
+}
+
+std::string JsonString(std::string_view text) {
+  return nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
 }
 
 int HttpStatusOf(RpcCode code) { return HttpCodeOf(code).status; }
 
 std::string ErrorJson(const RpcStatus& status) {
-  const std::string text = Quoted(status.text);
+  const std::string text = JsonString(status.text);
   return absl::StrCat(R"({"error":)", text, R"(,"message":)", text, R"(,"code":)", static_cast<int>(status.code), "}");
 }
 
 std::string StreamErrorJson(const RpcStatus& status) {
   const HttpCode http = HttpCodeOf(status.code);
   return absl::StrCat(R"({"error":{"grpc_code":)", static_cast<int>(status.code), R"(,"http_code":)", http.status,
-                      R"(,"message":)", Quoted(status.text), R"(,"http_status":")",
+                      R"(,"message":)", JsonString(status.text), R"(,"http_status":")",
                       absl::string_view(http.text.data(), http.text.size()), R"("}})");
 }
 

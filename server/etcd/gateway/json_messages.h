@@ -36,8 +36,10 @@ class RequestBuffer {
 // Errors: InvalidArgument.
 absl::StatusOr<RequestBuffer> RequestsFromJson(const google::protobuf::MethodDescriptor& method, std::string_view text);
 
-// Returns the JSON for a serialized response of `method`, wrapped in {"result":...} if the method streams responses.
-std::string ResponseToJson(const google::protobuf::MethodDescriptor& method, const std::string& response);
+// Returns the JSON for a short serialized message. JsonWriter converts messages of any size.
+std::string MessageToJson(const google::protobuf::Descriptor& type, const std::string& bytes);
+// Returns `text` as a JSON string, with replacement characters for invalid UTF-8.
+std::string JsonString(std::string_view text);
 
 // Returns the HTTP status that etcd's gateway uses for a gRPC code.
 int HttpStatusOf(RpcCode code);
