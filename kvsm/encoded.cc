@@ -1,5 +1,7 @@
 #include "kvsm/encoded.h"
 
+#include <algorithm>
+
 #include "kvsm/fields.h"
 
 namespace lockstep::kvsm {
@@ -35,6 +37,8 @@ void AppendKeyValue(std::string& to, const VersionView& version) {
 }
 
 void Encoded::Seal() {
+  // Budgets count sizes, and a string that has grown can take twice its size.
+  if (last_.capacity() - last_.size() > std::max(last_.size(), kPieceBytes) / 8) last_.shrink_to_fit();
   sealed_bytes_ += last_.size();
   sealed_.push_back(std::exchange(last_, {}));
 }

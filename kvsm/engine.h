@@ -69,6 +69,8 @@ struct KeyRange {
   bool wants_values = true;
   // The rest of a long range: many will be wanted at once.
   bool goes_on = false;
+  // If false, a deletion need not report the keys that have a lease.
+  bool wants_leases = true;
 
   static KeyRange One(std::string_view key) { return {Kind::kOne, key, {}}; }
   static KeyRange From(std::string_view begin) { return {Kind::kFrom, begin, {}}; }
@@ -83,7 +85,7 @@ struct KeyRange {
     if (kind == Kind::kOne) return key == begin;
     return key >= begin && (kind == Kind::kFrom || key < end);
   }
-  KeyRange WithValues(bool wanted) const { return {kind, begin, end, wanted, goes_on}; }
+  KeyRange WithValues(bool wanted) const { return {kind, begin, end, wanted, goes_on, wants_leases}; }
 };
 
 // At the latest compacted revision and at each pinned one all that was there stays, and so does all that is newer.
@@ -165,6 +167,9 @@ class Engine {
   virtual bool is_persistent() const { return false; }
   // Rows for what belongs to the state besides its versions. An empty value: there is none.
   virtual void SetRow(std::string_view, std::string_view) {}
+  // Removes all rows whose names begin with `prefix`, in constant time. Older programs refuse to open the state until
+  // Collect has freed those rows. Requires: no such prefix begins with another.
+  virtual void DropRows(std::string_view /*prefix*/) {}
   // Those whose name begins so, in their order.
   using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
   virtual void ScanRows(std::string_view, RowVisitor) const {}

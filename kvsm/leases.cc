@@ -48,7 +48,7 @@ bool Leases::Open(const Engine& engine) {
     // Earlier releases let Proclaim store the empty key.
     const auto at = name.size() >= 1 + kIdBytes ? leases_.find(IdIn(name)) : leases_.end();
     is_whole = is_whole && at != leases_.end();
-    if (is_whole) at->second.keys.emplace(name.substr(1 + kIdBytes));
+    if (is_whole) CountKey(at->second, *at->second.keys.emplace(name.substr(1 + kIdBytes)).first, 1);
   });
   return is_whole;
 }
@@ -85,13 +85,29 @@ Lease Leases::Take(LeaseId id) {
   for (LeaseKeys* const reader : readers_) reader->is_lost_ |= reader->id_ == id;
   Lease taken = std::move(at->second);
   leases_.erase(at);
+  key_bytes_ -= taken.key_bytes;
   return taken;
+}
+
+void Leases::DetachAll(LeaseId id) {
+  if (engine_ != nullptr) engine_->DropRows(RowName(kKeyRow, id));
+}
+
+int64_t Leases::bytes() const {
+  constexpr int64_t kLeaseBytes = 192;
+  return kLeaseBytes * static_cast<int64_t>(leases_.size()) + key_bytes_;
+}
+
+void Leases::CountKey(Lease& lease, std::string_view key, int64_t sign) {
+  const int64_t bytes = sign * BytesOf({key, {}});
+  lease.key_bytes += bytes;
+  key_bytes_ += bytes;
 }
 
 void Leases::Attach(LeaseId id, std::string_view key) {
   const auto at = leases_.find(id);
   LOCKSTEP_CHECK(at != leases_.end());
-  at->second.keys.emplace(key);
+  if (at->second.keys.emplace(key).second) CountKey(at->second, key, 1);
   for (LeaseKeys* const reader : readers_) reader->OnChange(id, key, /*was_attached=*/false);
   if (engine_ != nullptr) engine_->SetRow(RowName(kKeyRow, id, key), "1");
 }
@@ -100,8 +116,7 @@ void Leases::Detach(LeaseId id, std::string_view key) {
   if (engine_ != nullptr) engine_->SetRow(RowName(kKeyRow, id, key), {});
   const auto at = leases_.find(id);
   if (at == leases_.end()) return;
-  const auto held = at->second.keys.find(std::string(key));
-  if (held != at->second.keys.end()) at->second.keys.erase(held);
+  if (at->second.keys.erase(std::string(key)) != 0) CountKey(at->second, key, -1);
   for (LeaseKeys* const reader : readers_) reader->OnChange(id, key, /*was_attached=*/true);
 }
 

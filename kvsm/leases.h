@@ -29,6 +29,7 @@ struct Lease {
   int64_t ttl_seconds = 0;
   int64_t deadline_millis = 0;
   absl::btree_set<std::string> keys;
+  int64_t key_bytes = 0;  // Estimates the memory that `keys` takes.
 };
 
 class LeaseKeys;
@@ -46,6 +47,8 @@ class Leases {
   void KeepAlive(LeaseId id, int64_t deadline_millis);
   // Takes it out. Its keys are the caller's to delete.
   Lease Take(LeaseId id);
+  // Does at once what Detach would do for each key of a lease that has been taken out.
+  void DetachAll(LeaseId id);
 
   void Attach(LeaseId id, std::string_view key);
   // Nothing, if the lease has gone.
@@ -54,6 +57,8 @@ class Leases {
   // Those whose deadline is not after `log_millis`, by deadline, at most `leases_max` and one more.
   std::vector<LeaseId> Expired(int64_t log_millis, size_t leases_max) const;
   const absl::btree_map<LeaseId, Lease>& all() const { return leases_; }
+  // Returns an estimate of the memory that the leases and the names of their keys take.
+  int64_t bytes() const;
   FrozenLeases Freeze() const { return terms_.Freeze(); }
 
   // ---- Rows of an engine whose state lasts.
@@ -69,10 +74,12 @@ class Leases {
   friend class LeaseKeys;
 
   void Keep(LeaseId id, const Lease& lease);
+  void CountKey(Lease& lease, std::string_view key, int64_t sign);
 
   absl::btree_map<LeaseId, Lease> leases_;
   absl::btree_set<std::pair<int64_t, LeaseId>> by_deadline_;
   LeaseTerms terms_;
+  int64_t key_bytes_ = 0;
   Engine* engine_ = nullptr;
   const Work* work_ = nullptr;
   mutable std::vector<LeaseKeys*> readers_;

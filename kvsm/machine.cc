@@ -8,6 +8,7 @@
 #include "kvsm/parse.h"
 #include "kvsm/permission.h"
 #include "kvsm/range_request.h"
+#include "kvsm/revocation.h"
 #include "kvsm/txn.h"
 #include "kvsm/znode_host.h"
 #include "kvsm/znodes/batch.h"
@@ -115,12 +116,10 @@ class Machine::LeasesRest final : public Rest {
   explicit LeasesRest(std::vector<LeaseId> ids) : ids_(std::move(ids)) {}
   bool Step(Machine& machine, const Slice& slice) override {
     for (; next_ < ids_.size(); ++next_) {
-      if (!lease_.has_value()) lease_ = machine.leases_.Take(ids_[next_]);
-      while (!lease_->keys.empty()) {
-        if (slice.is_over()) return true;
-        machine.store_.Delete(*lease_->keys.begin());
-        lease_->keys.erase(lease_->keys.begin());
+      if (!lease_.has_value()) {
+        lease_.emplace(machine.store_, machine.leases_, ids_[next_], machine.cluster_version() >= kClusterVersionSasl);
       }
+      if (lease_->Step(slice)) return true;
       machine.store_.End();
       machine.work().Spend(1);
       lease_.reset();
@@ -131,7 +130,7 @@ class Machine::LeasesRest final : public Rest {
  private:
   const std::vector<LeaseId> ids_;
   size_t next_ = 0;
-  std::optional<Lease> lease_;  // The one that is ending.
+  std::optional<Revocation> lease_;  // The one that is ending.
 };
 
 // Ends leases, and then the ZooKeeper sessions and znodes whose time is over.

@@ -36,16 +36,9 @@ bool Store::DeleteSome(const KeyRange& range, const Slice& slice, Engine::Visito
   return engine_->DeleteSome(
       range, revision_ + 1, changes_, slice,
       [&](const VersionView& version) {
-        if (version.lease != 0) leases_.Detach(version.lease, version.key);
+        if (version.lease != 0 && range.wants_leases) leases_.Detach(version.lease, version.key);
         return before(version);
       },
-      next);
-}
-
-void Store::Delete(std::string_view key) {
-  std::string next;
-  DeleteSome(
-      KeyRange::One(key).WithValues(false), Slice::Whole(engine_->work()), [](const VersionView&) { return true; },
       next);
 }
 

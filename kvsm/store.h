@@ -60,8 +60,6 @@ class Store {
   void Put(std::string_view key, std::string_view value, LeaseId lease);
   // Deletes keys of `range`, from its beginning on, until `slice` is over; as Engine::DeleteSome.
   bool DeleteSome(const KeyRange& range, const Slice& slice, Engine::Visitor before, std::string& next);
-  // Nothing, if the key is not there.
-  void Delete(std::string_view key);
   // How many keys the write under way has put or deleted so far.
   uint32_t changes() const { return changes_; }
   // Ends the write. True: it has changed something, and taken a revision.

@@ -1,4 +1,5 @@
 // The disk engine commits its batches here, and recovers the state of the last committed batch at startup.
+#include <algorithm>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -71,12 +72,38 @@ absl::Status DiskEngine::EndTurn() {
 }
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
+  if (rows_.IsDropped(name)) {
+    Flush();
+    rows_.Reuse(name);
+    rows_.Set(kFormatRow, CurrentFormat());
+  }
   rows_.Set(name, value);
   // A state that is being loaded from a snapshot is ignored by crash recovery until its first commit, which sets
   // `is_active_`. Before that commit, rows can therefore be written without undo records.
   if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
   rows_.Write();
   Flush();
+}
+
+void DiskEngine::DropRows(std::string_view prefix) {
+  rows_.Drop(prefix);
+  rows_.Set(kFormatRow, CurrentFormat());
+}
+
+void DiskEngine::CollectRows(size_t rows_max) {
+  const uint64_t step = std::min<uint64_t>(database_->thresholds().collected_records, work().slice());
+  row_budget_ += std::min<uint64_t>(rows_max, step);
+  if (row_budget_ < step || !TryFlush()) return;
+  row_budget_ = 0;
+  rows_.Collect(step);
+  work().Spend(step);
+  if (!rows_.has_dropped()) rows_.WriteOne(kFormatRow, CurrentFormat());
+  TryFlush();
+}
+
+const char* DiskEngine::CurrentFormat() const {
+  if (rows_.has_dropped()) return has_bulk_rows_ ? kFormatWithBulkAndDroppedRows : kFormatWithDroppedRows;
+  return has_bulk_rows_ ? kFormatWithBulkRows : kFormat;
 }
 
 void DiskEngine::SetCountRows() {
@@ -89,7 +116,7 @@ void DiskEngine::SetCountRows() {
 }
 
 void DiskEngine::MarkHasBulkRows() {
-  if (!std::exchange(has_bulk_rows_, true) && is_active_) rows_.Set(kFormatRow, kFormatWithBulkRows);
+  if (!std::exchange(has_bulk_rows_, true) && is_active_) rows_.Set(kFormatRow, CurrentFormat());
 }
 
 void DiskEngine::AddRows() {
@@ -105,7 +132,7 @@ void DiskEngine::AddRows() {
          RowOf({bytes_, compacted_, last_change_.revision, last_change_.sub, collector_->changes_begin()}));
   rows_.Write();
   if (is_active_) return;
-  rows_.WriteOne(kFormatRow, has_bulk_rows_ ? kFormatWithBulkRows : kFormat);
+  rows_.WriteOne(kFormatRow, CurrentFormat());
   database_->SetServing(state_, turn_->batch);
 }
 
@@ -116,10 +143,10 @@ absl::Status DiskEngine::Load() {
   const std::string& folder = database_->options_.folder;
   std::string format = "1";
   ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
-  if (format != "2" && format != kFormat && format != kFormatWithBulkRows) {
+  if (format.size() != 1 || format < "2" || format > kFormatWithBulkAndDroppedRows) {
     return absl::FailedPreconditionError(absl::StrCat(
         folder, ": the keys are stored in format ", format, ", but this program supports formats 2 to ",
-        kFormatWithBulkRows,
+        kFormatWithBulkAndDroppedRows,
         ": start the program that wrote them, or remove this member and add it again with an empty directory"));
   }
   if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");
@@ -127,7 +154,10 @@ absl::Status DiskEngine::Load() {
   if (!LoadRows()) return absl::DataLossError(folder + ": the metadata rows are damaged");
   RemoveUnended();
   // The format row is read again, because rolling back an uncommitted batch may have changed it.
-  ScanRows(kFormatRow, [this](std::string_view, std::string_view row) { has_bulk_rows_ = row == kFormatWithBulkRows; });
+  ScanRows(kFormatRow, [this](std::string_view, std::string_view row) {
+    has_bulk_rows_ = row == kFormatWithBulkRows || row == kFormatWithBulkAndDroppedRows;
+  });
+  rows_.LoadDropped();
   if (format == "2") WeighAll();
   return absl::OkStatus();
 }

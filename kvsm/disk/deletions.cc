@@ -39,7 +39,8 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     const KeyCounts::Bucket& bucket = counts_[place];
     const Tombstone whole{bucket.first, counts_.EndOf(place), revision, sub, sub + static_cast<uint32_t>(bucket.count)};
     const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
-    const bool wants_each = range.wants_values || bucket.weight.leased > 0 || bucket.last_changed == revision;
+    const bool wants_each =
+        range.wants_values || (range.wants_leases && bucket.weight.leased > 0) || bucket.last_changed == revision;
     if (bucket.count == 0) {
       // This bucket (a range of adjacent keys) has no live keys, so there is nothing to delete in it.
     } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "kvsm/cluster_version.h"
 #include "kvsm/disk/database.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
@@ -61,6 +62,19 @@ class DeletionsTest : public testing::Test {
     Open();
     machine = std::make_shared<Machine>(database_->MakeEngine());
     reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
+    Grant();
+  }
+  void SetClusterVersion(uint32_t version) {
+    proto::SetClusterVersion request;
+    request.set_version(version);
+    Apply(request, CommandKind::kSetClusterVersion);
+  }
+  std::string Format() const {
+    std::string format;
+    machine->ScanRows("\1f", [&format](std::string_view, std::string_view row) { format = row; });
+    return format;
+  }
+  void Grant() {
     etcdserverpb::LeaseGrantRequest grant;
     grant.set_id(kLease);
     Apply(grant, CommandKind::kLeaseGrant);
@@ -186,6 +200,52 @@ TEST_F(DeletionsTest, TombstonesAreEquivalentToSingleDeletions) {
       CheckAll();
       ASSERT_FALSE(HasFailure()) << "seed " << seed << ", step " << step;
     }
+  }
+}
+
+TEST_F(DeletionsTest, RevocationCostIsPerBucketOnceAllMembersKnowDroppedRows) {
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(kLease);
+  for (const uint32_t version : {kClusterVersionZnodes, kClusterVersionSasl}) {
+    Begin();
+    SetClusterVersion(version);
+    Apply(Puts(0, 5000, kLease));
+    EXPECT_EQ(Apply(revoke, CommandKind::kLeaseRevoke) < 1000, version == kClusterVersionSasl);
+    EXPECT_EQ(Format(), version == kClusterVersionSasl ? "5" : "3");
+    Crash();
+    CollectAll();
+    EXPECT_EQ(Format(), "3");
+    Crash();
+    EXPECT_EQ(machine->key_count(), 0);
+    EXPECT_EQ(machine->leases().bytes(), 0);
+  }
+}
+
+TEST_F(DeletionsTest, RevocationByRangesIsEquivalentToSingleDeletions) {
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(kLease);
+  std::mt19937 random(1);
+  const auto below = [&random](int end) { return static_cast<int>(random() % static_cast<uint32_t>(end)); };
+  SetClusterVersion(kClusterVersionSasl);
+  for (int step = 0; step < 300; ++step) {
+    machine->work().SetThresholdDivisor(128);
+    machine->work().SetSlice(1 + static_cast<uint64_t>(below(100)));
+    const int first = below(200);
+    Apply(below(3) == 0 ? Puts(first, first + 2) : Puts(first, first + below(150), kLease));
+    if (std::string reply; below(10) == 0) {
+      machine->Apply(EncodeCommand(CommandKind::kLeaseRevoke, 0, revoke.SerializeAsString()), reply);
+      CollectAll();
+      Crash();
+    } else if (below(3) == 0) {
+      Apply(revoke, CommandKind::kLeaseRevoke);
+      Grant();
+    }
+    if (below(3) == 0) CollectAll();
+    if (below(10) == 0) ApplyAndCrash(Puts(0, 50, kLease));
+    CheckAll();
+    EXPECT_EQ(machine->leases().bytes(), reference->leases().bytes());
+    ASSERT_FALSE(HasFailure()) << "step " << step;
+    Compact(machine->revision());
   }
 }
 

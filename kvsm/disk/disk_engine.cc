@@ -398,6 +398,10 @@ bool DiskEngine::Collect(size_t versions_max) {
   // Pause garbage collection while the disk is full: its writes would pile up in memory that is needed to apply
   // commands. The collection resumes after the next command.
   if (!database_->space().ok()) return false;
+  if (rows_.can_collect()) {
+    CollectRows(versions_max);
+    return true;
+  }
   // Range tombstones are expanded into per-key deletions first. The collector reads only change records, so it would
   // otherwise remove versions that a tombstone still needs.
   if (!tombstones_.empty()) {

@@ -39,6 +39,9 @@ class DiskEngine final : public Engine {
   // A state that has bulk rows (see Engine::SetBulkRow) has this format version instead of kFormat. Older programs,
   // which would ignore those rows, then refuse to open it.
   static constexpr const char* kFormatWithBulkRows = "4";
+  // These replace the two versions above until all dropped rows (see Engine::DropRows) have been collected.
+  static constexpr const char* kFormatWithDroppedRows = "5";
+  static constexpr const char* kFormatWithBulkAndDroppedRows = "6";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
   ~DiskEngine() override;
@@ -77,6 +80,7 @@ class DiskEngine final : public Engine {
 
   bool is_persistent() const override { return database_->is_persistent(); }
   void SetRow(std::string_view name, std::string_view value) override;
+  void DropRows(std::string_view prefix) override;
   void ScanRows(std::string_view begin, RowVisitor visitor) const override { rows_.Scan(begin, visitor); }
   void SetBulkRow(std::string_view name, std::string_view value) override;
   std::unique_ptr<RowCursor> FreezeBulkRows() override;
@@ -162,6 +166,8 @@ class DiskEngine final : public Engine {
   // Records that the state has rows written by SetBulkRow, such as ZooKeeper's znodes. The next commit then changes the
   // on-disk format version to kFormatWithBulkRows.
   void MarkHasBulkRows();
+  const char* CurrentFormat() const;
+  void CollectRows(size_t rows_max);
   // Loads the engine's metadata rows. Returns false if one is corrupt.
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
@@ -189,6 +195,7 @@ class DiskEngine final : public Engine {
   // Holds the unspent work budget for expanding a range tombstone into per-key deletions. The budget accumulates over
   // calls of Collect until it is large enough to be worth a seek.
   uint64_t expansion_budget_ = 0;
+  uint64_t row_budget_ = 0;  // This is the same for dropped rows.
   // Lets ScanTombstone resume where a recent call stopped. Each entry maps the (revision, sub-revision) of the last
   // deletion that a call visited to the key of that deletion.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;

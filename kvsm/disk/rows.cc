@@ -13,6 +13,7 @@ namespace lockstep::kvsm {
 namespace {
 
 constexpr std::string_view kUndoRow = "\1u";
+constexpr std::string_view kDroppedRow = "\1p";
 constexpr uint64_t kSkippedMax = 8;
 
 // Returns the row name of undo record `number`. The names sort so that the newest record comes first.
@@ -29,7 +30,8 @@ void Rows::Scan(std::string_view begin, Engine::RowVisitor visitor) const {
   const std::unique_ptr<rocksdb::Iterator> files =
       database_.Iterate(database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
   for (files->Seek(from); files->Valid() && View(files->key()).starts_with(from); files->Next()) {
-    visitor(View(files->key()).substr(from.size() - begin.size()), View(files->value()));
+    const std::string_view name = View(files->key()).substr(from.size() - begin.size());
+    if (!IsDropped(name)) visitor(name, View(files->value()));
   }
   database_.Check(files->status());
 }
@@ -81,6 +83,50 @@ bool Rows::Undo() {
     WriteOne(record, {});
   });
   return is_valid;
+}
+
+// ---- Dropped rows.
+
+Rows::Dropped::const_iterator Rows::FindDropped(std::string_view name) const {
+  auto at = dropped_.upper_bound(name);
+  if (at == dropped_.begin()) return dropped_.end();
+  --at;
+  return name.starts_with(at->first) ? at : dropped_.end();
+}
+
+void Rows::Drop(std::string_view prefix) {
+  auto at = unwritten_.lower_bound(prefix);
+  while (at != unwritten_.end() && at->first.starts_with(prefix)) at = unwritten_.erase(at);
+  Set(std::string(kDroppedRow).append(prefix), "1");
+  dropped_.emplace(prefix, prefix);
+}
+
+void Rows::Reuse(std::string_view name) {
+  const std::string prefix = dropped_.extract(FindDropped(name)).key();
+  Scan(prefix, [this](std::string_view row, std::string_view) { Set(row, {}); });
+  Set(std::string(kDroppedRow) + prefix, {});
+}
+
+void Rows::Collect(size_t rows_max) {
+  auto& [prefix, next] = *dropped_.begin();
+  const std::string place = RowPlace(state_, prefix);
+  const std::unique_ptr<rocksdb::Iterator> files =
+      database_.Iterate(database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr);
+  for (files->Seek(RowPlace(state_, next)); files->Valid() && View(files->key()).starts_with(place); files->Next()) {
+    next = View(files->key()).substr(place.size() - prefix.size());
+    if (rows_max-- == 0) return;
+    WriteOne(next, {});
+  }
+  database_.Check(files->status());
+  WriteOne(std::string(kDroppedRow) + prefix, {});
+  dropped_.erase(dropped_.begin());
+}
+
+void Rows::LoadDropped() {
+  Scan(kDroppedRow, [this](std::string_view name, std::string_view) {
+    name.remove_prefix(kDroppedRow.size());
+    dropped_.emplace(name, name);
+  });
 }
 
 }  // namespace lockstep::kvsm

@@ -4,6 +4,8 @@
 // Rows are normally part of the commit's own atomic write. If a commit has very many rows, they are written early,
 // together with undo records of their old values. The commit removes the undo records, and recovery applies any that
 // it finds.
+//
+// All rows with a prefix can be dropped at once. A marker row then hides them until they have been collected.
 #ifndef LOCKSTEP_KVSM_DISK_ROWS_H_
 #define LOCKSTEP_KVSM_DISK_ROWS_H_
 
@@ -43,11 +45,31 @@ class Rows {
   // Rolls back the rows of an uncommitted batch at startup. Returns false if an undo record is corrupt.
   bool Undo();
 
+  // Drops the rows whose names start with `prefix`. Requires: no such prefix starts with another.
+  void Drop(std::string_view prefix);
+  bool has_dropped() const { return !dropped_.empty(); }
+  bool IsDropped(std::string_view name) const { return FindDropped(name) != dropped_.end(); }
+  // Removes the rows of the dropped prefix of `name` one by one, so that the prefix can be used again.
+  // Requires: IsDropped(name), and the batch is empty.
+  void Reuse(std::string_view name);
+  // Returns true if there are dropped rows, and no change of a row awaits its commit.
+  bool can_collect() const { return has_dropped() && unwritten_.empty() && undo_records_ == 0; }
+  // Adds the removal of up to `rows_max` dropped rows to the batch. Requires: can_collect(), and the batch is empty.
+  void Collect(size_t rows_max);
+  // Reads the markers at startup.
+  void LoadDropped();
+
  private:
+  // Maps each dropped prefix to the name at which its collection continues.
+  using Dropped = std::map<std::string, std::string, std::less<>>;
+
+  Dropped::const_iterator FindDropped(std::string_view name) const;
+
   const DiskDatabase& database_;
   const StateNumber state_;
   rocksdb::WriteBatch& batch_;
   std::map<std::string, std::string, std::less<>> unwritten_;
+  Dropped dropped_;
   int64_t undo_records_ = 0;  // Counts the undo records written since the last commit.
 };
 
