@@ -26,7 +26,14 @@ Batcher::Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& 
 int64_t Batcher::Add(const znodes::Record& record) {
   if (unsubmitted_.empty() || unsubmitted_.back().bytes.size() >= kBatchBytes) StartBatch();
   znodes::AppendRecord(record, unsubmitted_.back().bytes);
+  unconfirmed_.back().bytes = unsubmitted_.back().bytes.size();
   return unsubmitted_.back().sequence;
+}
+
+size_t Batcher::UnappliedBytes() const {
+  size_t bytes = 0;
+  for (const Started& batch : unconfirmed_) bytes += batch.bytes;
+  return bytes;
 }
 
 void Batcher::RenewLease() {

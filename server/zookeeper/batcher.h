@@ -45,6 +45,8 @@ class Batcher {
   // Returns true if this server holds an unexpired lease, which keeps its clients' sessions alive. Each applied
   // batch renews the lease.
   bool has_lease() const;
+  // Returns the size of the recent batches that have not been applied, including those of closed connections.
+  size_t UnappliedBytes() const;
 
  private:
   // An Instant holds both monotonic and wall time, because a monotonic clock can stop while the computer is suspended.
@@ -55,6 +57,7 @@ class Batcher {
   struct Started {
     int64_t sequence = 0;
     Instant time;
+    size_t bytes = 0;
   };
   struct Unsubmitted {
     int64_t sequence = 0;

@@ -77,6 +77,8 @@ std::string_view Channel::TakeFrames(std::string_view input) {
 
 void Channel::Flush() {
   if (output_.empty()) return;
+  // The budget counts sizes, and a string that has grown can take twice its size.
+  if (output_.capacity() - output_.size() > runtime::BufferBudget::kAllowanceBytes) output_.shrink_to_fit();
   std::vector<runtime::SharedBytes> parts;
   parts.emplace_back(std::exchange(output_, {}));
   connection_->Write(std::move(parts));
@@ -92,6 +94,8 @@ bool Channel::Charge(size_t request_bytes) {
   const size_t unsent = unsent_bytes();
   if (unsent <= unsent_bytes_max_ && charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent))
     return true;
+  // The connection is destroyed in a later task, and many others may be refused before that.
+  std::string().swap(output_);
   handler_.OnBroken(
       absl::ResourceExhaustedError(absl::StrCat("the client buffers are full, and this client has ", unsent,
                                                 " bytes of responses and events that it has not read")));

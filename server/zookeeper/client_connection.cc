@@ -255,6 +255,12 @@ void ClientConnection::Advance() {
 // A connection may take half of the load that the others leave, so busy connections converge on equal shares.
 void ClientConnection::SubmitWrites() {
   const size_t limit = std::min(kLoadMax, context_.buffers.share_bytes() / 2);
+  // A large write is copied several times on its way through the log, so it waits for the next batch to be applied.
+  if (!queue_.empty() && !queue_.has_submitted() &&
+      queue_.front().body.size() > runtime::BufferBudget::kAllowanceBytes &&
+      context_.batcher.UnappliedBytes() > context_.buffers.share_bytes()) {
+    return context_.owner.ResumeWithLease(id_);
+  }
   const size_t others = context_.load - queue_.load();
   queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
                       {.load_max = (limit - std::min(limit, others)) / 2, .may_pass_reads = !channel_.is_backed_up()});

@@ -42,7 +42,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                  .batcher = Batcher(clock, scheduler, replica, entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
                                     [this](int64_t sequence) { OnBatchesLost(sequence); }),
                  .buffers = runtime::BufferBudget(scheduler, options.buffer_bytes_max,
-                                                  std::max(options.buffer_bytes_max / 2, options.response_bytes_max)),
+                                                  std::max(options.buffer_bytes_max / 4, options.response_bytes_max)),
                  .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max),
                  .read_space = std::vector<char>(kReadBytes),
                  .traffic = {}},
@@ -102,6 +102,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::vector<ConnectionId> to_resume_;
   std::vector<ConnectionId> awaiting_fresh_;
   std::set<ConnectionId> awaiting_lease_;
+  ConnectionId first_resumed_ = 0;
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
@@ -226,7 +227,14 @@ bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
   context_.batcher.OnApplied(header.sequence);
   if ((!cut_off_micros_.has_value() && awaiting_lease_.empty()) || !context_.batcher.has_lease()) return true;
   if (std::exchange(cut_off_micros_, std::nullopt).has_value()) sessions_.TouchAll(now_micros());
-  for (const ConnectionId id : std::exchange(awaiting_lease_, {})) ResumeSoon(id);
+  // The connections take turns at being first, because there may be room for only one large write.
+  const std::set<ConnectionId> awaiting = std::exchange(awaiting_lease_, {});
+  auto next = awaiting.upper_bound(first_resumed_);
+  for (size_t i = 0; i < awaiting.size(); ++i, ++next) {
+    if (next == awaiting.end()) next = awaiting.begin();
+    if (i == 0) first_resumed_ = *next;
+    ResumeSoon(*next);
+  }
   return true;
 }
 
