@@ -24,9 +24,12 @@ struct NodeThread::Impl {
   }
 
   RequestQueue::Start Query(ReadLevel level) {
-    return [this, level](const SharedBytes& query, AnswerDone done) {
+    const auto read = [this, level](const SharedBytes& query, AnswerDone done) {
       return node->Read(std::string(query.view()), level, std::move(done));
     };
+    if (level != ReadLevel::kStale) return read;
+    // Stale reads are a kind of their own, so that they do not queue behind reads that wait for a leader.
+    return [read](const SharedBytes& query, AnswerDone done) { return read(query, std::move(done)); };
   }
 
   // Calls `method` with `arguments` on the node's thread, and waits for its answer.

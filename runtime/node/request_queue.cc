@@ -7,6 +7,24 @@
 #include "runtime/posix/call_timeout.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// The AdmissionQueue derives its target latency from this election timeout, whatever the groups have.
+constexpr int64_t kUsualElectionMicros = 250'000;
+constexpr size_t kIdleLanesMax = 1024;
+
+// A thread that has ever made a call without waiting for it may rely on the order of its requests.
+thread_local bool has_pipelined = false;
+
+Answer OverloadAnswer() {
+  return {.status = absl::ResourceExhaustedError(
+              "this node is overloaded, and has not executed the request: try again later"),
+          .reason = effect::Reason::kQuotaExceeded};
+}
+
+}  // namespace
+
+RequestQueue::Lane::Lane(Scheduler& scheduler) : admission(kUsualElectionMicros), resume_timer(scheduler) {}
 
 Answer TimeoutAnswer() {
   return {.status = absl::UnknownError("the outcome is unknown: the request timed out, and may still take effect"),
@@ -34,13 +52,18 @@ absl::Status RequestQueue::Submit(uint64_t group, SharedBytes payload, int64_t t
 
 Answer RequestQueue::Await(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start) {
   if (absl::Status status = thread_.CheckMayWait(); !status.ok()) return {.status = std::move(status)};
-  std::future<Answer> future = Begin<Answer>(group, std::move(payload), timeout_micros, std::move(start));
+  std::future<Answer> future = PushWithFuture<Answer>({.group = group,
+                                                       .deadline_micros = Deadline(timeout_micros),
+                                                       .payload = std::move(payload),
+                                                       .start = std::move(start),
+                                                       .may_overtake = !has_pipelined});
   // The calling thread enforces the timeout too, so that the call returns even if the event loop is stuck.
   const std::chrono::microseconds timeout(std::clamp<int64_t>(timeout_micros, 0, CallTimeout::kMicrosMax));
   return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
 }
 
 absl::Status RequestQueue::Push(Queued request) {
+  has_pipelined = !request.may_overtake;
   const uint64_t bytes = request.payload.size();
   const std::lock_guard lock(mutex_);
   if (!queued_.empty() && (queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max)) {
@@ -59,6 +82,11 @@ void RequestQueue::StartQueued() {
     starting_.swap(queued_);
     queued_bytes_ = 0;
   }
+  if (lanes_.size() > 2 * busy_lanes_ + kIdleLanesMax) {
+    std::erase_if(lanes_, [](const auto& lane) { return lane.second.admission.is_idle(); });
+    busy_lanes_ = lanes_.size();
+  }
+  const int64_t now = loop_.ReadMonotonic().micros;
   for (Queued& queued : starting_) {
     if (free_slots_.empty()) {
       free_slots_.push_back(static_cast<uint32_t>(slots_.size()));
@@ -67,19 +95,58 @@ void RequestQueue::StartQueued() {
     const uint32_t index = free_slots_.back();
     free_slots_.pop_back();
     Slot& slot = slots_[index];
-    const uint32_t generation = slot.generation;
-    slot = {generation, queued.group, 0, queued.deadline_micros, std::move(queued.done), queued.is_deferred};
-    ExpireAt(queued.deadline_micros);
-    const absl::StatusOr<RequestId> id =
-        queued.start(std::move(queued.payload),
-                     [this, index, generation](Answer answer) { Finish(index, generation, std::move(answer)); });
-    if (id.ok()) {
-      slot.id = *id;
-    } else {
-      Finish(index, generation, {.status = id.status()});
-    }
+    Lane& lane = lanes_.try_emplace({queued.group, queued.start.target_type()}, loop_).first->second;
+    slot = {slot.generation, std::move(queued), &lane};
+    Admit(index, now);
   }
   starting_.clear();
+}
+
+void RequestQueue::Admit(uint32_t index, int64_t now) {
+  const Slot& slot = slots_[index];
+  const Queued& request = slot.request;
+  const uint32_t generation = slot.generation;
+  ++waiting_;
+  waiting_bytes_ += request.payload.size();
+  if (request.deadline_micros <= now) return Finish(index, generation, TimeoutAnswer());
+  ExpireAt(request.deadline_micros);
+  AdmissionQueue& admission = slot.lane->admission;
+  const AdmissionQueue::Ticket ticket =
+      admission.MakeTicket(now, request.may_overtake ? 1 : 0, request.payload.size(), request.deadline_micros - now);
+  if (admission.TryStart(ticket)) return StartAdmitted(index, ticket);
+  if (waiting_ > limits_.requests_max || waiting_bytes_ > limits_.bytes_max || !admission.MayWait(ticket)) {
+    return Finish(index, generation, OverloadAnswer());
+  }
+  admission.Wait(ticket, [this, index, generation](const AdmissionQueue::Ticket* admitted) {
+    if (admitted == nullptr) Finish(index, generation, OverloadAnswer());
+    if (admitted == nullptr || slots_[index].generation != generation) return false;
+    StartAdmitted(index, *admitted);
+    return true;
+  });
+}
+
+void RequestQueue::StartAdmitted(uint32_t index, const AdmissionQueue::Ticket& ticket) {
+  Slot& slot = slots_[index];
+  const uint32_t generation = slot.generation;
+  slot.ticket = ticket;
+  --waiting_;
+  waiting_bytes_ -= slot.request.payload.size();
+  const Start start = std::exchange(slot.request.start, nullptr);
+  const absl::StatusOr<RequestId> id = start(std::move(slot.request.payload), [this, index, generation](Answer answer) {
+    Finish(index, generation, std::move(answer));
+  });
+  if (!id.ok()) return Finish(index, generation, {.status = id.status()});
+  slot.id = *id;
+}
+
+void RequestQueue::ResumeWaitersSoon(Lane& lane) {
+  if (!lane.admission.can_resume() || lane.resume_timer.is_set()) return;
+  lane.resume_timer.Set(0, [this, &lane] {
+    // The node may be shutting down, after which AbandonAll answers the waiting requests.
+    if (!thread_.CheckRunning().ok()) return;
+    lane.admission.ResumeWaiters(loop_.ReadMonotonic().micros);
+    ResumeWaitersSoon(lane);
+  });
 }
 
 void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
@@ -87,8 +154,17 @@ void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
   if (slot.generation != generation) return;
   ++slot.generation;
   free_slots_.push_back(index);
-  AnswerDone done = std::exchange(slot.done, nullptr);
-  if (!slot.is_deferred) return done(std::move(answer));
+  if (slot.ticket.has_value()) {
+    // An error with an index is the state machine's own answer.
+    slot.lane->admission.Finish(loop_.ReadMonotonic().micros, *slot.ticket, answer.ok() || answer.index != 0);
+    ResumeWaitersSoon(*slot.lane);
+  } else {
+    --waiting_;
+    waiting_bytes_ -= std::exchange(slot.request.payload, {}).size();
+    slot.request.start = nullptr;
+  }
+  AnswerDone done = std::exchange(slot.request.done, nullptr);
+  if (!slot.request.is_deferred) return done(std::move(answer));
   thread_.Defer([done = std::move(done), answer = std::move(answer)]() mutable { done(std::move(answer)); });
 }
 
@@ -108,13 +184,13 @@ void RequestQueue::Expire() {
   int64_t next = INT64_MAX;
   for (uint32_t index = 0; index < slots_.size(); ++index) {
     const Slot& slot = slots_[index];
-    if (slot.done == nullptr) continue;
-    if (slot.deadline_micros > now) {
-      next = std::min(next, slot.deadline_micros);
+    if (slot.request.done == nullptr) continue;
+    if (slot.request.deadline_micros > now) {
+      next = std::min(next, slot.request.deadline_micros);
       continue;
     }
     Finish(index, slot.generation, TimeoutAnswer());
-    if (slot.id != kNotCancellable) cancel_(slot.group, slot.id);
+    if (slot.id != kNotCancellable) cancel_(slot.request.group, slot.id);
   }
   if (next != INT64_MAX) ExpireAt(std::max(next, now + static_cast<int64_t>(slots_.size() / kSlotsPerMicro)));
 }
@@ -122,7 +198,7 @@ void RequestQueue::Expire() {
 void RequestQueue::AbandonAll() {
   timer_.Stop();
   for (uint32_t index = 0; index < slots_.size(); ++index) {
-    if (slots_[index].done == nullptr) continue;
+    if (slots_[index].request.done == nullptr) continue;
     Finish(index, slots_[index].generation,
            {.status = absl::UnknownError("the outcome is unknown: this node has stopped"),
             .reason = effect::Reason::kHalted});

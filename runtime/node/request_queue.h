@@ -1,6 +1,8 @@
 // RequestQueue carries requests from any thread to an event loop, and answers each of them exactly once.
 //
 // Requests that arrive together wake the loop once and start in the same iteration, so that they share a log write.
+// Each kind of request of each group has an AdmissionQueue, so that a stalled group or a flood of commands holds up
+// nothing else. A request's kind is the type of its Start function.
 #ifndef LOCKSTEP_RUNTIME_NODE_REQUEST_QUEUE_H_
 #define LOCKSTEP_RUNTIME_NODE_REQUEST_QUEUE_H_
 
@@ -8,13 +10,17 @@
 #include <deque>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <typeindex>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/admission_queue.h"
 #include "runtime/bytes.h"
 #include "runtime/driver/requests.h"
 #include "runtime/posix/loop_thread.h"
@@ -39,24 +45,20 @@ class RequestQueue {
   RequestQueue(LoopThread& thread, const RequestLimits& limits, bool defers_callbacks, Cancel cancel);
 
   // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, and gets TimeoutAnswer if the
-  // timeout expires first. This method is thread-safe. Errors, after which `done` does not run: ResourceExhausted;
-  // InvalidArgument if it is null; FailedPrecondition once the thread is stopping.
+  // timeout expires first, or ResourceExhausted if the node is too busy to answer in time. This method is thread-safe.
+  // Errors, after which `done` does not run: ResourceExhausted; InvalidArgument if it is null; FailedPrecondition once
+  // the thread is stopping.
   absl::Status Submit(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start, AnswerDone done);
   // Works like Submit, but returns a future, which also carries the errors.
   template <typename Result>
   std::future<Result> Begin(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start) {
-    const auto promise = std::make_shared<std::promise<Result>>();
-    std::future<Result> future = promise->get_future();
-    const auto done = [promise](Answer answer) { promise->set_value(std::move(answer)); };
-    absl::Status status = Push({group, Deadline(timeout_micros), std::move(payload), std::move(start), done});
-    if (!status.ok()) done({.status = std::move(status)});
-    return future;
+    return PushWithFuture<Result>({group, Deadline(timeout_micros), std::move(payload), std::move(start)});
   }
   // Works like Begin, but waits. `start` may run after the timeout, so it must not refer to the caller's variables.
   Answer Await(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start);
   // Returns the loop's time at which a timeout that starts now expires. This method is thread-safe.
   int64_t Deadline(int64_t timeout_micros) const;
-  // Answers all requests that have started, without cancelling them. Call it on the loop.
+  // Answers all requests that the loop has taken, without cancelling them. Call it on the loop.
   void AbandonAll();
 
  private:
@@ -67,18 +69,35 @@ class RequestQueue {
     Start start;
     AnswerDone done;
     bool is_deferred = false;
+    bool may_overtake = false;  // If false, the request keeps its order with all other such requests of its kind.
+  };
+  struct Lane {
+    explicit Lane(Scheduler& scheduler);
+    AdmissionQueue admission;
+    Timer resume_timer;
   };
   struct Slot {
     uint32_t generation = 0;  // Increases each time a request completes and frees this Slot for reuse.
-    uint64_t group = 0;
-    RequestId id = 0;
-    int64_t deadline_micros = 0;
-    AnswerDone done;  // The callback is null while this Slot holds no request.
-    bool is_deferred = false;
+    Queued request;           // Its `done` is null while this Slot holds no request.
+    Lane* lane = nullptr;
+    std::optional<AdmissionQueue::Ticket> ticket;  // The ticket is set once the request has started.
+    RequestId id = kNotCancellable;
   };
 
+  template <typename Result>
+  std::future<Result> PushWithFuture(Queued request) {
+    const auto promise = std::make_shared<std::promise<Result>>();
+    std::future<Result> future = promise->get_future();
+    const auto done = [promise](Answer answer) { promise->set_value(std::move(answer)); };
+    request.done = done;
+    if (absl::Status status = Push(std::move(request)); !status.ok()) done({.status = std::move(status)});
+    return future;
+  }
   absl::Status Push(Queued request);
   void StartQueued();
+  void Admit(uint32_t index, int64_t now);
+  void StartAdmitted(uint32_t index, const AdmissionQueue::Ticket& ticket);
+  void ResumeWaitersSoon(Lane& lane);
   void Finish(uint32_t index, uint32_t generation, Answer answer);
   void Expire();
   void ExpireAt(int64_t micros);
@@ -92,6 +111,12 @@ class RequestQueue {
   std::mutex mutex_;  // The mutex guards the next two members.
   std::vector<Queued> queued_;
   uint64_t queued_bytes_ = 0;
+
+  std::map<std::pair<uint64_t, std::type_index>, Lane> lanes_;
+  size_t busy_lanes_ = 0;  // This many lanes remained when the idle ones were last removed.
+  // These count the requests in `slots_` that have not started.
+  size_t waiting_ = 0;
+  uint64_t waiting_bytes_ = 0;
 
   // The containers below are reused, so starting and ending a request allocates nothing. Timeouts are rare, and are
   // found by scanning `slots_`.

@@ -23,6 +23,10 @@ constexpr size_t kTlsRecordBytes = 16 << 10;
 // Others have their turn after so many reads, or once these have taken so long: each may bring a thousand requests.
 constexpr int kReadsMax = 16;
 constexpr int64_t kReadMicrosMax = 2'000;
+// A handler with a buffer this small, such as the HTTP server, gets a shorter turn. A flood of requests on many
+// connections would otherwise leave the few peer connections too little time to commit any of them.
+constexpr size_t kSmallSpaceBytes = 16 << 10;
+constexpr int64_t kSmallReadMicrosMax = 250;
 
 absl::Status SocketStatus(int error, std::string_view what) {
   const absl::Status status = ErrnoStatus(error, "connection", what);
@@ -149,7 +153,7 @@ bool TcpConnection::FindOutWhetherPlain() {
 void TcpConnection::Read() {
   if (read_scheduled_) return;
   const std::shared_ptr<const bool> alive = lifetime_.alive();
-  const int64_t until_micros = loop_.ReadMonotonic().micros + kReadMicrosMax;
+  const int64_t begin_micros = loop_.ReadMonotonic().micros;
   for (int i = 0; i < kReadsMax; ++i) {
     if (stage_ != Stage::kUp || handler_ == nullptr || read_paused_ || has_input_ended_) return;
     const std::span<char> space = handler_->SpaceForBytes();
@@ -170,7 +174,8 @@ void TcpConnection::Read() {
     handler_->OnBytes(count);
     if (!*alive) return;
     if (tls_ == nullptr && count < space.size()) return;  // There is no more at present.
-    if (loop_.ReadMonotonic().micros >= until_micros) break;
+    const int64_t micros_max = space.size() <= kSmallSpaceBytes ? kSmallReadMicrosMax : kReadMicrosMax;
+    if (loop_.ReadMonotonic().micros - begin_micros >= micros_max) break;
   }
   ReadSoon();
 }

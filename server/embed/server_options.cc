@@ -167,7 +167,8 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.keeps_on_disk = options.storage_engine == StorageEngine::kDisk;
   settings.cache_bytes = options.cache_bytes;
   const bool has_default_quota = options.quota_bytes == ServerOptions().quota_bytes && Simulator::Current() == nullptr;
-  settings.quota_bytes = has_default_quota ? runtime::DefaultQuota(settings.keeps_on_disk) : options.quota_bytes;
+  settings.quota_bytes = options.quota_bytes;
+  if (has_default_quota) runtime::SetDefaultQuota(settings);
   settings.manages_quota = true;
   settings.compaction_revisions = options.history_revisions;
   settings.compaction_check_micros = kCompactionCheckMicros;

@@ -69,9 +69,9 @@ struct ServerOptions {
   StorageEngine storage_engine = StorageEngine::kMemory;
   uint64_t cache_bytes = uint64_t{512} << 20;  // Sets the size of the disk engine's cache. The memory engine has none.
   // Writes are refused once the keys and their history take this many bytes. They resume by themselves when a
-  // tenth of the quota is free again. With the memory engine, this default value is capped at a third of the memory
-  // limit.
-  int64_t quota_bytes = int64_t{2} << 30;
+  // tenth of the quota is free again. The default stands for 2 GiB, of which at most a third of the memory limit may be
+  // in memory. Any other value, including exactly 2 GiB, is used as it is.
+  int64_t quota_bytes = (int64_t{2} << 30) + 1;
   // The leader automatically compacts the key history so that about this many revisions remain. While at least half
   // of `quota_bytes` is in use, it keeps at most 1,000 revisions, and fewer if they would fill the quota. Zero turns
   // automatic compaction off.

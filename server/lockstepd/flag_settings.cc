@@ -193,7 +193,7 @@ absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
   if (!absl::SimpleAtoi(flags.Text("quota-backend-bytes"), &settings.quota_bytes)) {
     return Refuse("quota-backend-bytes", "must be a number");
   }
-  if (settings.quota_bytes == 0) settings.quota_bytes = DefaultQuota(settings.keeps_on_disk);
+  if (settings.quota_bytes == 0) SetDefaultQuota(settings);
   if (settings.quota_bytes < 0) settings.quota_bytes = kQuotaBytesNone;
   return absl::OkStatus();
 }

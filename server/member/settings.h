@@ -98,6 +98,7 @@ struct Settings {
   bool records_answers = false;
   std::string answers_salt;
   int64_t quota_bytes = int64_t{2} << 30;
+  int64_t resident_quota_bytes = 0;  // If positive, this limits the leases, users and znodes, which stay in memory.
   bool backups_are_images = false;  // Not in etcd's form.
   bool keeps_on_disk = false;  // Keys and values: --storage-engine=disk.
   uint64_t cache_bytes = 512 << 20;  // Then.

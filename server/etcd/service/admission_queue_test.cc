@@ -1,4 +1,4 @@
-#include "server/etcd/service/admission_queue.h"
+#include "runtime/admission_queue.h"
 
 #include <gtest/gtest.h>
 
@@ -11,23 +11,26 @@ namespace {
 // A ModelLog commits a fixed number of writes per second, in order. Its callers give up after a second.
 class ModelLog {
  public:
-  explicit ModelLog(int64_t rate) : write_micros_(1'000'000 / rate) {
-    methods_.Add("/test.Log/Write", RpcUnary([](auto, const auto&) {}));
-  }
+  explicit ModelLog(int64_t rate) : write_micros_(1'000'000 / rate) {}
 
   void Write(uint64_t connection) {
-    const auto call =
-        MemoryRpc::Begin(methods_, "/test.Log/Write", {.timeout_micros = 1'000'000, .connection = connection});
-    const auto ticket = queue_.MakeTicket(*call, 100);
-    const auto start = [=, this](const AdmissionQueue::Ticket& admitted) {
-      busy_until_ = std::max(busy_until_, admitted.since_micros) + write_micros_;
-      clock.RunAfter(busy_until_ - admitted.since_micros, [=, this, latency = busy_until_ - ticket.since_micros] {
-        queue_.Finish(admitted, latency <= 1'000'000);
-        if (latency <= 1'000'000) ++answered[connection];
+    const auto ticket = queue_.MakeTicket(clock.ReadMonotonic().micros, connection, 100, 1'000'000);
+    const auto start = [=, this](const AdmissionQueue::Ticket* admitted) {
+      if (admitted == nullptr) return false;
+      busy_until_ = std::max(busy_until_, admitted->since_micros) + write_micros_;
+      clock.RunAfter(busy_until_ - admitted->since_micros, [=, this, started = *admitted, now = busy_until_] {
+        const bool is_in_time = now - ticket.since_micros <= 1'000'000;
+        queue_.Finish(now, started, is_in_time);
+        if (is_in_time) ++answered[connection];
+        while (queue_.can_resume()) queue_.ResumeWaiters(now);
       });
+      return true;
     };
-    if (queue_.TryStart(ticket)) return start(ticket);
-    if (queue_.MayWait(*call, ticket)) queue_.Wait(call, ticket, start);
+    if (queue_.TryStart(ticket)) {
+      start(&ticket);
+    } else if (queue_.MayWait(ticket)) {
+      queue_.Wait(ticket, start);
+    }
   }
 
   void Stall(int64_t micros) { busy_until_ = clock.ReadMonotonic().micros + micros; }
@@ -37,9 +40,7 @@ class ModelLog {
 
  private:
   const int64_t write_micros_;
-  const ServiceOptions options_{.election_timeout_micros = 250'000};
-  RpcMethods methods_;
-  AdmissionQueue queue_{clock, clock, options_};
+  AdmissionQueue queue_{/*election_timeout_micros=*/250'000};
   int64_t busy_until_ = 0;
 };
 
@@ -75,7 +76,8 @@ TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   etcdserverpb::PutRequest put;
   put.set_key("key");
   for (int i = 0; i < 2000; ++i) {
-    const auto call = cluster.Begin(leader, "/etcdserverpb.KV/Put");
+    // The first field of a lock request is the name of the lock.
+    const auto call = cluster.Begin(leader, i % 2 == 0 ? "/etcdserverpb.KV/Put" : "/v3lockpb.Lock/Lock");
     call->Write(put.SerializeAsString());
     call->Cancel();
   }
@@ -83,6 +85,7 @@ TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   etcdserverpb::PutResponse response;
   ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
   EXPECT_EQ(response.header().revision(), 2);
+  EXPECT_TRUE(cluster.keys(leader).leases().all().empty());
 }
 
 }  // namespace

@@ -75,12 +75,15 @@ void AuthService::Register(RpcMethods& methods) {
 
 void AuthService::Change(const ChangeAuth& change, const Call& call) {
   if (change.add_role().name().size() > kRoleBytesMax) return call->Finish(kLongRole);
+  const bool adds =
+      change.has_add_user() || change.has_add_role() || change.has_grant_role() || change.has_grant_permission();
+  if (adds && !context_.quota.AdmitsMetadata(call, change.ByteSizeLong())) return;
   versions_.Require(kvsm::kClusterVersionAuth, call, [this, call, body = change.SerializeAsString()] {
-    context_.submitter.Submit(context_.access.Of(*call), CommandKind::kChangeAuth, body,
-                              [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                                if (!status.ok()) return call->Finish(status);
-                                call->Reply(context_.Headed(reply.revision, std::string_view()));
-                              });
+    context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kChangeAuth, body,
+                                 [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
+                                   if (!status.ok()) return call->Finish(status);
+                                   call->Reply(context_.Headed(reply.revision, std::string_view()));
+                                 });
   });
 }
 
@@ -246,10 +249,7 @@ void AuthService::GiveToken(const std::string& user, uint64_t since, const Call&
 // ---- Questions.
 
 void AuthService::Answer(const Call& call, std::function<void(const kvsm::Auth& auth)> answer) {
-  context_.reads.Await([this, call, answer = std::move(answer)](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
-    answer(context_.keys().auth());
-  });
+  context_.WhenFresh(call, [this, answer = std::move(answer)] { answer(context_.keys().auth()); });
 }
 
 void AuthService::Status(std::string_view, Call call) {

@@ -89,12 +89,16 @@ std::string ServiceContext::Headed(int64_t revision, const google::protobuf::Mes
   return bytes;
 }
 
-void ServiceContext::Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) const {
+void ServiceContext::Reply(const std::shared_ptr<RpcCall>& call, int64_t revision, kvsm::Encoded body) {
   std::vector<std::string> pieces = body.Take();
-  if (pieces.size() <= 1) return call.Reply(Headed(revision, pieces.empty() ? std::string_view() : pieces.front()));
-  pieces.insert(pieces.begin(), Headed(revision, std::string_view()));
-  call.SendPieces(std::move(pieces));
-  call.Finish({});
+  if (pieces.size() <= 1) {
+    call->Send(Headed(revision, pieces.empty() ? std::string_view() : pieces.front()));
+  } else {
+    pieces.insert(pieces.begin(), Headed(revision, std::string_view()));
+    call->SendPieces(std::move(pieces));
+  }
+  call->Finish({});
+  responses.CountUnsent(call);
 }
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "kvsm/encoded.h"
 #include "kvsm/machine.h"
@@ -17,17 +18,18 @@
 #include "server/common/own_tasks.h"
 #include "server/common/side_channel.h"
 #include "server/etcd/service/access.h"
-#include "server/etcd/service/garbage_collector.h"
 #include "server/etcd/service/errors.h"
+#include "server/etcd/service/garbage_collector.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/leader_duties.h"
 #include "server/etcd/service/lease_ids.h"
 #include "server/etcd/service/member_id.h"
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/prefetcher.h"
+#include "server/etcd/service/quota.h"
 #include "server/etcd/service/response_budget.h"
-#include "server/etcd/service/submitter.h"
 #include "server/etcd/service/slice_scheduler.h"
+#include "server/etcd/service/submitter.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -54,8 +56,16 @@ struct ServiceContext {
   // A response: the header, with that revision, and the rest as it is encoded.
   std::string Headed(int64_t revision, std::string_view body) const;
   std::string Headed(int64_t revision, const google::protobuf::MessageLite& body) const;
-  // Ends a call with such a response, which may be long.
-  void Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) const;
+  // Ends a call with such a response, which may be long. It counts against `responses` until the client has read it.
+  void Reply(const std::shared_ptr<RpcCall>& call, int64_t revision, kvsm::Encoded body);
+  // Calls `read` once the state is fresh, unless the call has ended by then. An error ends the call.
+  template <typename Read>
+  void WhenFresh(const std::shared_ptr<RpcCall>& call, Read read) {
+    reads.Await([call, read = std::move(read)](const RpcStatus& status) {
+      if (!status.ok()) return call->Finish(status);
+      if (!call->ended()) read();
+    });
+  }
 
   Clock& clock;
   OwnTasks scheduler;
@@ -75,6 +85,7 @@ struct ServiceContext {
   Prefetcher prefetcher;
   GarbageCollector collection;
   Access access;
+  Quota quota{*this};
 
  private:
   std::string identity_;  // The header's first fields, encoded.

@@ -27,6 +27,25 @@ bool IsSerializable(const TxnRequest& request) {
          std::all_of(request.failure().begin(), request.failure().end(), is);
 }
 
+// These return the size of the stored values that a request copies in memory, because it has `ignore_value`.
+int64_t CopiedBytes(const kvsm::Machine& keys, const etcdserverpb::PutRequest& put) {
+  kvsm::VersionView stored;
+  const bool copies = put.ignore_value() && keys.is_in_memory() && keys.Find(put.key(), kvsm::kNewest, stored);
+  return copies ? static_cast<int64_t>(stored.value.size()) : 0;
+}
+
+int64_t CopiedBytes(const kvsm::Machine& keys, const TxnRequest& txn) {
+  const auto sum = [&keys](const auto& operations) {
+    int64_t bytes = 0;
+    for (const RequestOp& operation : operations) {
+      if (operation.has_request_put()) bytes += CopiedBytes(keys, operation.request_put());
+      if (operation.has_request_txn()) bytes += CopiedBytes(keys, operation.request_txn());
+    }
+    return bytes;
+  };
+  return std::max(sum(txn.success()), sum(txn.failure()));
+}
+
 }  // namespace
 
 void KvService::Register(RpcMethods& methods) {
@@ -85,18 +104,13 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
     Reply(*held, call);
     return false;
   };
-  budget.Build({.keys = keys,
-                .call = call,
-                .step = step,
-                .bytes = [held] { return held->bytes(); },
-                .give_up = [&budget, call] { call->Finish(budget.Exhausted()); }});
+  budget.Build({.keys = keys, .call = call, .step = step, .bytes = [held] { return held->bytes(); }});
 }
 
 void KvService::Reply(kvsm::Query& query, const Call& call) {
   if (query.error() == Error::kResponseTooLarge) return call->Finish(context_.responses.TooLarge());
   if (query.error() != Error::kNone) return Refuse(*call, query.error());
-  context_.Reply(*call, query.revision(), query.TakeResponse());
-  context_.responses.CountUnsent(call);
+  context_.Reply(call, query.revision(), query.TakeResponse());
 }
 
 // ---- Writes.
@@ -113,28 +127,12 @@ void KvService::Write(CommandKind kind, std::string_view bytes, Call call) {
       });
 }
 
-bool KvService::HasRoom(int64_t cost, RpcCall& call) {
-  const ServiceOptions& options = context_.options;
-  if (options.quota_bytes <= 0 || context_.keys().bytes() + cost <= options.quota_bytes) return true;
-  Refuse(call, Error::kNoSpace);
-  // The QuotaKeeper answers an alarm by compacting all history, which cannot help a write that exceeds the whole quota.
-  if (options.disarms_quota_alarm && cost > options.quota_bytes) return false;
-  if (raising_alarm_ || context_.keys().HasAlarm(etcdserverpb::AlarmType::NOSPACE)) return false;
-  raising_alarm_ = true;
-  etcdserverpb::AlarmRequest alarm;
-  alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  alarm.set_memberid(context_.self());
-  alarm.set_alarm(etcdserverpb::AlarmType::NOSPACE);
-  context_.submitter.Submit(context_.access.Own(), CommandKind::kAlarm, alarm.SerializeAsString(),
-                            [this](const RpcStatus&, const kvsm::Reply&) { raising_alarm_ = false; });
-  return false;
-}
-
 void KvService::Put(std::string_view bytes, Call call) {
   if (!ParseRequest(bytes, put_, *call)) return;
   const Error error = Check(put_);
   if (error != Error::kNone) return Refuse(*call, error);
-  if (HasRoom(CostOf(put_), *call)) Write(CommandKind::kPut, bytes, std::move(call));
+  if (context_.quota.Admits(call, CostOf(put_), CopiedBytes(context_.keys(), put_)))
+    Write(CommandKind::kPut, bytes, std::move(call));
 }
 
 void KvService::DeleteRange(std::string_view bytes, Call call) {
@@ -152,7 +150,7 @@ void KvService::Txn(std::string_view bytes, Call call) {
   if (error != Error::kNone) return Refuse(*call, error);
   if (!kvsm::IsReadOnly(*request)) {
     const int64_t cost = CostOf(*request);
-    if (cost != 0 && !HasRoom(cost, *call)) return;
+    if (cost != 0 && !context_.quota.Admits(call, cost, CopiedBytes(context_.keys(), *request))) return;
     if (!WriteAndReadLater(context_, request, call)) Write(CommandKind::kTxn, bytes, std::move(call));
     return;
   }

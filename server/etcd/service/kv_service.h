@@ -36,13 +36,10 @@ class KvService {
   template <typename Request>
   void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call);
   void Reply(kvsm::Query& query, const Call& call);
-  // Whether there is room for so much more. If not, says so to the cluster, and ends the call.
-  bool HasRoom(int64_t cost, RpcCall& call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call);
 
   ServiceContext& context_;
   etcdserverpb::PutRequest put_;  // Kept for its space.
-  bool raising_alarm_ = false;
 };
 
 }  // namespace lockstep::runtime

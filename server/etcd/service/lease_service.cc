@@ -50,15 +50,11 @@ void TellTimeToLive(ServiceContext& context, const etcdserverpb::LeaseTimeToLive
       return false;
     }
     if (has_more) return true;
-    context.Reply(*call, revision, std::move(*body));
-    context.responses.CountUnsent(call);
+    context.Reply(call, revision, std::move(*body));
     return false;
   };
-  context.responses.Build({.keys = context.machine.state(),
-                           .call = call,
-                           .step = step,
-                           .bytes = [body] { return body->size(); },
-                           .give_up = [&context, call] { call->Finish(context.responses.Exhausted()); }});
+  context.responses.Build(
+      {.keys = context.machine.state(), .call = call, .step = step, .bytes = [body] { return body->size(); }});
 }
 
 // The same.
@@ -72,10 +68,14 @@ void TellLeases(ServiceContext& context, const std::shared_ptr<RpcCall>& call) {
     }
   }
   // The one that ends first comes first.
-  absl::btree_set<std::pair<int64_t, kvsm::LeaseId>> sorted;
-  context.turns.Later([&context, &keys, call, revision = keys.revision(), frozen = keys.leases().Freeze(), sorted,
-                       body = kvsm::Encoded()](const kvsm::Slice& slice) mutable {
-    if (call->ended()) return false;
+  struct Listing {
+    absl::btree_set<std::pair<int64_t, kvsm::LeaseId>> sorted;
+    kvsm::Encoded body;
+  };
+  const auto listing = std::make_shared<Listing>();
+  auto step = [&context, &keys, call, revision = keys.revision(), frozen = keys.leases().Freeze(),
+               listing](const kvsm::Slice& slice) mutable {
+    auto& [sorted, body] = *listing;
     while (const kvsm::LeaseTerm* const lease = frozen.Next()) {
       keys.work().Spend(1);
       sorted.emplace(lease->deadline_millis, lease->id);
@@ -87,9 +87,13 @@ void TellLeases(ServiceContext& context, const std::shared_ptr<RpcCall>& call) {
       lease.set_id(sorted.begin()->second);
       body.AppendField(etcdserverpb::LeaseLeasesResponse::kLeasesFieldNumber, lease.SerializeAsString());
     }
-    context.Reply(*call, revision, std::move(body));
+    context.Reply(call, revision, std::move(body));
     return false;
-  });
+  };
+  constexpr size_t kSortedLeaseBytes = 32;
+  context.responses.Build({.keys = context.machine.state(), .call = call, .step = std::move(step), .bytes = [listing] {
+                             return listing->sorted.size() * kSortedLeaseBytes + listing->body.size();
+                           }});
 }
 
 }  // namespace
@@ -132,6 +136,7 @@ void LeaseService::Register(RpcMethods& methods) {
 void LeaseService::Grant(std::string_view bytes, Call call) {
   etcdserverpb::LeaseGrantRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
+  if (!context_.quota.AdmitsMetadata(call, 0)) return;
   request.set_ttl(std::max(request.ttl(), context_.options.lease_ttl_min_seconds));
   if (request.id() == 0) request.set_id(context_.lease_ids.Next());
   context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kLeaseGrant, request.SerializeAsString(),
@@ -155,20 +160,14 @@ void LeaseService::TimeToLive(std::string_view bytes, Call call) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
   const auto answer = [this, call, request] { TellTimeToLive(context_, request, call); };
-  context_.reads.Await([this, call, answer](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
-    context_.WhenWhole(answer);
-  });
+  context_.WhenFresh(call, [this, answer] { context_.WhenWhole(answer); });
 }
 
 void LeaseService::List(std::string_view bytes, Call call) {
   etcdserverpb::LeaseLeasesRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
   const auto answer = [this, call] { TellLeases(context_, call); };
-  context_.reads.Await([this, call, answer](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
-    context_.WhenWhole(answer);
-  });
+  context_.WhenFresh(call, [this, answer] { context_.WhenWhole(answer); });
 }
 
 void LeaseService::KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keeper) {

@@ -114,11 +114,15 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
 
 void Line::Enter(const std::string& name, const std::string& value, int64_t lease, std::shared_ptr<RpcCall> call,
                  Done done) {
+  // The waiter and both branches of its transaction hold further copies.
+  const int64_t bytes = kvsm::BytesOf({name, value});
+  if (!context_.quota.Admits(call, bytes, /*copied_bytes=*/3 * bytes)) return;
   const uint64_t number = ++last_waiter_;
   auto waiter = std::make_shared<Waiter>(*this, number, PrefixOf(name), value, std::move(call), std::move(done));
   waiters_[number] = waiter;
   if (!look_.is_set()) look_.Set(kLookMicros, [this] { Look(0); });
   waiter->Begin(lease);
+  waiter->Look();  // The call may have been refused.
 }
 
 void Line::Look(uint64_t last) {
@@ -141,14 +145,14 @@ void Line::Waiter::Begin(int64_t lease) {
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(kOwnLeaseSeconds);
   grant.set_id(context().lease_ids.Next());
-  context().submitter.Submit(asker_, CommandKind::kLeaseGrant, grant.SerializeAsString(),
-                             [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
-                               etcdserverpb::LeaseGrantResponse granted;
-                               if (!status.ok()) return self->End(status);
-                               granted.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
-                               self->place_.lease = granted.id();
-                               self->Take();
-                             });
+  context().submitter.SubmitFor(call_, asker_, CommandKind::kLeaseGrant, grant.SerializeAsString(),
+                                [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
+                                  etcdserverpb::LeaseGrantResponse granted;
+                                  if (!status.ok()) return self->End(status);
+                                  granted.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
+                                  self->place_.lease = granted.id();
+                                  self->Take();
+                                });
 }
 
 void Line::Waiter::AddClaim(etcdserverpb::RequestOp& op) const {
@@ -174,11 +178,11 @@ void Line::Waiter::Take() {
   RangeRequest& first = *txn.add_failure()->mutable_request_range();
   first = FirstBelow(prefix_);
   first.set_keys_only(true);
-  context().submitter.Submit(asker_, CommandKind::kTxn, txn.SerializeAsString(),
-                             [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
-                               if (!status.ok()) return self->End(status);
-                               self->OnTaken(reply);
-                             });
+  context().submitter.SubmitFor(call_, asker_, CommandKind::kTxn, txn.SerializeAsString(),
+                                [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
+                                  if (!status.ok()) return self->End(status);
+                                  self->OnTaken(reply);
+                                });
 }
 
 void Line::Waiter::OnTaken(const kvsm::Reply& reply) {

@@ -170,11 +170,11 @@ void LockService::Unlock(std::string_view bytes, Call call) {
   if (request.key().empty()) return Refuse(*call, kvsm::Error::kEmptyKey);
   etcdserverpb::DeleteRangeRequest deletion;
   deletion.set_key(request.key());
-  context_.submitter.Submit(context_.access.Of(*call), CommandKind::kDeleteRange, deletion.SerializeAsString(),
-                            [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, std::string_view()));
-                            });
+  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kDeleteRange, deletion.SerializeAsString(),
+                               [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
+                                 if (!status.ok()) return call->Finish(status);
+                                 call->Reply(context_.Headed(reply.revision, std::string_view()));
+                               });
 }
 
 void LockService::Campaign(std::string_view bytes, Call call) {
@@ -204,19 +204,19 @@ void LockService::Proclaim(std::string_view bytes, Call call) {
   put.set_key(request.leader().key());
   put.set_value(request.value());
   put.set_lease(request.leader().lease());
-  context_.submitter.Submit(context_.access.Of(*call), CommandKind::kTxn, txn.SerializeAsString(),
-                            [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              if (!Succeeded(reply)) return call->Finish(kNotElected);
-                              call->Reply(context_.Headed(reply.revision, std::string_view()));
-                            });
+  if (!context_.quota.Admits(call, kvsm::BytesOf({put.key(), put.value()}))) return;
+  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kTxn, txn.SerializeAsString(),
+                               [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
+                                 if (!status.ok()) return call->Finish(status);
+                                 if (!Succeeded(reply)) return call->Finish(kNotElected);
+                                 call->Reply(context_.Headed(reply.revision, std::string_view()));
+                               });
 }
 
 void LockService::Leader(std::string_view bytes, Call call) {
   v3electionpb::LeaderRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  context_.reads.Await([this, call, name = request.name()](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
+  context_.WhenFresh(call, [this, call, name = request.name()] {
     const kvsm::Asker asker = context_.access.Of(*call);
     const kvsm::Error denied = Line::MayRead(context_.keys(), asker, Line::PrefixOf(name));
     if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
@@ -235,11 +235,11 @@ void LockService::Resign(std::string_view bytes, Call call) {
   if (request.leader().key().empty()) return Refuse(*call, kvsm::Error::kEmptyKey);
   TxnRequest txn = WhileLeading(request.leader());
   txn.add_success()->mutable_request_delete_range()->set_key(request.leader().key());
-  context_.submitter.Submit(context_.access.Of(*call), CommandKind::kTxn, txn.SerializeAsString(),
-                            [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, std::string_view()));
-                            });
+  context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kTxn, txn.SerializeAsString(),
+                               [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
+                                 if (!status.ok()) return call->Finish(status);
+                                 call->Reply(context_.Headed(reply.revision, std::string_view()));
+                               });
 }
 
 }  // namespace lockstep::runtime

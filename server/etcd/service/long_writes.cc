@@ -40,8 +40,7 @@ void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
     if (write->response->is_too_large()) {
       Omit(context, *write);
     } else {
-      context.Reply(*write->call, write->reply.revision, write->response->Take());
-      context.responses.CountUnsent(write->call);
+      context.Reply(write->call, write->reply.revision, write->response->Take());
     }
     return false;
   };
@@ -49,7 +48,7 @@ void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
                            .call = write->call,
                            .step = step,
                            .bytes = [write] { return write->response->bytes(); },
-                           .give_up = [&context, write] { Omit(context, *write); }});
+                           .omit = [&context, write] { Omit(context, *write); }});
 }
 
 bool HasLongRange(ServiceContext& context, const etcdserverpb::TxnRequest& request) {

@@ -23,6 +23,7 @@ using kvsm::Error;
 constexpr int64_t kDefragmentMicros = 10'000;  // Between two looks.
 constexpr uint64_t kBackupBlockBytes = 512;    // etcd's clients want whole ones before the digest.
 constexpr size_t kBlobBytes = 32 << 10;
+constexpr size_t kIndexBytesMin = 16 << 20;
 constexpr size_t kUnsentBytesMax = 1 << 20;
 
 constexpr std::string_view kNoQuorumForSnapshot =
@@ -74,6 +75,7 @@ void MaintenanceService::Status(std::string_view, Call call) {
 void MaintenanceService::Alarm(std::string_view bytes, Call call) {
   etcdserverpb::AlarmRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
+  if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE && !context_.quota.AdmitsMetadata(call, 0)) return;
   context_.submitter.Submit(context_.access.Of(*call), CommandKind::kAlarm, bytes,
                             [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
                               if (!status.ok()) return call->Finish(status);
@@ -96,21 +98,24 @@ void MaintenanceService::Defragment(std::string_view, Call call) {
 
 // ---- Hashes.
 
-void MaintenanceService::SumUp(kvsm::Revision last, std::function<void(uint32_t, kvsm::Revision)> done) {
-  context_.turns.Later([reader = std::make_shared<kvsm::VersionReader>(context_.machine.state(), last),
-                        hash = kvsm::VersionHash(), done = std::move(done)](const kvsm::Slice&) mutable {
+void MaintenanceService::SumUp(const Call& call, kvsm::Revision last,
+                               std::function<void(uint32_t, kvsm::Revision)> done) {
+  auto step = [reader = std::make_shared<kvsm::VersionReader>(context_.machine.state(), last),
+               hash = kvsm::VersionHash(), done = std::move(done)](const kvsm::Slice&) mutable {
     const bool more = reader->Read([&](const kvsm::VersionView& version, bool is_base) {
       hash.Add(version, is_base);
       return true;
     });
     if (!more) done(hash.value(), reader->compact_revision());
     return more;
-  });
+  };
+  context_.responses.Build(
+      {.keys = context_.machine.state(), .call = call, .step = std::move(step), .bytes = [] { return size_t{0}; }});
 }
 
 void MaintenanceService::Hash(std::string_view, Call call) {
   const kvsm::Revision last = context_.keys().revision();
-  SumUp(last, [this, call, last](uint32_t hash, kvsm::Revision) {
+  SumUp(call, last, [this, call, last](uint32_t hash, kvsm::Revision) {
     etcdserverpb::HashResponse response;
     response.set_hash(hash);
     call->Reply(context_.Headed(last, response));
@@ -125,7 +130,7 @@ void MaintenanceService::HashKv(std::string_view bytes, Call call) {
   const kvsm::Revision last = request.revision() <= 0 ? now : request.revision();
   if (last > now) return Refuse(*call, Error::kFutureRev);
   if (last < keys.compact_revision()) return Refuse(*call, Error::kCompacted);
-  SumUp(last, [this, call, last, now](uint32_t hash, kvsm::Revision compact_revision) {
+  SumUp(call, last, [this, call, last, now](uint32_t hash, kvsm::Revision compact_revision) {
     etcdserverpb::HashKVResponse response;
     response.set_hash(hash);
     response.set_compact_revision(compact_revision);
@@ -160,12 +165,13 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   void OnProgress() override { Pump(); }
   void OnEnded() override {
     source_ = nullptr;
+    reservation_ = reader_ = nullptr;
     ended_ = true;
   }
 
  private:
   void Refuse(const RpcStatus& status) {
-    ended_ = true;
+    OnEnded();
     // Not as unavailable: etcd's clients would ask again, a hundred times.
     if (context_.has_leader()) return call_->Finish(status);
     call_->Finish({RpcCode::kFailedPrecondition, std::string(kNoQuorumForSnapshot)});
@@ -174,13 +180,18 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     // The state that is sent decides who may have it.
     const Error denied = context_.keys().auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
+    const size_t index_bytes = std::clamp(context_.responses.limit(), kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
+    reservation_ =
+        context_.responses.ReserveForStream(std::min(index_bytes, static_cast<size_t>(context_.quota.UsedBytes())));
+    if (reservation_ == nullptr) return Refuse(StatusOf(Error::kTooManyRequests));
+    reader_ = context_.quota.AddReader([this](const RpcStatus& why) { Refuse(why); });
     keys_ = context_.machine.state();
     revision_ = context_.keys().revision();
     remaining_ = static_cast<uint64_t>(context_.keys().bytes());
     if (context_.options.backups_are_images) {
       source_ = context_.machine.Freeze();
     } else {
-      source_ = std::make_unique<EtcdBackup>(context_.machine.state());
+      source_ = std::make_unique<EtcdBackup>(context_.machine.state(), index_bytes);
     }
     Pump();
   }
@@ -222,8 +233,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     sent_ += piece.size();
   }
   void End() {
-    ended_ = true;
-    source_ = nullptr;
+    OnEnded();
     if (context_.options.backups_are_images) SendSize();
     std::string sum(EVP_MAX_MD_SIZE, '\0');
     unsigned size = 0;
@@ -246,6 +256,8 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   std::unique_ptr<EVP_MD_CTX, EndDigest> digest_;
   std::shared_ptr<kvsm::Machine> keys_;  // That are sent.
   std::unique_ptr<SnapshotSource> source_;
+  std::shared_ptr<void> reservation_;
+  std::shared_ptr<void> reader_;
   kvsm::Revision revision_ = 0;
   uint64_t remaining_ = 0;
   uint64_t sent_ = 0;

@@ -29,7 +29,8 @@ class MaintenanceService {
   void MoveLeader(std::string_view bytes, Call call);
 
   // Sums what is kept up to `last`, a slice at a time.
-  void SumUp(kvsm::Revision last, std::function<void(uint32_t hash, kvsm::Revision compact_revision)> done);
+  void SumUp(const Call& call, kvsm::Revision last,
+             std::function<void(uint32_t hash, kvsm::Revision compact_revision)> done);
 
   ServiceContext& context_;
 };

@@ -39,6 +39,8 @@ struct ServiceOptions {
   int64_t quota_bytes = int64_t{2} << 30;     // Of keys and values; 0 and below: none.
   bool disarms_quota_alarm = false;           // If true, the QuotaKeeper runs (quota_keeper.h).
   bool compacts_for_quota = false;            // If true, the QuotaKeeper may also compact.
+  // If positive, the quota also counts as exceeded once metadata and znodes, which stay in memory, take this much.
+  int64_t resident_quota_bytes = 0;
   // The largest response to a KV request, and the unit of the budget for all of them (response_budget.h).
   uint64_t response_bytes_max = 1 << 30;
 

@@ -9,14 +9,14 @@ namespace lockstep::runtime {
 
 void QuotaKeeper::OnApplied() {
   if (!context_.options.disarms_quota_alarm || context_.options.quota_bytes <= 0) return;
-  least_bytes_ = std::min(least_bytes_, context_.keys().bytes());
+  least_bytes_ = std::min(least_bytes_, context_.quota.UsedBytes());
   if (!timer_.is_set() && HasWork()) timer_.Set(0, [this] { Act(); });
 }
 
 bool QuotaKeeper::HasWork() const {
   const kvsm::Machine& keys = context_.keys();
   return keys.HasAlarm(etcdserverpb::NOSPACE) ||
-         keys.bytes() - least_bytes_ > context_.options.quota_bytes - keys.bytes();
+         context_.quota.UsedBytes() - least_bytes_ > context_.options.quota_bytes - context_.quota.UsedBytes();
 }
 
 void QuotaKeeper::Act() {
@@ -33,7 +33,7 @@ void QuotaKeeper::Act() {
     compaction.set_revision(keys.revision() - (has_alarm ? 0 : history / 4));
     return Submit(kvsm::CommandKind::kCompact, compaction.SerializeAsString());
   }
-  if (!has_alarm || keys.bytes() > context_.options.quota_bytes / 10 * 9) return;
+  if (!has_alarm || context_.quota.UsedBytes() > context_.options.quota_bytes / 10 * 9) return;
   etcdserverpb::AlarmRequest disarming;
   disarming.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
   disarming.set_memberid(alarm->first);
@@ -45,7 +45,7 @@ void QuotaKeeper::Submit(kvsm::CommandKind kind, const std::string& request) {
   is_submitting_ = true;
   context_.submitter.Submit(context_.access.Own(), kind, request, [this](const RpcStatus& status, const kvsm::Reply&) {
     is_submitting_ = false;
-    if (status.ok()) least_bytes_ = context_.keys().bytes();
+    if (status.ok()) least_bytes_ = context_.quota.UsedBytes();
     timer_.Set(status.ok() ? 0 : context_.options.election_timeout_micros, [this] { Act(); });
   });
 }

@@ -41,6 +41,10 @@ void RangeStream::Begin(const kvsm::Asker& asked) {
   if (call_->ended()) return;
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call_) : asked;
   query_ = std::make_unique<kvsm::Query>(context_.machine.state(), request_, asker, /*holds=*/true);
+  reader_ = context_.quota.AddReader([this](const RpcStatus& why) {
+    query_ = nullptr;
+    call_->Finish(why);
+  });
   ScheduleStep();
 }
 

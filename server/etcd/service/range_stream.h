@@ -37,6 +37,7 @@ class RangeStream final : public RpcStream {
   bool has_request_ = false;
   std::unique_ptr<kvsm::Query> query_;  // The query is null once everything is sent.
   bool is_step_scheduled_ = false;      // The flag keeps Step from being scheduled twice.
+  std::shared_ptr<void> reader_;        // This is the result of Quota::AddReader.
   Lifetime lifetime_;
 };
 

@@ -20,6 +20,12 @@ constexpr size_t kSmallBytes = 64 << 10;
 // ResponseBudget polls each call's count of unsent bytes at this interval, because the transports do not report when a
 // response has been sent.
 constexpr int64_t kPollMicros = 5000;
+// This many long reads run at a time. As many again may run if each is the only one of its connection.
+constexpr size_t kRunningMax = 16;
+// While reads wait in the line, a new one may do this much work at once. That is enough for a few keys.
+constexpr uint64_t kOvertakingUnits = 16;
+// Partial responses, and the working memory of streams, may each take this much however low the limit is.
+constexpr size_t kTotalBytesMin = 32 << 20;
 
 // Returns the cost of copying `bytes` bytes in work units (kvsm::Work), which measure time slices. One unit is about a
 // kilobyte.
@@ -40,25 +46,30 @@ ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceSchedule
       limit_(options.response_bytes_max),
       small_bytes_(std::min<size_t>(limit_, options.Threshold(kSmallBytes))),
       timeout_micros_(options.request_timeout_micros),
+      running_max_(options.Threshold(kRunningMax)),
       poll_(scheduler) {}
 
 size_t ResponseBudget::WriteRoom() const {
-  return std::clamp(3 * limit_ - std::min(3 * limit_, used()), small_bytes_, limit_);
+  // A reply exists twice while it is copied.
+  const size_t total = 2 * limit_ + limit_ / 2;
+  return std::clamp((total - std::min(total, used())) / 2, small_bytes_, limit_);
 }
 
 kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
+  if (!line_.empty()) return slice.Part(kOvertakingUnits);
   return used() < limit_ ? slice : slice.Part(UnitsOf(small_bytes_));
 }
 
 // ---- Responses that are being built.
 
 void ResponseBudget::Build(Response response) {
-  building_.emplace_hint(building_.end(), ++last_id_, Building{std::move(response)});
+  building_.emplace_hint(building_.end(), ++last_id_, Building{std::move(response), clock_.ReadMonotonic().micros});
   Resume(last_id_);
 }
 
 bool ResponseBudget::MayGrow(uint64_t id) const {
-  return used() < limit_ || (id == *queue_.begin() && unsent_bytes_ < limit_);
+  // The others leave room for the oldest response to reach the limit.
+  return used() < limit_ / 2 || (id == *queue_.begin() && unsent_bytes_ < limit_);
 }
 
 bool ResponseBudget::WaitsForConnection(const Building& building) const {
@@ -69,9 +80,55 @@ bool ResponseBudget::WaitsForBudget(uint64_t id, const Building& building) const
   return building.bytes >= small_bytes_ && !MayGrow(id);
 }
 
+bool ResponseBudget::IsLate(const Building& building, int64_t since_micros, int64_t divisor) const {
+  const std::optional<int64_t>& timeout = building.response.call->metadata().timeout_micros;
+  return building.response.omit == nullptr && timeout.has_value() &&
+         clock_.ReadMonotonic().micros - since_micros > *timeout / divisor;
+}
+
+bool ResponseBudget::Admit(uint64_t id) {
+  Building& building = building_.at(id);
+  const uint64_t connection = building.response.call->metadata().connection;
+  const auto is_own = [connection](const auto& running) { return running.second == connection; };
+  building.is_admitted = building.response.omit != nullptr || running_.size() < running_max_ ||
+                         (running_.size() < 2 * running_max_ && std::ranges::none_of(running_, is_own));
+  if (building.is_admitted) {
+    running_.emplace(id, connection);
+  } else if (!line_.empty() && IsLate(building, building_.at(line_.front()).since_micros, 4)) {
+    Refuse(id);
+    return false;
+  } else {
+    queue_.erase(id);
+    line_.push_back(id);
+  }
+  return building.is_admitted;
+}
+
+void ResponseBudget::AdmitWaiters() {
+  while (!line_.empty() && running_.size() < running_max_) {
+    const uint64_t id = line_.front();
+    line_.pop_front();
+    Building& building = building_.at(id);
+    building.is_admitted = true;
+    building.response.call->ended() || IsLate(building, building.since_micros, 2) ? Refuse(id) : Resume(id);
+  }
+}
+
+void ResponseBudget::Refuse(uint64_t id) {
+  building_.at(id).response.call->Finish(StatusOf(Error::kTooManyRequests));
+  End(id);
+}
+
 void ResponseBudget::Resume(uint64_t id) {
+  const Building& building = building_.at(id);
   queue_.insert(id);
-  slices_.Later(building_.at(id).response.keys, [this, id](const kvsm::Slice& slice) { return Step(id, slice); });
+  if (building.is_admitted) running_.emplace(id, building.response.call->metadata().connection);
+  slices_.Later(building.response.keys, [this, id](const kvsm::Slice& slice) {
+    if (Step(id, slice)) return true;
+    running_.erase(id);
+    AdmitWaiters();
+    return false;
+  });
 }
 
 bool ResponseBudget::Step(uint64_t id, const kvsm::Slice& slice) {
@@ -84,13 +141,23 @@ bool ResponseBudget::Step(uint64_t id, const kvsm::Slice& slice) {
     if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
     return false;
   }
-  if (ended || !response.step(MayGrow(id) ? slice : slice.Part(UnitsOf(small_bytes_)))) {
+  if (!ended && !building.is_admitted && building.units >= UnitsOf(small_bytes_) && !Admit(id)) return false;
+  const uint64_t units_before = response.keys->work().done();
+  if (ended || !response.step(building.is_admitted && MayGrow(id) ? slice : slice.Part(UnitsOf(small_bytes_)))) {
     if (building.bytes >= small_bytes_ && !paused_.empty()) poll_.Set(0, [this] { Poll(); });
     End(id);
     return false;
   }
+  building.units += response.keys->work().done() - units_before;
   building_bytes_ -= std::exchange(building.bytes, response.bytes());
   building_bytes_ += building.bytes;
+  // Each read that waits holds its first keys, and thousands may wait.
+  const size_t younger_bytes = building_bytes_ - building_.at(*queue_.begin()).bytes;
+  const bool is_new_read = !building.is_admitted && response.omit == nullptr;
+  if (is_new_read && building.units >= UnitsOf(small_bytes_) && younger_bytes > std::max(limit_, kTotalBytesMin)) {
+    Refuse(id);
+    return false;
+  }
   return true;
 }
 
@@ -115,8 +182,8 @@ void ResponseBudget::Poll() {
     const Building& building = building_.at(id);
     if (building.response.call->ended() || !(WaitsForConnection(building) || WaitsForBudget(id, building))) {
       Resume(id);
-    } else if (gives_up && WaitsForBudget(id, building)) {
-      building.response.give_up();
+    } else if ((gives_up || IsLate(building, building.since_micros, 2)) && WaitsForBudget(id, building)) {
+      building.response.omit != nullptr ? building.response.omit() : building.response.call->Finish(Exhausted());
       End(id);
     } else {
       paused_.push_back(id);
@@ -141,6 +208,12 @@ SharedBytes ResponseBudget::Count(SharedBytes reply) {
   const std::shared_ptr<const char> owner(reply.data(),
                                           [reply, counter = reply_bytes_](const char*) { *counter -= reply.size(); });
   return {owner, reply.data(), reply.size()};
+}
+
+std::shared_ptr<void> ResponseBudget::ReserveForStream(size_t bytes) {
+  if (*stream_bytes_ + bytes > std::max(2 * limit_, kTotalBytesMin)) return nullptr;
+  *stream_bytes_ += bytes;
+  return {stream_bytes_.get(), [bytes, counter = stream_bytes_](void*) { *counter -= bytes; }};
 }
 
 // ---- Errors.

@@ -4,16 +4,20 @@
 // forwarded, or that clients have not received yet. While their total size exceeds limit():
 //
 //   - Small responses are built as usual.
-//   - Large reads pause, except the oldest one. The oldest pauses too while at least limit() bytes are waiting to be
-//     sent to clients. If that backlog persists for the request timeout, the paused reads fail.
-//   - Writes cannot pause, because the log is applied in order. Their responses may fill the total up to 3 * limit().
+//   - Large reads pause, from half of that size on, except the oldest one. The oldest pauses too while at least limit()
+//     bytes are waiting to be sent to clients. If that backlog persists for the request timeout, the paused reads fail.
+//   - Writes cannot pause, because the log is applied in order. Their responses may fill the total up to 2.5 * limit().
 //
 // A read also waits to begin while its own connection has a backlog, which the transport reports as unsent bytes.
+//
+// Only a few long reads run at a time, because reads that all share the thread would all miss their deadlines. The
+// others wait in a line, and are refused once half of their timeout has passed.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -49,7 +53,7 @@ class ResponseBudget {
     std::shared_ptr<RpcCall> call;
     SliceScheduler::Step step;      // Builds more of the response, and finishes the call once it is complete.
     std::function<size_t()> bytes;  // Returns the current memory use of the partial response.
-    std::function<void()> give_up;  // Finishes the call with an error.
+    std::function<void()> omit;     // Finishes the call of a write without the response. It is null for a read.
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
   void Build(Response response);
@@ -57,6 +61,9 @@ class ResponseBudget {
   void CountUnsent(const std::shared_ptr<RpcCall>& call);
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
+
+  // Reserves working memory for a stream until the result is destroyed. Returns null if other streams hold too much.
+  std::shared_ptr<void> ReserveForStream(size_t bytes);
 
   // Returns the error for a read whose response would be larger than limit() bytes.
   RpcStatus TooLarge() const;
@@ -69,7 +76,10 @@ class ResponseBudget {
  private:
   struct Building {
     Response response;
+    int64_t since_micros = 0;
     size_t bytes = 0;
+    uint64_t units = 0;  // Counts the work done so far.
+    bool is_admitted = false;
   };
   struct Unsent {
     std::weak_ptr<RpcCall> call;
@@ -80,6 +90,12 @@ class ResponseBudget {
   bool MayGrow(uint64_t id) const;
   bool WaitsForConnection(const Building& building) const;
   bool WaitsForBudget(uint64_t id, const Building& building) const;
+  // Returns true if `building` is a read, and more than 1/`divisor` of its timeout has passed since `since_micros`.
+  bool IsLate(const Building& building, int64_t since_micros, int64_t divisor) const;
+  // Returns true if a read that has turned out to be long may go on. Otherwise it is put in the line, or refused.
+  bool Admit(uint64_t id);
+  void AdmitWaiters();
+  void Refuse(uint64_t id);
   void Resume(uint64_t id);
   bool Step(uint64_t id, const kvsm::Slice& slice);
   void End(uint64_t id);
@@ -91,6 +107,7 @@ class ResponseBudget {
   const size_t limit_;
   const size_t small_bytes_;
   const int64_t timeout_micros_;
+  const size_t running_max_;
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Building> building_;
@@ -98,12 +115,15 @@ class ResponseBudget {
   std::set<uint64_t> queue_;
   size_t building_bytes_ = 0;
   std::vector<uint64_t> paused_;
+  std::map<uint64_t, uint64_t> running_;  // Maps each admitted response that is not paused to its connection.
+  std::deque<uint64_t> line_;
   std::vector<Unsent> unsent_;
   size_t unsent_bytes_ = 0;
   // Holds the time at which unsent_bytes_ reached limit_. It is empty while unsent_bytes_ is below the limit.
   std::optional<int64_t> stalled_since_micros_;
   // Sums the sizes of the replies passed to Count. It is a shared pointer because replies may outlive the budget.
   const std::shared_ptr<size_t> reply_bytes_ = std::make_shared<size_t>(0);
+  const std::shared_ptr<size_t> stream_bytes_ = std::make_shared<size_t>(0);
   Timer poll_;
 };
 

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -182,6 +184,34 @@ TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   EXPECT_THAT(cluster.Call(leader, kRange, all, &range_response).text, StartsWith("etcdserver: too many requests"));
   stalled.clear();
   EXPECT_TRUE(cluster.Call(leader, kRange, all, &range_response).ok());
+}
+
+TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrRefusedAndAQuietConnectionIsServed) {
+  cluster.options.slice = 10;
+  Start();
+  all.set_keys_only(true);
+  TxnRequest txn;
+  for (int i = 0; i < 20; ++i) *txn.add_success()->mutable_request_range() = all;
+  constexpr int64_t kTimeoutMicros = 100'000;
+  std::deque<std::shared_ptr<MemoryRpc>> calls;
+  std::map<RpcCode, int> codes;
+  for (int tick = 0; tick < 2000; ++tick) {
+    // Each task takes two microseconds, and a read needs 200 tasks.
+    const int64_t end = cluster.clock().now_micros() + kTimeoutMicros / 1000;
+    while (cluster.clock().now_micros() < end && cluster.clock().RunNext()) cluster.clock().Pass(2);
+    calls.push_back(
+        cluster.Begin(leader, kTxn, {.timeout_micros = kTimeoutMicros, .connection = tick % 300 == 0 ? 2u : 1u}));
+    calls.back()->Write(txn.SerializeAsString());
+    if (tick < 1000) continue;
+    calls.front()->Take();
+    const RpcCode code = calls.front()->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code;
+    EXPECT_TRUE(code == RpcCode::kOk || calls.front()->metadata().connection == 1);
+    ++codes[code];
+    calls.pop_front();
+  }
+  EXPECT_EQ(codes[RpcCode::kDeadlineExceeded], 0);
+  EXPECT_GT(codes[RpcCode::kOk], 50);
+  EXPECT_GT(codes[RpcCode::kResourceExhausted], 50);
 }
 
 }  // namespace

@@ -19,7 +19,6 @@
 #include "server/etcd/service/quota_keeper.h"
 #include "server/etcd/service/watch_hub.h"
 #include "server/etcd/service/watch_service.h"
-#include "server/etcd/service/znode_quota.h"
 
 namespace lockstep::runtime {
 
@@ -37,7 +36,6 @@ struct Services::Parts {
         versions(context),
         corruption(context),
         auth(context, versions),
-        znode_quota(context),
         quota_keeper(context),
         tell_members(context.scheduler),
         tell_leader(context.scheduler) {}
@@ -58,7 +56,6 @@ struct Services::Parts {
   ClusterVersions versions;
   CorruptionCheck corruption;
   AuthService auth;
-  ZnodeQuota znode_quota;
   QuotaKeeper quota_keeper;
   bool has_reported_users = false;
   bool has_reported_znodes = false;
@@ -98,7 +95,7 @@ void Services::Parts::ReportLeader() {
 void Services::Parts::OnApplied() {
   if (context.keys().auth().was_used() && !std::exchange(has_reported_users, true)) context.observer.OnHasUsers();
   if (context.keys().znodes() != nullptr && !std::exchange(has_reported_znodes, true)) context.observer.OnHasZnodes();
-  znode_quota.OnApplied();
+  context.quota.OnApplied();
   quota_keeper.OnApplied();
   ReportAlarms();
   versions.Update();

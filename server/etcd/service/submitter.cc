@@ -35,15 +35,23 @@ void DeliverReply(const Submitter::KeepingDone& done, const RpcStatus& status, c
   done(StatusOf(reply->error), *reply, bytes);
 }
 
+Submitter::KeepingDone WithoutBytes(Submitter::Done done) {
+  return [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+    done(status, reply);
+  };
+}
+
 }  // namespace
 
 Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
                      const ServiceOptions& options)
-    : scheduler_(scheduler),
+    : clock_(clock),
+      scheduler_(scheduler),
       log_clock_(log_clock),
       responses_(responses),
       options_(options),
-      admission_(clock, scheduler, options),
+      admission_(options.election_timeout_micros, options.threshold_divisor),
+      resume_timer_(scheduler),
       router_(clock, scheduler, *this,
               {.timeout_micros = options.request_timeout_micros,
                .limits = PiecesLimits(options),
@@ -51,10 +59,7 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clo
                .status_of = EtcdStatusOf}) {}
 
 void Submitter::Submit(const kvsm::Asker& asker, CommandKind kind, std::string_view body, Done done) {
-  SubmitAndKeep(asker, kind, body,
-                [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
-                  done(status, reply);
-                });
+  SubmitAndKeep(asker, kind, body, WithoutBytes(std::move(done)));
 }
 
 void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::string_view body, KeepingDone done) {
@@ -68,14 +73,31 @@ void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::s
 void Submitter::SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, CommandKind kind,
                           std::string_view body, KeepingDone done) {
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
-  const AdmissionQueue::Ticket ticket = admission_.MakeTicket(*call, body.size());
+  const AdmissionQueue::Ticket ticket =
+      admission_.MakeTicket(clock_.ReadMonotonic().micros, call->metadata().connection, body.size(),
+                            call->metadata().timeout_micros.value_or(2 * options_.request_timeout_micros));
   if (admission_.TryStart(ticket)) return RouteAdmitted(call, ticket, MakeRequest(asker, kind, body), std::move(done));
-  if (!admission_.MayWait(*call, ticket)) return call->Finish(StatusOf(Error::kTooManyRequests));
-  auto start = [this, call, request = MakeRequest(asker, kind, body),
-                done = std::move(done)](const AdmissionQueue::Ticket& admitted) mutable {
-    RouteAdmitted(call, admitted, std::move(request), std::move(done));
-  };
-  admission_.Wait(call, ticket, std::move(start));
+  if (!admission_.MayWait(ticket)) return call->Finish(StatusOf(Error::kTooManyRequests));
+  admission_.Wait(ticket, [this, call, request = MakeRequest(asker, kind, body),
+                           done = std::move(done)](const AdmissionQueue::Ticket* admitted) mutable {
+    if (admitted == nullptr) call->Finish(StatusOf(Error::kTooManyRequests));
+    if (admitted == nullptr || call->ended()) return false;
+    RouteAdmitted(call, *admitted, std::move(request), std::move(done));
+    return true;
+  });
+}
+
+void Submitter::SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, CommandKind kind,
+                          std::string_view body, Done done) {
+  SubmitFor(call, asker, kind, body, WithoutBytes(std::move(done)));
+}
+
+void Submitter::ResumeWaitersSoon() {
+  if (!admission_.can_resume() || resume_timer_.is_set()) return;
+  resume_timer_.Set(0, [this] {
+    admission_.ResumeWaiters(clock_.ReadMonotonic().micros);
+    ResumeWaitersSoon();
+  });
 }
 
 LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind, std::string_view body) const {
@@ -89,7 +111,8 @@ LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind,
 void Submitter::RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket,
                               LeaderRequest request, KeepingDone done) {
   auto routed = [this, call, ticket, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
-    admission_.Finish(ticket, /*is_delivered=*/status.ok() && !call->ended());
+    admission_.Finish(clock_.ReadMonotonic().micros, ticket, /*is_delivered=*/status.ok() && !call->ended());
+    ResumeWaitersSoon();
     DeliverReply(done, status, bytes);
   };
   router_.Route(std::move(request), nullptr, std::move(routed), call.get());

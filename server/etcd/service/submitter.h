@@ -11,12 +11,12 @@
 #include <utility>
 
 #include "kvsm/command.h"
+#include "runtime/admission_queue.h"
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
 #include "server/common/request_router.h"
 #include "server/common/side_channel.h"
-#include "server/etcd/service/admission_queue.h"
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/response_budget.h"
 #include "server/rpc/rpc.h"
@@ -48,6 +48,8 @@ class Submitter final : private RequestRouter::Protocol {
   // Does the same for a client's `call`, through the AdmissionQueue. If that ends the call, `done` is not called.
   void SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
                  std::string_view body, KeepingDone done);
+  void SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
+                 std::string_view body, Done done);
 
   // Calls a method where the leader is: here by `local`, or there. `response` lasts as long as the call.
   using CallDone = RequestRouter::CallDone;
@@ -70,12 +72,14 @@ class Submitter final : private RequestRouter::Protocol {
   LeaderRequest MakeRequest(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body) const;
   void RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket, LeaderRequest request,
                      KeepingDone done);
+  void ResumeWaitersSoon();
   SharedBytes EncodeCommand(const LeaderRequest& request) override;
   LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
                          uint64_t bytes_max) override;
   std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
   void CallForwarded(const LeaderRequest& request, CallDone done) override;
 
+  const Clock& clock_;
   Scheduler& scheduler_;
   const LogClock& log_clock_;
   ResponseBudget& responses_;
@@ -84,6 +88,7 @@ class Submitter final : private RequestRouter::Protocol {
   LocalCall local_call_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
   AdmissionQueue admission_;
+  Timer resume_timer_;
   RequestRouter router_;
 };
 

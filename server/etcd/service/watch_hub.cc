@@ -90,6 +90,9 @@ void WatchHub::CatchUp(Watch& watch) {
   watch.behind_ = false;
   behind_.erase(watch.number_);
   --watch.sink_.behind_;
+  if (!IsInterrupted(watch)) return;
+  watch.sink_.interruption_.reset();
+  Resume();
 }
 
 // ---- Passes.
@@ -197,7 +200,9 @@ bool WatchHub::Gather(const kvsm::Slice& slice) {
       CatchUp(watch);
       watch.next_ = kvsm::kNewest;
       watch.sink_.OnCompacted(watch, compacted_);
-    } else if (watch.sink_.Accepts()) {
+    } else if (IsInterrupted(watch)) {
+      if (watch.sink_.Accepts()) TellRest(watch, slice);
+    } else if (MayTell(watch)) {
       watch.pass_ = passes_;
       pass_->next.revision = std::min(pass_->next.revision, watch.next_);
     }
@@ -322,10 +327,19 @@ bool WatchHub::TellWatch(Watch& watch, const std::deque<Event>& events, const kv
   };
   size_t at = next_from(pass_->event);
   if (at == events.size()) return false;
-  if (pass_->within == 0 && !watch.sink_.Accepts()) {
+  if (pass_->within == 0 && !MayTell(watch)) {
     // It reads them later, from the first of these changes on.
     if (!pass_->is_past) FallBehind(watch, std::max(watch.next_, told_ + 1));
     watch.pass_ = 0;
+    return false;
+  }
+  const Revision revision = pass_->is_past ? keys_->revision() : pass_->to;
+  if (pass_->within != 0 && watch.wish_.fragments && !watch.sink_.Accepts()) {
+    const auto last = std::find_if(events.rbegin(), events.rend(), [&](const Event& any) { return Wants(watch, any); });
+    watch.sink_.interruption_ = {&watch, events[at].position, last->position, revision};
+    FallBehind(watch, events[at].position.revision);
+    watch.pass_ = pass_->within = 0;
+    watch.sink_.OnInterrupted(watch, revision);
     return false;
   }
   std::vector<EncodedEvent> part;
@@ -338,8 +352,34 @@ bool WatchHub::TellWatch(Watch& watch, const std::deque<Event>& events, const kv
   const bool more = at < events.size();
   pass_->event = at;
   pass_->within = more ? watch.number_ : 0;
-  watch.sink_.OnEvents(watch, part, pass_->is_past ? keys_->revision() : pass_->to, more);
+  watch.sink_.OnEvents(watch, part, revision, more);
   return more;
+}
+
+bool WatchHub::IsInterrupted(const Watch& watch) {
+  return watch.sink_.interruption_.has_value() && watch.sink_.interruption_->watch == &watch;
+}
+
+// Continues an interrupted response. The watch reads its changes alone, so that no pass waits for its client.
+void WatchHub::TellRest(Watch& watch, const kvsm::Slice& slice) {
+  WatchSink::Interruption& rest = *watch.sink_.interruption_;
+  const kvsm::KeyRange range = kvsm::KeyRange::Of(watch.wish_.key, watch.wish_.range_end);
+  std::vector<EncodedEvent> part;
+  bool has_advanced = false;
+  bool more = false;
+  keys_->ScanChanges(rest.next, rest.end.revision, [&](const VersionView& change) {
+    rest.next = {change.mod_revision, change.sub};
+    more = std::exchange(has_advanced, true) && slice.is_over();
+    if (more) return false;
+    if (range.Contains(change.key) && Wants(watch, {rest.next, change.is_deletion()})) {
+      part.push_back(Encode(change, watch.wish_.prev_kv));
+    }
+    return change.mod_revision != rest.end.revision || change.sub != rest.end.sub;
+  });
+  watch.next_ = more ? rest.next.revision : rest.end.revision + 1;
+  wants_past_ = true;
+  watch.sink_.OnEvents(watch, part, rest.revision, more);
+  more ? watch.sink_.OnInterrupted(watch, rest.revision) : watch.sink_.interruption_.reset();
 }
 
 // Who has read up to the end of the pass goes on from there; who has read all is up to date.

@@ -45,8 +45,10 @@ class WatchSink {
   // False: not now; the hub is told (Resume) when it may be.
   virtual bool Accepts() const = 0;
   // What there is next for the watch, and the state's revision. `more`: it is a part of what is to be told together;
-  // the rest follows, whether the sink accepts or not.
+  // the rest follows, whether the sink accepts or not, unless the watch takes fragments.
   virtual void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool more) = 0;
+  // The rest of such a watch's events follows when the sink accepts again. Its other watches hear nothing before.
+  virtual void OnInterrupted(Watch& /*watch*/, kvsm::Revision /*revision*/) {}
   // The changes that would come next are compacted: the watch ends.
   virtual void OnCompacted(Watch& watch, kvsm::Revision compact_revision) = 0;
 
@@ -55,7 +57,14 @@ class WatchSink {
 
  private:
   friend class WatchHub;
+  struct Interruption {
+    const Watch* watch;
+    kvsm::ChangePosition next;
+    kvsm::ChangePosition end;  // This is the last event of the response.
+    kvsm::Revision revision;   // This is the argument of OnEvents.
+  };
   size_t behind_ = 0;
+  std::optional<Interruption> interruption_;
 };
 
 struct WatchWish {
@@ -65,6 +74,7 @@ struct WatchWish {
   bool puts = true;
   bool deletions = true;
   bool prev_kv = false;
+  bool fragments = false;
   int64_t id = 0;  // The sink's own.
 };
 
@@ -153,9 +163,12 @@ class WatchHub {
   bool Tell(const kvsm::Slice& slice);
   bool TellGroup(Group& group, const kvsm::Slice& slice);
   bool TellWatch(Watch& watch, const std::deque<Event>& events, const kvsm::Slice& slice);
+  void TellRest(Watch& watch, const kvsm::Slice& slice);
   bool Release(const kvsm::Slice& slice);
 
   bool TakesPart(const Watch& watch) const { return pass_->is_past ? watch.pass_ == passes_ : !watch.behind_; }
+  static bool IsInterrupted(const Watch& watch);
+  static bool MayTell(const Watch& watch) { return !watch.sink_.interruption_.has_value() && watch.sink_.Accepts(); }
   static bool Wants(const Watch& watch, const Event& event);
   void AddEvent(const GroupLink& group, const kvsm::VersionView& change, Event& event);
   EncodedEvent Encode(const kvsm::VersionView& change, bool prev_kv) const;

@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -9,7 +10,6 @@
 
 #include "kvsm/api/watch.pb.h"
 #include "kvsm/encoded.h"
-#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -24,6 +24,7 @@ constexpr uint64_t kWatchesAtOnce = 500;
 constexpr int64_t kProgressRetryMicros = 10'000;
 // An estimate of the memory that a watch takes in addition to its keys.
 constexpr uint64_t kWatchBytes = 1200;
+constexpr uint64_t kDeferredBytes = 200;  // A response without events takes about this much memory.
 // The last quarter of ServiceOptions::watch_bytes_max is reserved for streams whose watches take less than this.
 constexpr uint64_t kSmallStreamBytes = 64 << 10;
 
@@ -44,7 +45,10 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
         notify_(context.scheduler) {
     sessions_->all[number_] = this;
   }
-  ~Session() override { sessions_->all.erase(number_); }
+  ~Session() override {
+    sessions_->all.erase(number_);
+    sessions_->bytes -= deferred_.size() * kDeferredBytes;
+  }
 
   void Create(const WatchCreateRequest& request);
   void Cancel(int64_t id);
@@ -55,14 +59,14 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   void Close();
   bool closed() const { return closed_; }
 
-  bool Accepts() const override { return call_->unsent_bytes() < context_.options.watch_unsent_bytes_max; }
+  bool Accepts() const override;
+  void OnInterrupted(Watch& watch, kvsm::Revision revision) override;
   void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool more) override;
   void OnCompacted(Watch& watch, kvsm::Revision compact_revision) override;
 
  private:
   struct Watching {
     Watch* watch = nullptr;
-    bool fragment = false;
     bool progress_notify = false;
     bool told_since = false;  // Since the last notice of progress.
     kvsm::Asker asker;        // Whose it is.
@@ -74,9 +78,8 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   };
 
   kvsm::Revision now() const { return context_.keys().revision(); }
-  void Send(kvsm::Revision revision, const WatchResponse& response) {
-    call_->Send(context_.Headed(revision, response));
-  }
+  void Send(kvsm::Revision revision, const WatchResponse& response);
+  void EndFragments();
   void SendEvents(int64_t id, Watching& watching, kvsm::Revision revision, bool is_fragment);
   // Why its client may not be told of these keys, by the state that there is.
   kvsm::Error Judge(Watching& watching);
@@ -99,6 +102,10 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   int64_t next_id_ = 0;
   uint64_t bytes_ = 0;  // The estimated memory of watches_.
   bool closed_ = false;
+  // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
+  // only some of its fragments.
+  std::optional<int64_t> fragmenting_;
+  std::vector<std::string> deferred_;
   Timer progress_;  // Progress that was asked for and cannot be told yet.
   Timer notify_;
 };
@@ -116,6 +123,7 @@ void WatchService::Session::Create(const WatchCreateRequest& request) {
   wish.range_end = request.range_end();
   wish.first = request.start_revision();
   wish.prev_kv = request.prev_kv();
+  wish.fragments = request.fragment();
   for (const int filter : request.filters()) {
     if (filter == WatchCreateRequest::NOPUT) wish.puts = false;
     if (filter == WatchCreateRequest::NODELETE) wish.deletions = false;
@@ -150,7 +158,6 @@ void WatchService::Session::Create(const WatchCreateRequest& request) {
   response.set_watch_id(wish.id);
   Send(now(), response);
   Watching& watching = watches_[wish.id];
-  watching.fragment = request.fragment();
   watching.progress_notify = request.progress_notify();
   // It goes on when the user's password changes.
   asker.since = std::numeric_limits<uint64_t>::max();
@@ -244,10 +251,10 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
                                      bool more) {
   const int64_t id = watch.wish().id;
   Watching& watching = watches_.at(id);
-  // Fragments take no memory once the client has read them.
-  uint64_t held_bytes = watching.events.size() + (watching.fragment ? OwnUnsentBytes(*call_) : 0);
+  const bool fragments = watch.wish().fragments;
+  uint64_t held_bytes = watching.events.size();
   for (const EncodedEvent& event : events) held_bytes += event->size();
-  if (held_bytes > context_.options.watch_response_bytes_max() && Judge(watching) == kvsm::Error::kNone) {
+  if (!fragments && held_bytes > context_.options.watch_response_bytes_max() && Judge(watching) == kvsm::Error::kNone) {
     watching.refusal = kvsm::Error::kResponseTooLarge;
     if (mvccpb::Event last; last.ParseFromString(*events.back())) watching.skipped = last.kv().mod_revision();
   }
@@ -258,7 +265,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   }
   watching.told_since = true;
   const ServiceOptions& options = context_.options;
-  const size_t bytes_max = watching.fragment ? options.request_bytes_max + options.watch_overhead_bytes : SIZE_MAX;
+  const size_t bytes_max = fragments ? options.request_bytes_max + options.watch_overhead_bytes : SIZE_MAX;
   for (const EncodedEvent& event : events) {
     const size_t bytes = watching.events.size();
     if (bytes > 0 && bytes + event->size() >= bytes_max) SendEvents(id, watching, revision, true);
@@ -273,9 +280,45 @@ void WatchService::Session::SendEvents(int64_t id, Watching& watching, kvsm::Rev
   response.set_fragment(is_fragment);
   std::vector<std::string> pieces = watching.events.Take();
   std::string head = context_.Headed(revision, response);
-  if (pieces.size() == 1) return call_->Send(std::move(head) + pieces.front());
-  pieces.insert(pieces.begin(), std::move(head));
-  call_->SendPieces(std::move(pieces));
+  if (pieces.size() == 1) {
+    call_->Send(std::move(head) + pieces.front());
+  } else {
+    pieces.insert(pieces.begin(), std::move(head));
+    call_->SendPieces(std::move(pieces));
+  }
+  if (!is_fragment) return EndFragments();
+  fragmenting_ = id;
+}
+
+bool WatchService::Session::Accepts() const {
+  // A refused watch is about to end its fragments with a cancellation.
+  const auto open = fragmenting_.has_value() ? watches_.find(*fragmenting_) : watches_.end();
+  if (open != watches_.end() && open->second.refusal != kvsm::Error::kNone) return false;
+  return !call_->ended() && call_->unsent_bytes() < context_.options.watch_unsent_bytes_max;
+}
+
+// The events so far go to the transport, which charges them to the connection.
+void WatchService::Session::OnInterrupted(Watch& watch, kvsm::Revision revision) {
+  Watching& watching = watches_.at(watch.wish().id);
+  if (watching.events.size() > 0) SendEvents(watch.wish().id, watching, revision, /*is_fragment=*/true);
+}
+
+void WatchService::Session::Send(kvsm::Revision revision, const WatchResponse& response) {
+  if (!fragmenting_.has_value() ||
+      (response.canceled() && !response.created() && response.watch_id() == *fragmenting_)) {
+    call_->Send(context_.Headed(revision, response));
+    return EndFragments();
+  }
+  if (sessions_->bytes > context_.options.watch_bytes_max) return Refuse(*call_, kvsm::Error::kTooManyRequests);
+  sessions_->bytes += kDeferredBytes;
+  deferred_.push_back(context_.Headed(revision, response));
+}
+
+void WatchService::Session::EndFragments() {
+  if (!std::exchange(fragmenting_, std::nullopt).has_value()) return;
+  sessions_->bytes -= deferred_.size() * kDeferredBytes;
+  for (std::string& response : std::exchange(deferred_, {})) call_->Send(std::move(response));
+  hub_.Resume();
 }
 
 void WatchService::Session::OnCompacted(Watch& watch, kvsm::Revision compact_revision) {

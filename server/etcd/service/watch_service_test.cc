@@ -474,5 +474,35 @@ TEST_F(WatchServiceTest, ACompactionDuringTheCatchUpLeavesNoGap) {
   EXPECT_EQ(events, 100);
 }
 
+TEST_F(WatchServiceTest, FragmentsWaitForASlowClientAndNothingComesBetweenThem) {
+  Begin(1, [](ServiceOptions& options) {
+    options.watch_bytes_max = options.response_bytes_max = 20'000;
+    options.request_bytes_max = options.watch_overhead_bytes = 1500;
+    options.slice = 4;
+  });
+  for (int i = 100; i < 200; ++i) Put(std::to_string(i), std::string(1000, 'v'));
+  WatchCreateRequest create = All(0);
+  create.set_prev_kv(true);
+  create.set_fragment(true);
+  const auto slow = Stream(leader), other = Stream(leader);
+  slow->window_bytes = 0;
+  Write(*slow, create);
+  Write(*slow, create);
+  Write(*other, All(103));
+  Delete("1", "2");
+  Put("0", "later");
+  EXPECT_EQ(Events(*other, 103), "103:0=later");
+  Write(*slow, All(0));
+  std::map<int64_t, int> events;
+  for (WatchResponse previous, response; cluster->Next(*slow, &response, 1'000'000); previous = response) {
+    EXPECT_FALSE(response.canceled());
+    EXPECT_TRUE(!previous.fragment() || previous.watch_id() == response.watch_id());
+    events[response.watch_id()] += response.events_size();
+    cluster->clock().Advance(10'000);
+    EXPECT_LT(slow->unsent_bytes(), 15'000u);
+  }
+  EXPECT_EQ(events, (std::map<int64_t, int>{{0, 101}, {1, 101}, {2, 0}}));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

@@ -55,9 +55,10 @@ void ScaleLimitsToMemory(Settings& settings) {
       std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
 
-int64_t DefaultQuota(bool keeps_on_disk) {
-  constexpr uint64_t kEtcdQuota = uint64_t{2} << 30;
-  return static_cast<int64_t>(keeps_on_disk ? kEtcdQuota : std::min(kEtcdQuota, MemoryLimit() / 3));
+void SetDefaultQuota(Settings& settings) {
+  constexpr int64_t kEtcdQuota = int64_t{2} << 30;
+  settings.resident_quota_bytes = std::min(kEtcdQuota, static_cast<int64_t>(MemoryLimit() / 3));
+  settings.quota_bytes = settings.keeps_on_disk ? kEtcdQuota : settings.resident_quota_bytes;
 }
 
 void DeriveZooKeeperLimits(Settings& settings) {

@@ -22,8 +22,8 @@ inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 
-// Returns etcd's default of 2 GiB, or less if the memory engine could not hold that much.
-int64_t DefaultQuota(bool keeps_on_disk);
+// Sets the quota to etcd's default of 2 GiB, of which at most a third of the memory limit may be in memory.
+void SetDefaultQuota(Settings& settings);
 
 // Derives the ZooKeeper server's memory budgets from those of etcd's API.
 // Requires: those budgets and the ZooKeeper server's request limit have their final values.

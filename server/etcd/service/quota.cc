@@ -1,0 +1,135 @@
+#include "server/etcd/service/quota.h"
+
+#include <algorithm>
+
+#include "kvsm/api/maintenance.pb.h"
+#include "kvsm/znodes/state.h"
+#include "server/etcd/service/context.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// This much metadata does not count, so that an operator can manage a store that is full of keys.
+constexpr int64_t kFreeMetadataBytes = 1 << 20;
+// Writes in flight and slow readers may exceed the quota by this much.
+constexpr int64_t kOverdraftBytes = 8 << 20;
+// The limits on open calls bound the total of the writes below this size.
+constexpr int64_t kReservedBytesMin = 4 << 10;
+
+// A record of metadata counts several times, because snapshots and responses copy all records at once.
+int64_t RecordBytes(size_t encoded_bytes) { return 256 + 8 * static_cast<int64_t>(encoded_bytes); }
+
+int64_t ZnodeBytes(const kvsm::Machine& keys) {
+  return keys.znodes() == nullptr ? 0 : keys.znodes()->statistics().bytes;
+}
+
+}  // namespace
+
+int64_t Quota::MetadataBytes() const {
+  const kvsm::Machine& keys = context_.keys();
+  const kvsm::Auth& auth = keys.auth();
+  const std::pair<uint64_t, uint64_t> state(context_.machine.restores() + 1, auth.changes());
+  if (std::exchange(auth_state_, state) != state) {
+    auth_bytes_ = 0;
+    for (const auto& [name, user] : auth.users()) auth_bytes_ += RecordBytes(user.ByteSizeLong());
+    for (const auto& [name, role] : auth.roles()) auth_bytes_ += RecordBytes(role.ByteSizeLong());
+  }
+  const auto small_records = static_cast<int64_t>(auth.tokens().size() + keys.alarms().size());
+  return keys.leases().bytes() + auth_bytes_ + small_records * RecordBytes(32);
+}
+
+int64_t Quota::UsedBytes() const {
+  const ServiceOptions& options = context_.options;
+  const int64_t metadata = std::max<int64_t>(0, MetadataBytes() - kFreeMetadataBytes);
+  const int64_t used = context_.keys().bytes() + metadata;
+  const bool is_memory_full =
+      options.resident_quota_bytes > 0 && metadata + ZnodeBytes(context_.keys()) > options.resident_quota_bytes;
+  return is_memory_full ? std::max(used, std::min(options.quota_bytes, INT64_MAX - 1) + 1) : used;
+}
+
+bool Quota::Admits(const std::shared_ptr<RpcCall>& call, int64_t bytes, int64_t copied_bytes) {
+  const ServiceOptions& options = context_.options;
+  if (options.quota_bytes <= 0) return true;
+  const int64_t room = std::min(options.quota_bytes, INT64_MAX - kOverdraftBytes) - UsedBytes();
+  if (bytes <= room && bytes + copied_bytes <= room + kOverdraftBytes) {
+    if (Reserve(call, bytes + copied_bytes, room + kOverdraftBytes)) return true;
+    Refuse(*call, kvsm::Error::kTooManyRequests);
+    return false;
+  }
+  Refuse(*call, kvsm::Error::kNoSpace);
+  // The QuotaKeeper answers an alarm by compacting all history, which cannot help a write that exceeds the whole quota.
+  if (options.disarms_quota_alarm && bytes > options.quota_bytes) return false;
+  if (!context_.keys().HasAlarm(etcdserverpb::NOSPACE) && !std::exchange(is_raising_, true)) RaiseAlarm();
+  return false;
+}
+
+bool Quota::AdmitsMetadata(const std::shared_ptr<RpcCall>& call, size_t request_bytes) {
+  const int64_t bytes = RecordBytes(request_bytes);
+  return (bytes < kReservedBytesMin && MetadataBytes() < kFreeMetadataBytes) || Admits(call, bytes);
+}
+
+bool Quota::Reserve(const std::shared_ptr<RpcCall>& call, int64_t bytes, int64_t room) {
+  if (bytes < kReservedBytesMin) return true;
+  if (write_bytes_ + bytes > room || writes_.size() > 2 * open_writes_) {
+    std::erase_if(writes_, [this](const Write& write) {
+      if (const auto open = write.call.lock(); open != nullptr && !open->ended()) return false;
+      write_bytes_ -= write.bytes;
+      return true;
+    });
+    open_writes_ = writes_.size();
+  }
+  if (write_bytes_ + bytes > room) return false;
+  writes_.push_back({call, bytes});
+  write_bytes_ += bytes;
+  return true;
+}
+
+std::shared_ptr<void> Quota::AddReader(Abort abort) {
+  if (context_.options.quota_bytes <= 0 || !context_.keys().is_in_memory()) return nullptr;
+  std::erase_if(readers_, [](const Reader& reader) { return reader.abort.expired(); });
+  auto owned = std::make_shared<Abort>(std::move(abort));
+  readers_.push_back({owned, freed_bytes_});
+  return owned;
+}
+
+void Quota::AbortReaders() {
+  const int64_t excess = UsedBytes() - kOverdraftBytes;
+  const auto kept = std::ranges::find_if(readers_, [&](const Reader& reader) {
+    const int64_t held = freed_bytes_ - reader.freed_bytes;
+    return !reader.abort.expired() && (held <= kOverdraftBytes || excess + held <= context_.options.quota_bytes);
+  });
+  for (auto reader = readers_.begin(); reader != kept; ++reader) {
+    if (reader->abort.expired()) continue;
+    context_.scheduler.RunAfter(0, [weak = reader->abort] {
+      if (const auto abort = weak.lock()) (*abort)(StatusOf(kvsm::Error::kCompacted));
+    });
+  }
+  readers_.erase(readers_.begin(), kept);
+}
+
+void Quota::OnApplied() {
+  if (context_.options.quota_bytes <= 0) return;
+  const kvsm::Machine& keys = context_.keys();
+  const int64_t bytes = keys.bytes();
+  freed_bytes_ += std::max<int64_t>(0, std::exchange(store_bytes_, bytes) - bytes);
+  if (!readers_.empty()) AbortReaders();
+  // Raise the NOSPACE alarm only if the znodes' total size has grown. An alarm that an operator has disarmed then stays
+  // off until the next write that adds data, as it does for etcd's keys.
+  const int64_t znode_bytes = ZnodeBytes(keys);
+  const bool has_grown = std::exchange(znode_bytes_, znode_bytes) < znode_bytes;
+  if (!has_grown || UsedBytes() <= context_.options.quota_bytes) return;
+  if (is_raising_ || !context_.duties.has_begun() || keys.HasAlarm(etcdserverpb::NOSPACE)) return;
+  is_raising_ = true;
+  context_.scheduler.RunAfter(0, [this] { RaiseAlarm(); });
+}
+
+void Quota::RaiseAlarm() {
+  etcdserverpb::AlarmRequest alarm;
+  alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  alarm.set_memberid(context_.self());
+  alarm.set_alarm(etcdserverpb::NOSPACE);
+  context_.submitter.Submit(context_.access.Own(), kvsm::CommandKind::kAlarm, alarm.SerializeAsString(),
+                            [this](const RpcStatus&, const kvsm::Reply&) { is_raising_ = false; });
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,194 @@
+#!/usr/bin/env -S python3 -B
+"""No call can exhaust a member's memory, even if it is large and a hundred clients make it without reading.
+
+    every_call_test.py LOCKSTEPD [unittest arguments]
+"""
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import re
+import resource
+import sys
+import unittest
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from clients import Http2, WebSocket, post, varint
+from server import Server, b64, wait_for
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / 'tests/zookeeper'))
+from wire import Connection, Op, Request, connect_request, pack_buffer  # noqa: E402
+
+LOCKSTEPD = os.path.abspath(sys.argv.pop(1))
+# Sanitizers cannot run under a memory cap.
+CAP = {} if os.environ.get('SANITIZED') else {resource.RLIMIT_DATA: 300 << 20}
+CLIENTS = 100
+KEYS = 37
+VALUE = b'v' * 1_000_000
+NAME = 'n' * 30_000
+PATHS = {f'/{service}/{method}': path for path, service, method in
+         re.findall(r'\{"(\S+)", "(\S+)\.(\w+)"\}', (ROOT / 'server/etcd/gateway/paths.cc').read_text())}
+
+# The key of a field consists of its name and its number.
+Message = dict[str, Any]
+ALL = {'key 1': b'k', 'range_end 2': b'l'}
+WATCH = {'create_request 1': {**ALL, 'start_revision 3': 1, 'prev_kv 6': True}}
+LEADER = {'leader 1': {'key 2': b'e/1', 'rev 3': 2, 'lease 4': 1}}
+# The requests of the other methods have no field that can be large.
+REQUESTS: dict[str, Message] = {
+    'Range': ALL,
+    'RangeStream': ALL,
+    'Put': {'key 1': b'k0', 'value 2': VALUE, 'prev_kv 4': True},
+    'DeleteRange': {**ALL, 'prev_kv 3': True},
+    'Txn': {'success 2': [{'request_put 2': {'key 1': b'k0', 'ignore_value 5': True}}, {'request_range 1': ALL}]},
+    'Watch': WATCH,
+    'LeaseTimeToLive': {'ID 1': 1, 'keys 2': True},
+    'LeaseKeepAlive': {'ID 1': 1},
+    'LeaseRevoke': {'ID 1': 1},
+    'MemberAdd': {'peerURLs 1': [NAME], 'isLearner 2': True},
+    'MemberUpdate': {'peerURLs 2': [NAME]},
+    'Downgrade': {'version 2': NAME},
+    **dict.fromkeys(('Authenticate', 'UserAdd', 'UserGet', 'UserDelete', 'UserChangePassword', 'UserRevokeRole',
+                     'RoleAdd'), {'name 1': NAME}),
+    'UserGrantRole': {'role 2': NAME},
+    **dict.fromkeys(('RoleGet', 'RoleDelete'), {'role 1': NAME}),
+    'RoleGrantPermission': {'name 1': NAME, 'perm 2': {'key 2': VALUE}},
+    'RoleRevokePermission': {'role 1': NAME, 'key 2': VALUE},
+    'Lock': {'name 1': VALUE[:100_000]},
+    'Unlock': {'key 1': VALUE},
+    'Campaign': {'name 1': b'c', 'value 3': VALUE[:700_000]},
+    'Proclaim': {**LEADER, 'value 2': VALUE},
+    **dict.fromkeys(('Leader', 'Observe'), {'name 1': b'e'}),
+    'Resign': LEADER,
+}
+
+
+def to_json(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key.split()[0]: to_json(field) for key, field in value.items()}
+    if isinstance(value, list):
+        return list(map(to_json, value))
+    return b64(value) if isinstance(value, bytes) else value
+
+
+def to_protobuf(message: Message) -> bytes:
+    def field(number: int, value: Any) -> bytes:
+        if isinstance(value, list):
+            return b''.join(field(number, element) for element in value)
+        if isinstance(value, int):
+            return varint(number << 3) + varint(value)
+        data = to_protobuf(value) if isinstance(value, dict) else value.encode() if isinstance(value, str) else value
+        return varint(number << 3 | 2) + varint(len(data)) + data
+
+    return b''.join(field(int(key.split()[1]), value) for key, value in message.items())
+
+
+class EveryCallTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.member = member = Server(self, LOCKSTEPD, limits=CAP)
+        member.flags.update({'zookeeper-client-address': member.host, 'zookeeper-client-port': str(member.tls_port),
+                             'zookeeper-max-client-connections': '0'})
+        member.start()
+        self.addCleanup(member.check_alive)
+
+    def fill(self) -> None:
+        self.member.call('lease/grant', ID=1, TTL=3600)
+        self.member.call('election/campaign', name=b64('e'), lease=1, value=b64(VALUE[:700_000]))
+        for number in range(KEYS):
+            self.member.put(f'k{number}', VALUE)
+        for number in range(3):
+            self.member.call('kv/put', key=b64(VALUE[number:]), lease=1)
+        self.member.call('auth/role/add', name=NAME)
+        self.member.call('auth/role/grant', **to_json(REQUESTS['RoleGrantPermission']))
+
+    @contextlib.contextmanager
+    def clients(self, name: str, connect: Callable[[], Any], send: Callable[[Any], Any]) -> Iterator[None]:
+        print(name, file=sys.stderr)
+        clients = [connect() for _ in range(CLIENTS)]
+        for client in clients:
+            with contextlib.suppress(ConnectionError):
+                send(client)
+        yield
+        wait_for(self.member.is_idle, f'the member has done what it can for {name}')
+        self.member.call('kv/range', key=b64('small'))
+        for client in clients:
+            client.close()
+        wait_for(self.member.is_idle, f'the member has ended the calls of {name}')
+
+    def free_space(self) -> None:
+        revision = self.member.call('kv/deleterange', key=b64('c'), range_end=b64('d'))['header']['revision']
+        for alarm in self.member.call('maintenance/alarm').get('alarms', []):
+            self.member.fetch('/v3/kv/compaction', json.dumps({'revision': revision}))
+            self.member.call('maintenance/alarm', action='DEACTIVATE', **alarm)
+
+    def requests(self, methods: list[str]) -> Iterator[tuple[str, Message]]:
+        """Yields calls that read the history first, and calls that remove data last."""
+        self.assertGreater(len(methods), 45)
+        self.fill()
+        for method in sorted(methods, key=lambda name: (bool(re.search('Delete|Revoke|Resign', name)),
+                                                        'Watch' not in name)):
+            yield method, REQUESTS.get(method.rpartition('/')[2], {})
+            self.free_space()
+
+    def test_grpc(self) -> None:
+        for method, request in self.requests([*PATHS, '/etcdserverpb.KV/RangeStream']):
+            data = to_protobuf(request)
+            with self.clients(method, lambda: Http2(self.member.connect(), window=0),
+                              lambda client: client.socket.sendall(client.call(method, data))):
+                pass
+
+    def test_json(self) -> None:
+        for method, request in self.requests([*PATHS]):
+            data = post('/v3' + PATHS[method], to_json(request))
+            with self.clients(method, self.member.connect, lambda client: client.sendall(data)):
+                pass
+
+    def test_json_watchers_of_a_large_deletion(self) -> None:
+        self.fill()
+        data = post('/v3/watch', to_json({'create_request 1': {**ALL, 'prev_kv 6': True}}))
+        with self.clients('watchers', self.member.connect, lambda client: client.sendall(data)):
+            wait_for(self.member.is_idle, 'the watches exist')
+            self.member.call('kv/deleterange', **to_json(ALL))
+
+    def test_large_json_responses_reach_clients_that_read(self) -> None:
+        self.fill()
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            answers = list(pool.map(lambda _: self.member.fetch('/v3/kv/range', json.dumps(to_json(ALL))), range(4)))
+        websocket = WebSocket(self.member.connect(), '/v3/kv/range')
+        self.addCleanup(websocket.close)
+        websocket.send(**to_json(ALL))
+        text = websocket.read()[1]
+        self.assertTrue([pair['value'] for pair in json.loads(text)['kvs']] == [b64(VALUE)] * KEYS)
+        self.assertTrue(answers == [(200, text)] * 4)
+
+    def test_zookeeper(self) -> None:
+        def connect() -> Connection:
+            connection = Connection((self.member.host, self.member.tls_port))
+            connection.send_bytes(pack_buffer(connect_request()))
+            return connection
+
+        with connect() as writer:
+            writer.read_handshake()
+            self.assertEqual(writer.call(Op.CREATE, '/big', data=VALUE).error, 0)
+            for number in range(10):
+                children = [Request(Op.CREATE, f'/big/{number}-{child}{NAME}') for child in range(30)]
+                self.assertEqual(writer.call(Op.MULTI, steps=children).value[0][1], 0)
+        paths = [f'/{number}{NAME}' for number in range(6)]
+        # The creations come late, because they exhaust the quota. The largest reads then meet a full store.
+        for op in [*sorted(Op, key=lambda op: 'CREATE' in op.name), Op.GET_CHILDREN, Op.MULTI_READ]:
+            step = Request(Op.GET_DATA if op == Op.MULTI_READ else Op.SET_DATA, '/big', VALUE)
+            request = Request(op, '/big', VALUE, mode=2 * ('CREATE' in op.name), watch=True, lists=[paths] * 5,
+                              steps=[step] * (10 if op == Op.MULTI_READ else 1))
+            data = writer.encode(request)
+            with self.clients(op.name, connect, lambda client: client.read_handshake() and client.send_bytes(data)):
+                pass
+        with connect() as reader:
+            reader.read_handshake()
+            self.assertEqual(reader.call(Op.EXISTS, '/big').error, 0)
+
+
+if __name__ == '__main__':
+    unittest.main()
