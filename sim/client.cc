@@ -10,6 +10,7 @@ Clients::Clients(World& world, Servers& servers, Conversation* conversation)
     : world_(world),
       servers_(servers),
       clients_(world.scenario.clients),
+      admission_(kServersMax + 1, runtime::AdmissionQueue(world.scenario.election_timeout_micros)),
       registers_(conversation == nullptr ? std::make_unique<Registers>(world) : nullptr),
       conversation_(conversation == nullptr ? *registers_ : *conversation) {}
 
@@ -24,20 +25,6 @@ void Clients::Begin() {
 
 void Clients::Invoke(uint32_t number) {
   if (clients_[number].open || stopped_) return;
-  // Clients that give up and send again can outrun a small replication window for ever. So if no write has succeeded in
-  // a quarter of the liveness bound, they back off until a healed leader has committed its backlog.
-  const bool is_overdue = write_to_ != 0 && !first_write_at_.has_value() &&
-                          world_.now - write_to_since_ > world_.scenario.liveness_bound_micros / 4;
-  for (uint32_t n = 1; is_overdue && n <= servers_.size(); ++n) {
-    const Server& server = servers_[n - 1];
-    if (!Has(write_to_, n) || !server.up() || server.state().role != Role::kLeader) continue;
-    if (server.state().log.last_index() - server.state().commit_index <= clients_.size()) continue;
-    QueuedEvent later;
-    later.kind = EventKind::kInvoke;
-    later.detail = static_cast<uint16_t>(number);
-    world_.After(world_.scenario.election_timeout_micros, later);
-    return;
-  }
   // Once healed, a write must succeed: so it is writes that are tried.
   Open(number, write_to_ == 0 ? Conversation::Wish::kAnything : Conversation::Wish::kWrite);
   Try(number, ChooseServer(clients_[number]));
@@ -88,6 +75,42 @@ void Clients::Try(uint32_t number, uint32_t server) {
   client.refused = false;
   client.attempt = next_attempt_++;
   client.server = server;
+  const int64_t timeout_micros = world_.scenario.request_timeout_micros;
+  runtime::AdmissionQueue& admission = admission_[server];
+  const runtime::AdmissionQueue::Ticket ticket = admission.MakeTicket(world_.now, number, /*bytes=*/0, timeout_micros);
+  // A client treats a refusal like a lost request, and tries again at its timeout.
+  const auto start = [this, number, attempt = client.attempt](const runtime::AdmissionQueue::Ticket* admitted) {
+    Client& waiter = clients_[number];
+    if (admitted == nullptr || !waiter.open || waiter.attempt != attempt) return false;
+    waiter.ticket = *admitted;
+    Send(number);
+    return true;
+  };
+  if (client.asked.reads) {
+    Send(number);
+  } else if (admission.TryStart(ticket)) {
+    start(&ticket);
+  } else {
+    admission.Wait(ticket, start);
+  }
+  QueuedEvent event;
+  event.kind = EventKind::kTimeout;
+  event.detail = static_cast<uint16_t>(number);
+  event.argument = client.attempt;
+  world_.After(timeout_micros, event);
+}
+
+void Clients::EndAttempt(Client& client, bool is_answered) {
+  if (!client.ticket.has_value()) return;
+  runtime::AdmissionQueue& admission = admission_[client.server];
+  admission.Finish(world_.now, *client.ticket, is_answered);
+  client.ticket.reset();
+  while (admission.can_resume()) admission.ResumeWaiters(world_.now);
+}
+
+void Clients::Send(uint32_t number) {
+  if (world_.Strikes(Fault::kLoss)) return;
+  const Client& client = clients_[number];
   Request request;
   request.client = number;
   request.attempt = client.attempt;
@@ -98,23 +121,17 @@ void Clients::Try(uint32_t number, uint32_t server) {
   request.session = client.session;
   request.opens_session = OpensSession(client);
   QueuedEvent event;
-  if (!world_.Strikes(Fault::kLoss)) {
-    event.kind = EventKind::kRequest;
-    event.node = static_cast<uint8_t>(server);
-    event.argument = world_.requests.Put(request);
-    world_.After(world_.NetworkDelay(), event);
-  }
-  event.kind = EventKind::kTimeout;
-  event.node = 0;
-  event.detail = static_cast<uint16_t>(number);
-  event.argument = client.attempt;
-  world_.After(world_.scenario.request_timeout_micros, event);
+  event.kind = EventKind::kRequest;
+  event.node = static_cast<uint8_t>(client.server);
+  event.argument = world_.requests.Put(request);
+  world_.After(world_.NetworkDelay(), event);
 }
 
 void Clients::TakeReply(uint32_t slot) {
   const Request reply = world_.requests.Take(slot);
   Client& client = clients_[reply.client];
   if (!client.open || reply.sequence != client.sequence) return;
+  if (reply.attempt == client.attempt) EndAttempt(client, /*is_answered=*/true);
   if (reply.opens_session) {
     if (reply.attempt != client.attempt) return;
     if (reply.answer == Answer::kOk) {
@@ -145,6 +162,7 @@ void Clients::TimeOut(uint32_t number, uint64_t attempt) {
   Client& client = clients_[number];
   if (!client.open || client.attempt != attempt) return;
   if (client.refused) return TryAgain(number);
+  EndAttempt(client, /*is_answered=*/false);
   if (!OpensSession(client)) client.maybe = true;  // It may still be under way somewhere.
   Server& server = servers_[client.server - 1];
   if (server.running() && world_.Strikes(Fault::kCancel)) server.WithdrawAny();
@@ -163,6 +181,7 @@ void Clients::Complete(uint32_t number, Answer answer, uint64_t result, NodeId n
   Client& client = clients_[number];
   client.open = false;
   --open_;
+  EndAttempt(client, /*is_answered=*/false);  // The answer may be that of an earlier attempt.
   Counters& counters = world_.counters;
   switch (answer) {
     case Answer::kOk:

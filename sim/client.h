@@ -3,6 +3,7 @@
 // Each client has one operation open at a time; what they are, and whether the answers can be, is a Conversation's.
 // It asks a leader if it knows one (a deposed one as well), tries again elsewhere under the same session number when it
 // is refused or waits too long, and gives up after some attempts without knowing what happened.
+// Clients never back off. Their writes pass through one AdmissionQueue for each server, as those of a NodeThread do.
 #ifndef LOCKSTEP_SIM_CLIENT_H_
 #define LOCKSTEP_SIM_CLIENT_H_
 
@@ -14,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/admission_queue.h"
 #include "sim/conversation.h"
 #include "sim/links.h"
 #include "sim/observer.h"
@@ -72,10 +74,13 @@ class Clients : public Workload {
     uint64_t session = 0;  // With whole nodes.
     int64_t invoked = 0;
     uint32_t hint = 0;  // Whom it was told to ask.
+    std::optional<runtime::AdmissionQueue::Ticket> ticket;  // The ticket is set while a write is in flight.
   };
 
   void Open(uint32_t number, Conversation::Wish wish);
   uint32_t ChooseServer(const Client& client);
+  void Send(uint32_t number);
+  void EndAttempt(Client& client, bool is_answered);
   void TryAgain(uint32_t number);
   // Whether what it asks now is a session.
   bool OpensSession(const Client& client) const {
@@ -85,6 +90,7 @@ class Clients : public Workload {
   World& world_;
   Servers& servers_;
   std::vector<Client> clients_;
+  std::vector<runtime::AdmissionQueue> admission_;
   const std::unique_ptr<Conversation> registers_;  // Null: about something else.
   Conversation& conversation_;
   uint32_t next_attempt_ = 1;

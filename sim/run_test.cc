@@ -34,6 +34,23 @@ TEST(RunTest, WithoutFaultsEverythingSucceeds) {
   for (const FaultRow& row : FaultTable()) EXPECT_EQ(result.counters.faults[row.fault], 0u) << row.name;
 }
 
+// The log commits one entry in each round trip, and the clients offer several times as many.
+TEST(RunTest, AnOverloadedClusterMakesProgress) {
+  Scenario scenario = Short();
+  scenario.clients = scenario.keys = 40;
+  scenario.read_ppm = 0;
+  scenario.attempts_max = 1;
+  scenario.options.append_entries_max = scenario.options.inflight_messages_max = 1;
+  scenario.request_timeout_micros = scenario.election_timeout_micros;
+  scenario.think_time_max_micros = scenario.election_timeout_micros / 10;
+  scenario.network_delay_min_micros = scenario.network_delay_max_micros = scenario.election_timeout_micros / 30;
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    const RunResult result = RunSeed(scenario, seed);
+    EXPECT_FALSE(result.violation.has_value()) << seed << ": " << result.violation->evidence;
+    EXPECT_GT(result.counters.operations_unknown, 40u);
+  }
+}
+
 TEST(RunTest, TheSameSeedIsTheSameRun) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     const Scenario scenario = DrawScenario(seed);
