@@ -26,7 +26,7 @@ RATES = {
     'sync-get': ('sync-get', 64, 1),
     'get': ('get', 64, 1),
 }
-PARTS = [*RATES, 'expiry', 'memory']
+PARTS = [*RATES, 'overload', 'expiry', 'memory']
 SYSTEMS = ['zookeeper', 'lockstepd']
 
 
@@ -135,6 +135,24 @@ def compare_rate(part, running, arguments):
     ])
 
 
+def compare_overload(running, arguments):
+    for times in (3, 10):
+        results = {}
+        for cluster in running:
+            peak = load(cluster, 'set', clients=30, depth=30, seconds=arguments.seconds)['rate']
+            leader = cluster.await_leader()
+            result = load(cluster, 'overload', clients=30, depth=1000, rate=times * peak, seconds=arguments.seconds,
+                          timeout=4000)
+            results[cluster.name] = {**result, 'peak': peak, 'share': 100 * result['rate'] / peak,
+                                     'deposed': cluster.await_leader() != leader}
+        print_rows(f'overload: {times} times the peak rate', results, [
+            ('peak', 'peak, operations per second', 0),
+            ('share', 'answered within a second, % of the peak', 0),
+            ('quiet_p99_ms', "a quiet client's p99, ms", 1),
+            ('deposed', 'the leader has changed', 0),
+        ])
+
+
 def compare_expiry(running, arguments):
     results = {
         cluster.name: load(cluster, 'expire', clients=arguments.sessions, timeout=arguments.session_timeout)
@@ -192,6 +210,8 @@ def run(arguments):
             for part in arguments.only:
                 if part in RATES:
                     compare_rate(part, running, arguments)
+            if 'overload' in arguments.only:
+                compare_overload(running, arguments)
             if 'expiry' in arguments.only:
                 compare_expiry(running, arguments)
     if 'memory' in arguments.only:

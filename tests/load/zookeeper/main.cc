@@ -19,11 +19,12 @@ namespace {
 constexpr const char* kUsage = R"(usage: load WORKLOAD --servers=IPV4:PORT,... [OPTION...]
 
 workloads:
-  fill      creates the nodes that the next four use
+  fill      creates the nodes that the next five use
   await     waits until every server returns the last of them
   set       measures setData
   get       measures getData
   sync-get  measures sync followed by getData
+  overload  measures setData at a given rate, and the latency of a quiet client
   expire    lets half of the sessions expire at once, and measures the pings of the others
   order     checks that pipelined requests keep their order; SIGTERM ends it early
 
@@ -33,6 +34,7 @@ options:
   --znodes=10000    the number of nodes
   --bytes=256       the size of a node's data
   --seconds=1       the duration
+  --rate=1000       the operations per second that `overload` offers
   --timeout=30000   the session timeout in milliseconds
   --pids=PID,...    the processes whose CPU time is reported
 )";
@@ -47,6 +49,7 @@ bool ParseOption(const std::string& argument, LoadOptions& options) {
   if (name == "--znodes") return absl::SimpleAtoi(value, &options.znodes) && options.znodes > 0;
   if (name == "--bytes") return absl::SimpleAtoi(value, &options.bytes);
   if (name == "--seconds") return absl::SimpleAtod(value, &options.seconds) && options.seconds > 0;
+  if (name == "--rate") return absl::SimpleAtod(value, &options.rate) && options.rate > 0;
   if (name == "--timeout") return absl::SimpleAtoi(value, &options.timeout_millis) && options.timeout_millis > 0;
   const std::vector<std::string> list = absl::StrSplit(value, ',', absl::SkipEmpty());
   if (name == "--servers") options.servers = list;
@@ -64,6 +67,7 @@ std::optional<std::string> RunWorkload(const std::string& name, const LoadOption
   if (name == "set") return MeasureRate(options, Access::kSet);
   if (name == "get") return MeasureRate(options, Access::kGet);
   if (name == "sync-get") return MeasureRate(options, Access::kSyncAndGet);
+  if (name == "overload") return MeasureOverload(options);
   if (name == "expire") return MeasureExpiry(options);
   if (name != "order") return std::nullopt;
   signal(SIGTERM, [](int) { stop_requested = true; });

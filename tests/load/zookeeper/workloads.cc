@@ -192,4 +192,41 @@ std::string MeasureRate(const LoadOptions& options, Access access) {
   return absl::StrFormat("%s p99_ms=%.3f", report, PercentileMillis(latencies, 0.99));
 }
 
+std::string MeasureOverload(const LoadOptions& options) {
+  constexpr double kQuietRate = 100;
+  const std::string data(options.bytes, 'w');
+  const size_t quiet = options.clients;
+  std::minstd_rand random;
+  SessionPool pool(options.servers, options.clients + 1, options.timeout_millis);
+  pool.OpenAll();
+
+  std::vector<size_t> due(pool.size());
+  std::vector<size_t> in_flight(pool.size());
+  std::vector<int64_t> quiet_latencies;
+  size_t in_time = 0;
+  pool.on_response = [&](size_t session, const Response& response) {
+    RequireOk(response);
+    --in_flight[session];
+    const int64_t latency = response.received_nanos - response.sent_nanos;
+    if (session == quiet) quiet_latencies.push_back(latency);
+    if (latency <= kNanosPerSecond) ++in_time;
+  };
+  const auto elapsed = [start = NowNanos()] { return static_cast<double>(NowNanos() - start) / kNanosPerSecond; };
+  while (elapsed() < options.seconds) {
+    for (size_t session = 0; session < pool.size(); ++session) {
+      const double rate = session == quiet ? kQuietRate : options.rate / static_cast<double>(options.clients);
+      for (const auto end = static_cast<size_t>(elapsed() * rate); due[session] < end; ++due[session]) {
+        if (in_flight[session] == options.depth) continue;
+        ++in_flight[session];
+        pool.Send(session, {{.op = OpCode::kSetData, .path = NodePath(random() % options.znodes), .data = data}});
+      }
+    }
+    pool.Poll(1);
+  }
+  while (pool.in_flight() > 0) pool.Poll(10);
+  const double goodput = static_cast<double>(in_time) / elapsed();
+  pool.CloseAll();
+  return absl::StrFormat("rate=%.1f quiet_p99_ms=%.3f", goodput, PercentileMillis(quiet_latencies, 0.99));
+}
+
 }  // namespace lockstep::zookeeper_load

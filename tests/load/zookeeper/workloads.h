@@ -24,6 +24,7 @@ struct LoadOptions {
   size_t znodes = 10'000;
   size_t bytes = 256;
   double seconds = 1;
+  double rate = 1000;               // MeasureOverload offers this many operations per second.
   int32_t timeout_millis = 30'000;  // This is the session timeout.
 };
 
@@ -35,6 +36,10 @@ std::string AwaitServers(const LoadOptions& options);
 enum class Access : uint8_t { kSet, kGet, kSyncAndGet };
 // Accesses random znodes that Fill created, in a closed loop for `seconds`, after a warm-up of a tenth of that time.
 std::string MeasureRate(const LoadOptions& options, Access access);
+
+// Offers `rate` writes per second in an open loop, and drops those that find `depth` in flight on their session. One
+// more session writes a hundred times a second. Throws if a server closes a connection.
+std::string MeasureOverload(const LoadOptions& options);
 
 // Opens `clients` sessions with ten ephemeral nodes each. Half of them then stop pinging at the same time, and expire.
 std::string MeasureExpiry(const LoadOptions& options);
