@@ -1,6 +1,7 @@
 #include "kvsm/machine.h"
 
 #include <algorithm>
+#include <new>
 #include <optional>
 #include <vector>
 
@@ -43,7 +44,16 @@ class Machine::Rest {
         body.AppendTo(reply);
         return false;
       }
-      joined_.reserve(reply.size() + body.size());
+      try {
+        joined_.reserve(reply.size() + body.size());
+      } catch (const std::bad_alloc&) {
+        // A fragmented heap can lack a block of this size although the budget has room. The body's first field says
+        // what the command did.
+        constexpr size_t kFirstFieldBytesMax = 11;
+        error = Error::kResponseOmitted;
+        reply += body.Take().front().substr(0, kFirstFieldBytesMax);
+        return false;
+      }
       head_bytes_ = reply.size();
       joined_.resize(head_bytes_);
       pieces_ = body.Take();
