@@ -33,6 +33,9 @@ lockstep_library(lockstep.runtime.machine.machine
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.admission_queue
+  DIRECTORY runtime
+  SOURCES admission_queue.cc)
 lockstep_library(lockstep.runtime.protos.protos
   DIRECTORY runtime/protos
   SOURCES descriptors.cc
@@ -164,11 +167,11 @@ lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
   SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc request_queue.cc
   PARTS 1
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.clients.clients
-    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.peers.peers
-    lockstep.runtime.posix.posix lockstep.runtime.posix.threads lockstep.runtime.recording.recording
-    lockstep.runtime.runtime)
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.admission_queue
+    lockstep.runtime.codec.codec lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.machine.machine
+    lockstep.runtime.peers.peers lockstep.runtime.posix.posix lockstep.runtime.posix.threads
+    lockstep.runtime.recording.recording lockstep.runtime.runtime)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
 lockstep_library(lockstep.runtime.multi.transport.transport
@@ -255,8 +258,8 @@ lockstep_library(lockstep.kvsm.znodes.znodes
 lockstep_library(lockstep.kvsm.kvsm
   DIRECTORY kvsm
   SOURCES auth.cc cluster_version.cc command.cc deferred_ranges.cc encoded.cc errors.cc image.cc key_set.cc keys_of.cc
-    lease_terms.cc leases.cc machine.cc members.cc permission.cc persistence.cc query.cc range_request.cc sorter.cc
-    state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
+    lease_terms.cc leases.cc machine.cc members.cc permission.cc persistence.cc query.cc range_request.cc
+    revocation.cc sorter.cc state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
   PARTS 3
   LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.znodes.znodes)
@@ -340,9 +343,9 @@ lockstep_library(lockstep.server.etcd.files.imports
     lockstep.server.etcd.files.files lockstep.server.etcd.restore.restore)
 lockstep_library(lockstep.server.etcd.gateway.json_gateway
   DIRECTORY server/etcd/gateway
-  SOURCES gateway_call.cc json_gateway.cc json_messages.cc paths.cc
+  SOURCES gateway_call.cc json_gateway.cc json_messages.cc json_writer.cc paths.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.kvsm.api.api_proto lockstep.runtime.protos.protos
+  LINKS absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.runtime.protos.protos
     lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.etcd.history.history
   DIRECTORY server/etcd/history
@@ -360,17 +363,17 @@ lockstep_library(lockstep.server.common.common
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
-  SOURCES access.cc admission_queue.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc
-    corruption_check.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
-    lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc
-    quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc
-    watch_hub.cc watch_service.cc znode_quota.cc
+  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc corruption_check.cc errors.cc
+    garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc
+    long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc
+    request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
-    lockstep.runtime.group.group lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.common.common
-    lockstep.server.common.peer_request_proto lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
-    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_queue
+    lockstep.runtime.driver.driver lockstep.runtime.group.group lockstep.runtime.protos.protos
+    lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
+    lockstep.server.etcd.files.files lockstep.server.etcd.service.keys lockstep.server.rpc.rpc pkg:libcrypt
+    pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -520,8 +523,9 @@ lockstep_library(lockstep.sim.sim
   SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc membership.cc
     nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc swarm.cc world.cc
   PARTS 2
-  LINKS absl::status lockstep.core.core lockstep.runtime.machine.machine lockstep.spec.linearizability.linearizability
-    lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
+  LINKS absl::status lockstep.core.core lockstep.runtime.admission_queue lockstep.runtime.machine.machine
+    lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
+    lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.core.core
   DIRECTORY sim/core
   SOURCES core_cluster.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc store.cc
@@ -600,61 +604,61 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/engine.h kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
     kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
     kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h
-    kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/sorter.cc
-    kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc
-    kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc
-    kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto
-    kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto
-    kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/reflection.proto
-    kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto kvsm/disk/batches.cc
-    kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h
-    kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
-    kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
-    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/prefetch.cc
-    kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h kvsm/disk/tombstones.cc
-    kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h kvsm/memory/memory_engine.cc
-    kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc
-    kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h kvsm/znodes/batch.cc kvsm/znodes/batch.h
-    kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc kvsm/znodes/journal.h kvsm/znodes/jute.cc
-    kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h kvsm/znodes/observer.h kvsm/znodes/path.cc
-    kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h kvsm/znodes/protocol.h kvsm/znodes/quota.h
-    kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc kvsm/znodes/request.h kvsm/znodes/row_format.cc
-    kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h kvsm/znodes/rows.h
-    kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h kvsm/znodes/state.cc
-    kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h kvsm/znodes/transaction.cc
-    kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h kvsm/znodes/model/generator.cc
-    kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc kvsm/znodes/model/log_model.h
-    kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc kvsm/znodes/model/rules.h
-    runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h
-    runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc
-    runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/lifetime.h
-    runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h runtime/payload.h
-    runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/shell_word.h
-    runtime/snapshot_store.h runtime/task_queue.h runtime/version.h runtime/codec/codec.proto
-    runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h runtime/codec/frame.cc
-    runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h runtime/codec/message_codec.cc
-    runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc runtime/driver/applier.h
-    runtime/driver/apply_backlog.h runtime/driver/background_source.h runtime/driver/cluster_note.cc
-    runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h
-    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
-    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
-    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
-    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
-    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
-    runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
-    runtime/driver/restore_machine.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
-    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
-    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
-    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
-    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
-    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
-    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
-    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
-    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
-    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
-    runtime/group/part_host.h runtime/group/promotion.h runtime/group/recorded_observer.h
-    runtime/group/save_snapshot.cc runtime/group/save_snapshot.h runtime/group/shared_storage.h
-    runtime/group/state_comparison.cc runtime/group/state_comparison.h
+    kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/revocation.cc
+    kvsm/revocation.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h
+    kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h
+    kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto
+    kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto
+    kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto
+    kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto
+    kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc
+    kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc
+    kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc
+    kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h
+    kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h
+    kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
+    kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
+    kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
+    kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
+    kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
+    kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
+    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc
+    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
+    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
+    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
+    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
+    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
+    kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
+    kvsm/znodes/model/rules.h runtime/admission_queue.cc runtime/admission_queue.h runtime/buffer_budget.cc
+    runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
+    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
+    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/lifetime.h runtime/little_endian.h
+    runtime/log_store.h runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h
+    runtime/prometheus_text.cc runtime/prometheus_text.h runtime/shell_word.h runtime/snapshot_store.h
+    runtime/task_queue.h runtime/version.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
+    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
+    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
+    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
+    runtime/driver/background_source.h runtime/driver/cluster_note.cc runtime/driver/cluster_note.h
+    runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
+    runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
+    runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
+    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
+    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
+    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
+    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
+    runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
+    runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc
+    runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
+    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
+    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
+    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
+    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
+    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
+    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
+    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h
+    runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
+    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
     runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
     runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
     runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
@@ -753,12 +757,12 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h
     server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc
     server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h
-    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
-    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
-    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
-    server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
-    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admission_queue.cc
-    server/etcd/service/admission_queue.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
+    server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc
+    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
+    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
+    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
+    server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
+    server/etcd/service/access.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
     server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
     server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h server/etcd/service/context.cc
     server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
@@ -773,14 +777,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
-    server/etcd/service/prefetcher.h server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h
-    server/etcd/service/range_index.h server/etcd/service/range_stream.cc server/etcd/service/range_stream.h
-    server/etcd/service/request_checks.cc server/etcd/service/request_checks.h server/etcd/service/response_budget.cc
-    server/etcd/service/response_budget.h server/etcd/service/service_observer.h server/etcd/service/services.cc
-    server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
-    server/etcd/service/submitter.cc server/etcd/service/submitter.h server/etcd/service/watch_hub.cc
-    server/etcd/service/watch_hub.h server/etcd/service/watch_service.cc server/etcd/service/watch_service.h
-    server/etcd/service/znode_quota.cc server/etcd/service/znode_quota.h server/http/grpc_format.cc
+    server/etcd/service/prefetcher.h server/etcd/service/quota.cc server/etcd/service/quota.h
+    server/etcd/service/quota_keeper.cc server/etcd/service/quota_keeper.h server/etcd/service/range_index.h
+    server/etcd/service/range_stream.cc server/etcd/service/range_stream.h server/etcd/service/request_checks.cc
+    server/etcd/service/request_checks.h server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
+    server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
+    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h server/etcd/service/submitter.cc
+    server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
+    server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/http/grpc_format.cc
     server/http/grpc_format.h server/http/http1_parser.cc server/http/http1_parser.h server/http/http1_request.cc
     server/http/http1_request.h server/http/http1_session.cc server/http/http1_session.h server/http/http2_call.cc
     server/http/http2_call.h server/http/http2_client.cc server/http/http2_client.h server/http/http2_session.cc
