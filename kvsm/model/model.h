@@ -48,6 +48,7 @@ class Model {
   std::string Apply(std::string_view command);
   Error Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) const;
 
+  bool Compares(const etcdserverpb::TxnRequest& request, const std::map<std::string, Change>& before) const;
   // All that is there after revision `at`.
   std::map<std::string, Change> StateAt(int64_t at) const;
   // What a key is then; null: it is not there.
@@ -66,7 +67,6 @@ class Model {
   Error Run(const Command& command, std::string& body);
   Error PutOne(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse& response, const Keys& before);
   int64_t Delete(const std::string& key, const std::string& end, std::vector<Change>* deleted);
-  bool Compares(const etcdserverpb::TxnRequest& request, const Keys& before) const;
   Error CheckTxn(const etcdserverpb::TxnRequest& request, const Keys& before, bool puts) const;
   void RunTxn(const etcdserverpb::TxnRequest& request, const Keys& before, etcdserverpb::TxnResponse& response);
   Error Compact(int64_t revision);

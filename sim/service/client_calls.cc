@@ -140,6 +140,13 @@ void ClientCalls::Later(uint32_t client, int64_t micros, std::function<void()> w
   world_.After(micros, event);
 }
 
+void ClientCalls::MaybeReadSlowly(uint32_t number, uint64_t call) {
+  if (world_.choices.Below(3) != 2) return;
+  connections_.SetTaking(call, false);
+  Later(number, world_.choices.Between(0, 10 * world_.scenario.election_timeout_micros),
+        [this, call] { connections_.SetTaking(call, true); });
+}
+
 void ClientCalls::TimeOut(uint64_t timer) {
   const auto what = timers_.extract(timer);
   if (!what.empty()) what.mapped()();

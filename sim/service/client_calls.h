@@ -58,6 +58,8 @@ class ClientCalls {
   // Makes a unary call with a timeout of `timeout_micros` microseconds.
   void Call(uint32_t number, uint32_t server, const char* method, const std::string& request, int64_t timeout_micros,
             OnOutcome done, bool is_guest = false, std::string token = {});
+  // Decides at random whether the client reads nothing of `call` for a while.
+  void MaybeReadSlowly(uint32_t number, uint64_t call);
   void Later(uint32_t client, int64_t micros, std::function<void()> what);
   void TimeOut(uint64_t timer);
 
@@ -75,6 +77,9 @@ class ClientCalls {
 
   // ---- Random draws.
   uint32_t ChooseServer();
+  bool Leads(uint32_t server, Term term) const {
+    return servers_[server - 1].leads() && servers_[server - 1].state().current_term == term;
+  }
   // Returns the next eligible server, in round-robin order.
   uint32_t ServerAfter(uint32_t server) const;
   std::string NewValue();

@@ -1,6 +1,8 @@
 #include "sim/service/client_generated.h"
 
+#include <algorithm>
 #include <string>
+#include <type_traits>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
@@ -9,6 +11,7 @@
 #include "kvsm/txn.h"
 #include "sim/service/client_users.h"
 #include "sim/service/request_generator.h"
+#include "sim/service/request_rules.h"
 
 namespace lockstep::sim {
 namespace {
@@ -16,26 +19,47 @@ namespace {
 // A user and a role of this name come and go.
 constexpr char kExtraName[] = "extra";
 
+constexpr int64_t kReusedLease = -2;
+
 }  // namespace
 
 // The keys are those that only the judge follows. The mark tells equal requests apart in the log.
 template <typename Request>
 Request GeneratedClients::Draw(uint32_t number) {
   Vocabulary vocabulary{.revision = calls_.revision(number),
+                        .compact_revision = std::max<int64_t>(1, judge_.ledger().compact_revision()),
                         .keys = {"x0", "x1", "x2", "x", "x1", "x", "xc50", "xz"},
                         .range_ends = {"y", "y", "xz", "xz", "x1", "x2", "xc7", std::string(1, '\0')},
                         .names = {kGuestsRole, kGuestsRole, kExtraName},
-                        .ids = {-2}};
+                        .ids = {kReusedLease}};
   for (const auto& [id, life] : judge_.ledger().leases()) {
     if (life.ended == 0) vocabulary.ids.push_back(id);
   }
   return ReadMessage<Request>(calls_.Marked(*DrawMessage(world_.choices, *Request::descriptor(), vocabulary)));
 }
 
-template <typename Response>
+template <typename Request>
+void GeneratedClients::CheckError(const Asked& asked, bool is_guest, const Request& request,
+                                  const CallOutcome& outcome) {
+  using kvsm::Error;
+  const Error error = outcome.error;
+  const bool is_called_malformed = error == Error::kEmptyKey || error == Error::kDuplicateKey ||
+                                   error == Error::kValueProvided || error == Error::kLeaseProvided;
+  if (IsWellFormed(request) ? is_called_malformed : outcome.end == CallEnd::kOk) {
+    judge_.Fail("ValidationProp", absl::StrCat("{", request.ShortDebugString(), "} ends with '", outcome.text, "'"));
+  }
+  if (error == Error::kPermissionDenied && !is_guest)
+    judge_.Fail("AccessProp", "root is denied " + request.ShortDebugString());
+  if constexpr (std::is_same_v<Request, etcdserverpb::RangeRequest>) {
+    if (error == Error::kCompacted || error == Error::kFutureRev) judge_.ReadFailed(asked, request, error);
+    if (error == Error::kPermissionDenied)
+      judge_.ClosedTo(kGuestUser, asked, !request.serializable(), request.key(), request.range_end());
+  }
+}
+
+template <typename Response, typename Request>
 void GeneratedClients::Send(uint32_t number, bool is_guest, OperationKind kind, const char* method,
-                            const google::protobuf::Message& request,
-                            const std::function<void(const Asked&, const Response&)>& check) {
+                            const Request& request, const std::function<void(const Asked&, const Response&)>& check) {
   calls_.Open(number, kind, absl::StrCat(is_guest ? "guest: " : "", method, " ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString(), /*own=*/kind == OperationKind::kWrite);
@@ -45,6 +69,7 @@ void GeneratedClients::Send(uint32_t number, bool is_guest, OperationKind kind, 
       check(asked, response);
       if constexpr (requires { response.header(); }) calls_.Saw(number, response.header().revision());
     }
+    if constexpr (requires { IsWellFormed(request); }) CheckError(asked, is_guest, request, outcome);
     if (outcome.end == CallEnd::kRefused && kind == OperationKind::kWrite) judge_.Refused(asked);
     calls_.Close(number, outcome, server);
   };
@@ -70,6 +95,10 @@ void GeneratedClients::CheckReads(const Asked& asked, bool is_guest, int64_t rev
                                   const etcdserverpb::TxnRequest& request, const etcdserverpb::TxnResponse& response) {
   for (const etcdserverpb::Compare& compare : request.compare()) {
     if (is_guest) judge_.ShownTo(kGuestUser, asked, /*fresh=*/false, compare.key(), compare.range_end(), revision);
+  }
+  if (response.succeeded() != judge_.ledger().Compares(request, revision)) {
+    return judge_.Fail("LogOrderProp", absl::StrCat("{", request.ShortDebugString(),
+                                                    "} takes the wrong branch at revision ", revision));
   }
   const auto& branch = response.succeeded() ? request.success() : request.failure();
   if (branch.size() != response.responses_size()) {
@@ -131,6 +160,42 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     CheckReads(asked, is_guest, response.header().revision(), txn, response);
   };
   Send<api::TxnResponse>(number, is_guest, kRead, "/etcdserverpb.KV/Txn", txn, check);
+}
+
+void GeneratedClients::UseStream(uint32_t number, bool may_be_guest) {
+  const bool is_watch = world_.choices.Below(4) != 3;
+  const char* const method = is_watch ? "/etcdserverpb.Watch/Watch" : "/etcdserverpb.Lease/LeaseKeepAlive";
+  calls_.Open(number, OperationKind::kRead, method);
+  const uint32_t client = may_be_guest && world_.choices.Below(2) == 1 ? kGuestsFrom + number : number;
+  const uint32_t server = calls_.ChooseServer();
+  const uint64_t call = connections_.Begin(client, server, method, false, {nullptr, [](const runtime::RpcStatus&) {}});
+  calls_.MaybeReadSlowly(number, call);
+  ContinueStream(number, call, is_watch, 1 + world_.choices.Below(8));
+  calls_.Close(number, Answer::kOk, server);
+}
+
+void GeneratedClients::ContinueStream(uint32_t number, uint64_t call, bool is_watch, uint64_t requests) {
+  if (requests == 0) {
+    if (world_.choices.Below(2) == 1) connections_.HalfClose(call);
+    const int64_t lifetime = world_.choices.Between(0, 12 * world_.scenario.election_timeout_micros);
+    return calls_.Later(number, lifetime, [this, call] { connections_.Cancel(call); });
+  }
+  connections_.Write(call, is_watch ? Draw<etcdserverpb::WatchRequest>(number).SerializeAsString()
+                                    : Draw<etcdserverpb::LeaseKeepAliveRequest>(number).SerializeAsString());
+  calls_.Later(number, world_.choices.Below(2) == 0 ? 0 : calls_.ThinkTime(),
+               [=, this] { ContinueStream(number, call, is_watch, requests - 1); });
+}
+
+void GeneratedClients::ReuseLease(uint32_t number) {
+  namespace api = etcdserverpb;
+  if (world_.choices.Below(3) == 2) {
+    return Write<api::LeaseRevokeResponse>(number, false, "/etcdserverpb.Lease/LeaseRevoke",
+                                           kvsm::CommandKind::kLeaseRevoke, Draw<api::LeaseRevokeRequest>(number));
+  }
+  auto grant = Draw<api::LeaseGrantRequest>(number);
+  grant.set_id(kReusedLease);
+  Send<api::LeaseGrantResponse>(number, false, OperationKind::kWrite, "/etcdserverpb.Lease/LeaseGrant", grant,
+                                [](const Asked&, const auto&) {});
 }
 
 // The ledger compares the outcome of each change with its model's.

@@ -299,7 +299,9 @@ void KeyClients::ReadTxn(uint32_t number) {
 
 void KeyClients::Compact(uint32_t number) {
   etcdserverpb::CompactionRequest request;
-  request.set_revision(calls_.revision(number) - static_cast<int64_t>(world_.choices.Below(8)));
+  request.set_revision(calls_.revision(number) -
+                       static_cast<int64_t>(world_.choices.Below(1 << world_.choices.Below(5))));
+  request.set_physical(world_.choices.Below(4) == 3);
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("compact ", request.revision()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);

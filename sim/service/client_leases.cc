@@ -32,6 +32,10 @@ void LeaseClients::Grant(uint32_t number) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<etcdserverpb::LeaseGrantResponse>(outcome.response);
                   judge_.Granted(asked, response);
+                  if (response.ttl() != std::max<int64_t>(1, request.ttl()) || (own && response.id() != request.id())) {
+                    judge_.Fail("LeaseProp",
+                                "a grant of " + request.ShortDebugString() + " gave " + response.ShortDebugString());
+                  }
                   Kept& kept = leases_[number][response.id()];
                   kept.id = response.id();
                   kept.ttl_micros = response.ttl() * 1'000'000;

@@ -39,18 +39,21 @@ void LineClients::Lock(uint32_t number) {
                   if (judge_.ledger().EndOf(held.key, held.created, held.since) <= judge_.ledger().revision()) {
                     judge_.Reached(ServiceGoal::kLockLost);
                   }
-                  Unlock(number, held.key);
+                  Unlock(number, held);
                 });
               });
 }
 
-void LineClients::Unlock(uint32_t number, const std::string& key) {
+void LineClients::Unlock(uint32_t number, const Held& held) {
   v3lockpb::UnlockRequest request;
-  request.set_key(key);
+  request.set_key(held.key);
   const uint32_t server = calls_.ChooseServer();
   calls_.Call(number, server, "/v3lockpb.Lock/Unlock", request.SerializeAsString(), calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
-                if (outcome.end == CallEnd::kOk) judge_.Reached(ServiceGoal::kUnlocked);
+                if (outcome.end == CallEnd::kOk) {
+                  judge_.Reached(ServiceGoal::kUnlocked);
+                  judge_.Released(held, ReadMessage<v3lockpb::UnlockResponse>(outcome.response).header().revision());
+                }
                 calls_.Close(number, outcome, server);
               });
 }
@@ -72,7 +75,13 @@ void LineClients::Campaign(uint32_t number) {
                     judge_.Won(asked, request.name(), response.leader().key(), response.header().revision(), number);
                 judge_.Reached(ServiceGoal::kElected);
                 calls_.Saw(number, held.since);
-                Lead(number, request.name(), held, static_cast<int>(world_.choices.Below(3)));
+                if (response.leader().rev() != held.created || response.leader().lease() != held.lease) {
+                  judge_.Fail("LogOrderProp", "a campaign returns the wrong " + response.leader().ShortDebugString());
+                }
+                // Some clients go on with the leadership that they had before.
+                const Held& first = leaderships_.try_emplace(held.key, held).first->second;
+                Lead(number, request.name(), world_.choices.Below(4) == 3 ? first : held,
+                     static_cast<int>(world_.choices.Below(3)));
               });
 }
 
@@ -87,9 +96,13 @@ void LineClients::Lead(uint32_t number, const std::string& name, const Held& hel
   if (turns == 0) {
     v3electionpb::ResignRequest request;
     *request.mutable_leader() = leader;
-    return calls_.Call(number, server, "/v3electionpb.Election/Resign", request.SerializeAsString(), calls_.TimeoutMicros(),
-                       [=, this](const CallOutcome& outcome) {
-                         if (outcome.end == CallEnd::kOk) judge_.Reached(ServiceGoal::kResigned);
+    return calls_.Call(number, server, "/v3electionpb.Election/Resign", request.SerializeAsString(),
+                       calls_.TimeoutMicros(), [=, this](const CallOutcome& outcome) {
+                         if (outcome.end == CallEnd::kOk) {
+                           judge_.Reached(ServiceGoal::kResigned);
+                           judge_.Resigned(
+                               held, ReadMessage<v3electionpb::ResignResponse>(outcome.response).header().revision());
+                         }
                          calls_.Close(number, outcome, server);
                        });
   }
@@ -103,6 +116,7 @@ void LineClients::Lead(uint32_t number, const std::string& name, const Held& hel
                   const auto response = ReadMessage<v3electionpb::ProclaimResponse>(outcome.response);
                   judge_.Proclaimed(asked, held, request.value(), response.header().revision());
                 }
+                if (outcome.text == "election: not leader") judge_.Released(held, judge_.ledger().revision());
                 calls_.Later(number, calls_.ThinkTime(), [=, this] { Lead(number, name, held, turns - 1); });
               });
 }
@@ -119,6 +133,7 @@ void LineClients::Leader(uint32_t number) {
                   const auto response = ReadMessage<LeaderResponse>(outcome.response);
                   judge_.FoundLeader(asked, request.name(), response.header(), response.kv());
                 }
+                if (outcome.text == "election: no leader") judge_.FoundNoLeader(asked, request.name());
                 calls_.Close(number, outcome, server);
               });
 }
@@ -130,12 +145,10 @@ void LineClients::Observe(uint32_t number) {
   uint64_t& call = observes_[number];
   if (call != 0) connections_.Cancel(call);
   const uint32_t server = calls_.ChooseServer();
-  const auto from = std::make_shared<int64_t>(0);
-  call = connections_.Begin(number, server, "/v3electionpb.Election/Observe", false,
-                            {[=, this](const std::string& message) {
-                               judge_.ObservedLeader(request.name(), ReadMessage<LeaderResponse>(message).kv(), *from);
-                             },
-                             [](const runtime::RpcStatus&) {}});
+  const uint32_t client = world_.choices.Below(4) == 3 ? kGuestsFrom + number : number;
+  call = connections_.Begin(client, server, "/v3electionpb.Election/Observe", false,
+                            {nullptr, [](const runtime::RpcStatus&) {}});
+  calls_.MaybeReadSlowly(number, call);
   connections_.Write(call, request.SerializeAsString());
   calls_.Close(number, Answer::kOk, server);
 }

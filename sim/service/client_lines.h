@@ -4,6 +4,7 @@
 #define LOCKSTEP_SIM_SERVICE_CLIENT_LINES_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,7 @@ class LineClients {
   void Stop(uint32_t number);
 
  private:
-  void Unlock(uint32_t number, const std::string& key);
+  void Unlock(uint32_t number, const Held& held);
   void Lead(uint32_t number, const std::string& name, const Held& held, int turns);
 
   World& world_;
@@ -41,7 +42,8 @@ class LineClients {
   Judge& judge_;
   ClientCalls& calls_;
   LeaseClients& leases_;
-  std::vector<uint64_t> observes_;  // Identifies each client's Observe call, or is 0 if it has none.
+  std::map<std::string, Held> leaderships_;  // Holds the first leadership of each key.
+  std::vector<uint64_t> observes_;           // Identifies each client's Observe call, or is 0 if it has none.
 };
 
 }  // namespace lockstep::sim

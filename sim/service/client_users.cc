@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/auth.pb.h"
 #include "server/etcd/service/passwords.h"
+#include "sim/service/habits.h"
 
 namespace lockstep::sim {
 namespace {
@@ -145,11 +146,12 @@ void UserClients::LogIn(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, absl::StrCat("guest: log in with ", request.password()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  const auto told = [this, number, server, asked, password](const CallOutcome& outcome) {
+  const auto told = [this, number, server, asked, password, deadline = TokenDeadline(),
+                     disturbances = judge_.disturbances()](const CallOutcome& outcome) {
     const bool is_accepted = outcome.end == CallEnd::kOk;
     if (is_accepted) {
       logins_[number] = {ReadMessage<etcdserverpb::AuthenticateResponse>(outcome.response).token(),
-                         judge_.ledger().size()};
+                         judge_.ledger().size(), deadline, disturbances, asked.told};
     }
     if (is_accepted || outcome.error == kvsm::Error::kAuthFailed) {
       judge_.LoginAnswered(kGuestUser, asked, HashOfPassword(password), is_accepted);
@@ -158,6 +160,24 @@ void UserClients::LogIn(uint32_t number) {
   };
   calls_.Call(number, server, "/etcdserverpb.Auth/Authenticate", asked.request, calls_.TimeoutMicros(), told,
               /*is_guest=*/true);
+}
+
+int64_t UserClients::TokenDeadline() const {
+  const Scenario& scenario = world_.scenario;
+  return world_.now + kTokenTtlMillis * (1'000'000 - scenario.clock_drift_ppm_max) / 1000 -
+         2 * scenario.clock_error_max_micros;
+}
+
+// Checks the outcome of a call to the leader, which knows every token. A success extends the token to `deadline`.
+void UserClients::CheckToken(Login& login, int64_t deadline, const CallOutcome& outcome) {
+  const Ledger& ledger = judge_.ledger();
+  if (world_.now >= login.valid_until || login.disturbances != judge_.disturbances() ||
+      ledger.PasswordsOf(kGuestUser, login.asked_position, ledger.size()).size() > 1) {
+    return;
+  }
+  if (outcome.end == CallEnd::kOk || outcome.error == kvsm::Error::kPermissionDenied) login.valid_until = deadline;
+  if (outcome.error == kvsm::Error::kInvalidAuthToken)
+    judge_.Fail("LoginProp", "a token has expired while it was in use");
 }
 
 void UserClients::WriteAsGuest(uint32_t number) {
@@ -169,8 +189,9 @@ void UserClients::WriteAsGuest(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("guest: put ", put.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, put.SerializeAsString(), /*own=*/true);
-  const auto told = [this, number, server, asked, key = put.key(),
-                     position = login.position](const CallOutcome& outcome) {
+  const auto told = [this, number, server, asked, key = put.key(), position = login.position,
+                     deadline = TokenDeadline(), leads = calls_.Leads(server, asked.term)](const CallOutcome& outcome) {
+    if (leads) CheckToken(logins_[number], deadline, outcome);
     const bool is_old =
         outcome.error == kvsm::Error::kInvalidAuthToken || outcome.error == kvsm::Error::kAuthOldRevision;
     if (outcome.end == CallEnd::kOk) {
@@ -222,9 +243,6 @@ void UserClients::TakeFromGuestsWatch(uint32_t number, const std::string& messag
     if (response.cancel_reason().ends_with(kvsm::InfoOf(kvsm::Error::kInvalidAuthToken).text)) {
       world_.Fail("AccessProp", kNoNode, "an established watch has ended with its token");
     }
-  }
-  for (const mvccpb::Event& event : response.events()) {
-    judge_.ToldTo(kGuestUser, event.kv().key(), event.kv().mod_revision());
   }
 }
 

@@ -39,10 +39,16 @@ class UserClients {
 
   struct Login {
     std::string token;
-    size_t position = 0;  // The log had this many commands when the token arrived.
+    size_t position = 0;      // The log had this many commands when the token arrived.
+    int64_t valid_until = 0;  // The token lasts until then, unless Judge::disturbances has grown.
+    uint64_t disturbances = 0;
+    size_t asked_position = 0;  // The token was issued after this position.
   };
 
   void LogIn(uint32_t number);
+  // Returns the time until which a token lasts if it is issued or used now.
+  int64_t TokenDeadline() const;
+  void CheckToken(Login& login, int64_t deadline, const CallOutcome& outcome);
   void WatchAsGuest(uint32_t number);
   void TakeFromGuestsWatch(uint32_t number, const std::string& message);
 

@@ -23,7 +23,7 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
       {8, [](C& c, uint32_t n) { c.keys_.Txn(n); }},
       {8, [](C& c, uint32_t n) { c.keys_.MixedTxn(n); }},
       {2, [](C& c, uint32_t n) { c.keys_.ReadTxn(n); }},
-      {1, [](C& c, uint32_t n) { c.keys_.Compact(n); }},
+      {3, [](C& c, uint32_t n) { c.keys_.Compact(n); }},
       {6, [](C& c, uint32_t n) { c.keys_.Put(n, true); }},
       {4, [](C& c, uint32_t n) { c.leases_.Grant(n); }, 1},  // What leases are for comes with leases.
       {1, [](C& c, uint32_t n) { c.leases_.Revoke(n); }},
@@ -49,6 +49,8 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
       {0, [](C& c, uint32_t n) { c.generated_.ChangeRoles(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
+      {8, [](C& c, uint32_t n) { c.generated_.UseStream(n, /*may_be_guest=*/c.habits_.has_users); }},
+      {4, [](C& c, uint32_t n) { c.generated_.ReuseLease(n); }},
   };
   return acts;
 }
@@ -67,7 +69,7 @@ ServiceClients::ServiceClients(World& world, const Habits& habits, Servers& serv
       space_(judge, calls_, keys_),
       members_(world, habits.changes_members, servers, judge, calls_),
       users_(world, connections, judge, calls_),
-      generated_(world, judge, calls_) {}
+      generated_(world, connections, judge, calls_) {}
 
 void ServiceClients::Begin() {
   // Some runs have a few kinds of operations only: then there are many of each.
@@ -131,6 +133,7 @@ std::string ServiceClients::Waits() const {
     }
   }
   if (std::string watch = watches_.Waits(); !watch.empty()) return watch;
+  if (judge_.is_run_extended()) return "a member owes a response";
   const int64_t lease = judge_.Lingering();
   if (lease != 0 && members_.LeadersLast()) return absl::StrCat("lease ", lease, " has not ended");
   return members_.Waits();

@@ -100,12 +100,12 @@ uint64_t Connections::Begin(uint32_t client, uint32_t server, std::string method
   return call;
 }
 
-void Connections::Write(uint64_t call, std::string message) {
+void Connections::Write(uint64_t call, std::string message) { SendOn(call, {.text = std::move(message)}); }
+
+void Connections::SendOn(uint64_t call, Packet packet) {
   const auto at = calls_.find(call);
   if (at == calls_.end()) return;
-  Packet packet;
   packet.call = call;
-  packet.text = std::move(message);
   Post(connections_.at(at->second.connection), kToServer, std::move(packet));
 }
 

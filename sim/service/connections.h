@@ -30,12 +30,13 @@ inline constexpr uint32_t kGuestsFrom = 1000;
 
 struct Packet {
   enum class Kind : uint8_t {
-    kBegin,    // To the server: `text` is the method.
-    kMessage,  // Both ways.
-    kCancel,   // To the server.
-    kTaken,    // To the server: one more message has been taken.
-    kEnd,      // To the client: `text` and `code`.
-    kReset,    // The connection is no more. In no order with the others.
+    kBegin,      // To the server: `text` is the method.
+    kMessage,    // Both ways.
+    kHalfClose,  // To the server.
+    kCancel,     // To the server.
+    kTaken,      // To the server: one more message has been taken.
+    kEnd,        // To the client: `text` and `code`.
+    kReset,      // The connection is no more. In no order with the others.
   };
   uint64_t connection = 0;
   uint64_t sequence = 0;
@@ -60,6 +61,7 @@ class Connections {
   uint64_t Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks,
                  std::string token = {});
   void Write(uint64_t call, std::string message);
+  void HalfClose(uint64_t call) { SendOn(call, {.kind = Packet::Kind::kHalfClose}); }
   // The client does not want it any more: nothing of it comes to the hooks.
   void Cancel(uint64_t call);
   // A client that takes nothing for a while leaves what comes where it is.
@@ -100,6 +102,7 @@ class Connections {
 
   // Returns the client whose connections `client` uses.
   uint32_t OwnerOf(uint32_t client) const;
+  void SendOn(uint64_t call, Packet packet);
   void Post(Connection& connection, size_t way, Packet packet);
   void Schedule(const Connection& connection, size_t way, Packet packet, int64_t delay);
   int64_t Delay();

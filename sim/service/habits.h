@@ -10,6 +10,7 @@
 namespace lockstep::sim {
 
 inline constexpr uint64_t kThresholdDivisors[] = {1, 64, 1024};
+inline constexpr int64_t kTokenTtlMillis = 800;
 
 struct Habits {
   int64_t quota_bytes = 0;            // 0: none.
@@ -23,6 +24,7 @@ struct Habits {
   bool poisons_views = false;         // Servers that keep keys in memory use kvsm/memory/poisoning_engine.h.
   uint32_t old_version = 0;           // If not 0, server 1 supports only this cluster version until it restarts.
   int64_t state_check_elections = 0;  // The interval of the corruption check in election timeouts; 0 is the default.
+  bool starves = false;               // At times, each turn of the services takes long (starving_scheduler.h).
 };
 
 // The quietest answers give the default.
@@ -50,6 +52,7 @@ inline Habits DrawHabits(const Scenario& scenario, Choices& choices) {
   static constexpr uint32_t kOldVersions[] = {0, 0, 0, 0, 1, 2};
   habits.old_version = kOldVersions[choices.Below(6)];
   habits.state_check_elections = 5 * static_cast<int64_t>(choices.Below(2));
+  habits.starves = choices.Below(2) == 1;
   return habits;
 }
 

@@ -92,6 +92,15 @@ class Judge {
   // Checks the reply of a node on which nobody can await it.
   void OnUnawaited(NodeId node, const runtime::Command& command, std::string_view reply);
 
+  void Fail(const char* property, std::string evidence, NodeId node = kNoNode);
+  // Keeps the run going for `micros`, because a call may be stuck.
+  void ExtendRun(int64_t micros) { extended_until_ = world_.now + micros; }
+  bool is_run_extended() const { return world_.now < extended_until_; }
+  void OnProposalFailed() { ++proposals_failed_; }
+  // Returns a number that grows whenever a command that a member has proposed for itself may have been lost.
+  uint64_t disturbances() const {
+    return proposals_failed_ + (ledger_.size() == 0 ? 0 : ledger_.at(ledger_.size()).term);
+  }
   const Ledger& ledger() const { return ledger_; }
   // Returns the cluster version after the last command that any node has applied, or 0 if no command has set it.
   uint32_t cluster_version() const { return cluster_version_; }
@@ -138,7 +147,7 @@ class Judge {
   void WatchProgress(Watched& watch, int64_t revision);
   void WatchCompacted(Watched& watch, int64_t compact_revision);
   // ... or up to now.
-  bool IsUpToDate(const Watched& watch) const;
+  bool IsUpToDate(const Watched& watch, int64_t revision = INT64_MAX) const;
 
   // ---- Lines.
   // The first below `name` at the revision shown. Returns it, with `created`.
@@ -148,6 +157,10 @@ class Judge {
   // A stream of leaders has come to this one; `from` is the revision that explains what was last told.
   void ObservedLeader(const std::string& name, const mvccpb::KeyValue& leader, int64_t& from);
   void Proclaimed(const Asked& asked, const Held& held, const std::string& value, int64_t revision);
+  void FoundNoLeader(const Asked& asked, const std::string& name);
+  // The client was told that `held` has ended by `revision`.
+  void Released(const Held& held, int64_t revision);
+  void Resigned(const Held& held, int64_t revision);
 
   // ---- Users: of whom the log says who may read what.
   // An answer at `revision` has shown a user something of a range; a watch has told it of a key's change at `revision`.
@@ -175,7 +188,6 @@ class Judge {
   void MembersListed(const Asked& asked, const ToldMembers& told, bool linearizable);
 
  private:
-  void Fail(const char* property, std::string evidence, NodeId node = kNoNode);
   // The answer was given at `revision`, freshly: places it. False: it cannot have been.
   bool Place(const Asked& asked, int64_t revision, const char* what);
   // Finds the command of an answer, which nobody else has been told of.
@@ -207,6 +219,8 @@ class Judge {
   std::map<int64_t, Promised> promises_;
   std::map<int64_t, Term> kept_in_;
   uint32_t cluster_version_ = 0;
+  uint64_t proposals_failed_ = 0;
+  int64_t extended_until_ = 0;
   std::map<std::string, std::vector<Held>> held_;  // By line.
 };
 

@@ -105,7 +105,7 @@ void Judge::Listed(const Asked& asked, const etcdserverpb::LeaseLeasesResponse& 
   // What was there all the time must be listed, what never was may not.
   for (const auto& [id, life] : ledger_.leases()) {
     const bool always = life.granted <= first && (life.ended == 0 || life.ended > last);
-    const bool never = life.granted > last || (life.ended != 0 && life.ended <= first);
+    const bool never = (life.granted > last && !life.is_reused) || (life.ended != 0 && life.ended <= first);
     if (always ? !listed.contains(id) : never && listed.contains(id)) {
       return Fail("LeaseProp", absl::StrCat("the list at revision ", revision, always ? " lacks" : " has", " lease ",
                                             id, ", granted at position ", life.granted, ", ended at ", life.ended));

@@ -53,6 +53,27 @@ void Judge::FoundLeader(const Asked& asked, const std::string& name, const etcds
                     first.has_value() ? first->key : std::string("nobody"), "; told was ", leader.ShortDebugString()));
 }
 
+void Judge::FoundNoLeader(const Asked& asked, const std::string& name) {
+  for (int64_t at = asked.told == 0 ? 1 : ledger_.at(asked.told).revision; at <= ledger_.revision(); ++at) {
+    if (!ledger_.FirstCreated(name + "/", at).has_value()) return;
+  }
+  Fail("LogOrderProp", absl::StrCat(name, " is said to have no leader, and has had one since position ", asked.told));
+}
+
+void Judge::Released(const Held& held, int64_t revision) {
+  if (ledger_.EndOf(held.key, held.created, held.since) <= revision) return;
+  Fail("LogOrderProp", absl::StrCat(held.key, " is said to be gone at revision ", revision, ", and is not"));
+}
+
+void Judge::Resigned(const Held& held, int64_t revision) {
+  Released(held, revision);
+  // A resignation without effect is not the only command that shows its revision.
+  const bool has_deleted = ledger_.IsShown(revision) && ledger_.FirstAt(revision) == ledger_.LastAt(revision);
+  if (has_deleted && ledger_.EndOf(held.key, held.created, held.since) < revision) {
+    Fail("LockExclusionInv", absl::StrCat("an outdated resignation has deleted ", held.key, " at revision ", revision));
+  }
+}
+
 void Judge::ObservedLeader(const std::string& name, const mvccpb::KeyValue& leader, int64_t& from) {
   Reached(ServiceGoal::kObserved);
   const std::string prefix = name + "/";

@@ -105,8 +105,9 @@ void Judge::WatchCompacted(Watched& watch, int64_t compact_revision) {
   watch.parts.clear();
 }
 
-bool Judge::IsUpToDate(const Watched& watch) const {
-  return watch.next != 0 && !NextFor(watch, ledger_.ChangesFrom(watch.next)).has_value();
+bool Judge::IsUpToDate(const Watched& watch, int64_t revision) const {
+  const std::optional<size_t> next = NextFor(watch, ledger_.ChangesFrom(watch.next));
+  return watch.next != 0 && (!next.has_value() || ledger_.changes()[*next].mod > revision);
 }
 
 }  // namespace lockstep::sim

@@ -182,7 +182,7 @@ void Ledger::NoteLeases(const Entry& entry, int64_t now) {
   const std::string_view body = kvsm::DecodeReply(entry.reply)->body;
   if (entry.kind == CommandKind::kLeaseGrant) {
     const auto granted = Read<etcdserverpb::LeaseGrantResponse>(body);
-    leases_[granted.id()] = {granted.ttl(), size(), 0, 0};
+    leases_[granted.id()] = {granted.ttl(), size(), 0, 0, leases_.contains(granted.id())};
   } else if (entry.kind == CommandKind::kLeaseRevoke) {
     leases_[Read<etcdserverpb::LeaseRevokeRequest>(entry.body).id()].ended = size();
   } else if (entry.kind == CommandKind::kExpireLeases) {

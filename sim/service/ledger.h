@@ -41,10 +41,10 @@ class Ledger {
     std::string body;
     std::string reply;  // Whole, as machines give it.
     kvsm::Error error = kvsm::Error::kNone;
-    int64_t revision = 0;  // Of the state after it.
+    int64_t revision = 0;      // Of the state after it.
     bool is_deferred = false;  // Of a transaction: `body` and `response` have ranges where the log has counts.
     std::string response;      // What its client is to be told, if it succeeded.
-    bool claimed = false;  // A client has been told of it.
+    bool claimed = false;      // A client has been told of it.
   };
   // From when to when a lease was there.
   struct LeaseLife {
@@ -52,6 +52,7 @@ class Ledger {
     size_t granted = 0;      // The position.
     size_t ended = 0;        // 0: it is still there.
     int64_t expired_at = 0;  // In true time; 0: it has not, or was revoked.
+    bool is_reused = false;  // An earlier lease had the same id.
   };
 
   // The members, by id.
@@ -89,6 +90,10 @@ class Ledger {
   const Change* Find(const std::string& key, int64_t revision) const { return archive_.Find(key, revision); }
   kvsm::Error RangeAt(int64_t revision, etcdserverpb::RangeRequest request,
                       etcdserverpb::RangeResponse& response) const;
+  // Returns true if the comparisons of `request` hold after `revision`.
+  bool Compares(const etcdserverpb::TxnRequest& request, int64_t revision) const {
+    return archive_.Compares(request, StateAt(revision));
+  }
   // Below a prefix, the key that was created first of those there after `revision`.
   std::optional<Change> FirstCreated(const std::string& prefix, int64_t revision) const;
   // The first revision after `revision` from which on that key is not there as created then; kvsm::kNewest: none yet.
@@ -130,8 +135,8 @@ class Ledger {
   kvsm::model::Model archive_;  // Never compacted.
   std::vector<Entry> entries_;
   std::map<std::string, std::string> asked_as_;  // Transactions, by what they are with counts.
-  std::map<int64_t, size_t> first_{{1, 0}};  // Positions, by the revision that begins there.
-  std::map<size_t, int64_t> compactions_;    // By position.
+  std::map<int64_t, size_t> first_{{1, 0}};      // Positions, by the revision that begins there.
+  std::map<size_t, int64_t> compactions_;        // By position.
   std::vector<Change> changes_;
   std::map<int64_t, LeaseLife> leases_;
   std::vector<int64_t> just_expired_;

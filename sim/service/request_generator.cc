@@ -35,8 +35,7 @@ class FieldDrawer {
           Set(message, *choice->field(Below(choice->field_count())), depth);
       } else if (field.is_repeated()) {
         for (int count = Below(depth == 0 && OneIn(2) ? 6 : 3); count > 0; --count) Set(message, field, depth);
-      } else if (IsEssential(field) ? !OneIn(mistake_odds_)
-                                    : OneIn(field.name() == "value" || field.name() == "range_end" ? 2 : odds)) {
+      } else if (IsEssential(field) ? !OneIn(mistake_odds_) : OneIn(IsCommon(field) ? 2 : odds)) {
         Set(message, field, depth);
       }
     }
@@ -47,6 +46,10 @@ class FieldDrawer {
 
   static bool IsEssential(const FieldDescriptor& field) {
     return field.index() == 0 || field.name() == "key" || field.name() == "ID" || field.message_type() != nullptr;
+  }
+
+  static bool IsCommon(const FieldDescriptor& field) {
+    return field.name() == "value" || field.name() == "range_end" || field.name() == "start_revision";
   }
 
   int Below(int bound) { return static_cast<int>(choices_.Below(bound)); }
@@ -68,9 +71,11 @@ class FieldDrawer {
 
   int64_t DrawNumber(const FieldDescriptor& field) {
     if (OneIn(12)) return OneOf<int64_t>({-1, INT64_MAX, INT64_MIN});
-    if (absl::StrContains(field.name(), "rev")) return vocabulary_.revision + choices_.Between(-6, 1);
+    if (absl::StrContains(field.name(), "rev"))
+      return OneIn(4) ? vocabulary_.compact_revision + choices_.Between(-1, 1)
+                      : vocabulary_.revision + choices_.Between(-6, 3);
     if (field.name() == "lease" || absl::EndsWith(field.name(), "ID")) return OneOf(vocabulary_.ids);
-    return choices_.Between(1, 3);
+    return field.name() == "watch_id" ? choices_.Between(0, 2) : choices_.Between(1, 3);
   }
 
   void Set(google::protobuf::Message& message, const FieldDescriptor& field, int depth) {

@@ -18,7 +18,8 @@ namespace lockstep::sim {
 // roles. No other client uses the defaults, and no member has them as its id or URL. The default keys sort after those
 // of all other clients, so a range without an end covers none of theirs.
 struct Vocabulary {
-  int64_t revision = 0;  // Most revisions are close to this one.
+  int64_t revision = 0;          // Most revisions are close to this one.
+  int64_t compact_revision = 1;  // The others are close to this one.
   std::vector<std::string> keys = {"~a", "~b", "~a/7001", std::string("~b\0\xff", 4)};
   std::vector<std::string> range_ends = {std::string(1, '\0'), "~b", "~c", "~a"};
   std::vector<std::string> names = {"visitor", "2", "a \"b\"\n\u00e9"};

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "kvsm/api/lock.pb.h"
 #include "kvsm/cluster_version.h"
 
 namespace lockstep::sim {
@@ -32,6 +31,7 @@ runtime::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits
   options.watch_slice_bytes_max = scenario.watch_slice_bytes_max;
   options.quota_bytes = habits.quota_bytes;
   options.certificates_name_users = true;
+  options.token_ttl_millis = kTokenTtlMillis;
   if (habits.slice != 0) options.slice = habits.slice;
   options.threshold_divisor = habits.threshold_divisor;
   if (habits.response_bytes_max != 0) options.response_bytes_max = habits.response_bytes_max;
@@ -48,11 +48,6 @@ runtime::ServiceOptions OptionsOf(const Scenario& scenario, const Habits& habits
   return options;
 }
 
-// A call may wait for four of the server's timeouts in a row, each of which is as long as four checks.
-constexpr int kIdleChecksMax = 17;
-
-bool WaitsInLine(std::string_view method) { return method.ends_with("/Lock") || method.ends_with("/Campaign"); }
-
 // A turn may do a slice of what is applied, one of what clients ask, one for watches; and the last key of each may cost
 // more.
 uint64_t TurnMax(uint64_t slice) { return 3 * (slice + 16) + 30; }
@@ -68,17 +63,20 @@ ServiceReplica::ServiceReplica(World& world, const Habits& habits, Connections& 
       history_(history),
       version_(habits.old_version != 0 && host.node == NodeId{1, 0} && !history.has_started ? habits.old_version
                                                                                             : kvsm::kClusterVersionMax),
+      may_starve_(habits.starves),
+      scheduler_(std::make_shared<StarvingScheduler>(host.scheduler)),
       entropy_(uint64_t{host.node.number} << 48 | uint64_t{host.node.incarnation} << 32 | host.life),
       machine_(std::move(storage)),
-      services_(host.clock, host.scheduler, machine_, MakeOptions(habits)),
+      services_(host.clock, *scheduler_, machine_, MakeOptions(habits)),
       turn_max_(TurnMax(OptionsOf(world.scenario, habits, host).slice)) {
   history_.has_started = true;
   history_.was_old |= version_ < kvsm::kClusterVersionMax;
   services_.Register(methods_);
   if (world.observer == nullptr || !world.observer->wants_answers()) return;
-  response_recorder_ = std::make_unique<runtime::ResponseRecorder>(host.clock, "", [this](const traces::proto::Told& told) {
-    if (!host_.ended()) world_.observer->OnAnswer(host_.node, told);
-  });
+  response_recorder_ =
+      std::make_unique<runtime::ResponseRecorder>(host.clock, "", [this](const traces::proto::Told& told) {
+        if (!host_.ended()) world_.observer->OnAnswer(host_.node, told);
+      });
   methods_ = response_recorder_->Watch(methods_);
 }
 
@@ -153,7 +151,7 @@ void ServiceReplica::Attach(runtime::Driver& driver, runtime::Peers& peers) {
   peers_ = &peers;
   peers.SetNoteReceiver(0, [this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
   services_.Attach(*this, *this, world_.choices.Bits());
-  CheckCallsEnd();
+  check_timer_.Set(0, [this] { CheckProgress(); });
 }
 
 // What uses something ends before it: the calls first.
@@ -212,7 +210,7 @@ void ServiceReplica::Receive(uint64_t argument) {
     if (held_.empty()) {
       awaits_command_ = world_.faults_on && packet.kind == Packet::Kind::kMessage && world_.choices.Below(4) == 3;
       if (!awaits_command_) {
-        Handle(packet);
+        Deliver(packet);
         continue;
       }
       release_timer_.Set(world_.scenario.heartbeat_micros, [this] { Release(0); });
@@ -228,7 +226,14 @@ void ServiceReplica::Release(uint64_t turns) {
     const Packet packet = std::move(held_.front());
     held_.pop_front();
     if (!held_.empty()) Release(0);
-    Handle(packet);
+    Deliver(packet);
+  });
+}
+
+void ServiceReplica::Deliver(const Packet& packet) {
+  if (!may_starve_ || scheduler_->is_idle()) return Handle(packet);
+  scheduler_->RunAfter(0, [this, packet] {
+    if (peers_ != nullptr) Handle(packet);
   });
 }
 
@@ -240,7 +245,7 @@ void ServiceReplica::Handle(const Packet& packet) {
       if (other.first == packet.connection) over.push_back(other);
     }
     for (const CallName& call : over) {
-      const Open open = calls_.extract(call).mapped();
+      const Open open = std::move(calls_.extract(call).mapped());
       open.call->SetNotify(nullptr);
       open.call->Cancel();
     }
@@ -254,6 +259,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;
+    open.audit = MakeCallAudit(judge_, packet.text, packet.is_guest);
     open.call->window_bytes = 0;
     open.call->SetNotify([this, name] { touched_.push_back(name); });
     touched_.push_back(name);
@@ -266,36 +272,15 @@ void ServiceReplica::Handle(const Packet& packet) {
     calls_.erase(at);
     call->SetNotify(nullptr);
     call->Cancel();
+  } else if (packet.kind == Packet::Kind::kHalfClose) {
+    at->second.audit->OnHalfClose();
+    call->HalfClose();
   } else if (packet.kind == Packet::Kind::kTaken) {
     --at->second.under_way;
     touched_.push_back(name);
   } else {
-    // A CampaignRequest begins with the fields of a LockRequest.
-    v3lockpb::LockRequest lock;
-    if (WaitsInLine(at->second.method) && lock.ParseFromString(packet.text) && lock.lease() != 0) {
-      at->second.lock_key = absl::StrCat(lock.name(), "/", absl::Hex(lock.lease()));
-    }
-    at->second.idle_checks = 0;
+    at->second.audit->OnRequest(packet.text, machine_.state()->revision());
     call->Write(packet.text);
-  }
-}
-
-bool ServiceReplica::MayWait(const Open& open) const {
-  if (open.under_way > 0) return true;
-  if (!WaitsInLine(open.method)) return !open.method.starts_with("/etcdserverpb.KV/");
-  if (open.lock_key.empty()) return true;
-  const int64_t revision = machine_.state()->revision();
-  const auto first = judge_.ledger().FirstCreated(open.lock_key.substr(0, open.lock_key.find('/') + 1), revision);
-  return judge_.ledger().Find(open.lock_key, revision) != nullptr && first->key != open.lock_key;
-}
-
-void ServiceReplica::CheckCallsEnd() {
-  check_timer_.Set(world_.scenario.request_timeout_micros, [this] { CheckCallsEnd(); });
-  for (auto& [name, open] : calls_) {
-    if (!open.idle_checks.has_value()) continue;
-    open.idle_checks = MayWait(open) ? 0 : *open.idle_checks + 1;
-    if (open.idle_checks <= kIdleChecksMax || !world_.checks.liveness || host_.ended()) continue;
-    world_.Fail("CallsEndProp", host_.node, absl::StrCat("a call of ", open.method, " neither continues nor ends"));
   }
 }
 
@@ -320,7 +305,9 @@ uint64_t ServiceReplica::Hash() {
 void ServiceReplica::Flush() {
   CheckTurn();
   history_.auth = std::max(history_.auth, AuthPosition());
-  if (!has_passed_check_ && services_.figures().state_checks_passed > 0) {
+  const runtime::ServiceFigures figures = services_.figures();
+  if (std::exchange(proposals_failed_, figures.proposals_failed) != figures.proposals_failed) judge_.OnProposalFailed();
+  if (!has_passed_check_ && figures.state_checks_passed > 0) {
     has_passed_check_ = true;
     judge_.Reached(ServiceGoal::kStateCheckPassed);
   }
@@ -346,11 +333,12 @@ void ServiceReplica::Pump(CallName name, Open& open) {
     }
     packet.text = *message;
     ++open.under_way;
-    open.idle_checks = 0;
+    open.audit->OnResponse(*message);
     connections_.Say(name.first, packet);
   }
   const std::optional<runtime::RpcStatus> status = open.call->status();
   if (!status.has_value()) return;
+  if (status->ok()) open.audit->OnSuccess();
   packet.kind = Packet::Kind::kEnd;
   packet.text = status->text;
   packet.code = status->code;

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -25,9 +26,11 @@
 #include "server/rpc/memory_rpc.h"
 #include "server/rpc/rpc.h"
 #include "sim/full/application.h"
+#include "sim/service/call_audit.h"
 #include "sim/service/connections.h"
 #include "sim/service/habits.h"
 #include "sim/service/judge.h"
+#include "sim/service/starving_scheduler.h"
 
 namespace lockstep::sim {
 
@@ -63,12 +66,18 @@ class ServiceReplica final : public Replica,
 
  private:
   using CallName = std::pair<uint64_t, uint64_t>;  // Connection and call.
+  // A Debt is what the member owes a call, and for how long it has done so.
+  struct Debt {
+    std::string text;
+    int64_t micros = 0;
+    int64_t unhindered_checks = 0;
+  };
   struct Open {
     std::shared_ptr<runtime::MemoryRpc> call;
     int under_way = 0;  // Messages said and not taken.
     std::string method;
-    std::string lock_key;            // A call that waits for a lock or an election has this key, if it names a lease.
-    std::optional<int> idle_checks;  // The count begins when the request has arrived.
+    std::unique_ptr<CallAudit> audit;
+    Debt debt;
   };
 
   // runtime::Consensus
@@ -95,13 +104,15 @@ class ServiceReplica final : public Replica,
 
   // Handles the held packets, one in each turn, after `turns` other turns.
   void Release(uint64_t turns);
+  // Handles `packet` after the tasks that are ready, as an event loop does.
+  void Deliver(const Packet& packet);
   void Handle(const Packet& packet);
   void Pump(CallName name, Open& open);
   void CheckTurn();
-  // Returns true if `open` waits for its client or for other clients.
-  bool MayWait(const Open& open) const;
-  // Checks periodically that every other call makes progress.
-  void CheckCallsEnd();
+  // Runs once per election timeout (replica_progress.cc).
+  void CheckProgress();
+  void CheckCall(Open& open, bool awaits_cluster);
+  void CheckLeasesExpire();
 
   World& world_;
   Connections& connections_;
@@ -109,7 +120,10 @@ class ServiceReplica final : public Replica,
   const ReplicaHost host_;
   MemberHistory& history_;
   const uint32_t version_;
+  const bool may_starve_;
+  const std::shared_ptr<StarvingScheduler> scheduler_;
   bool has_passed_check_ = false;
+  uint64_t proposals_failed_ = 0;
   runtime::MemoryEntropy entropy_;  // It is not the run's, whose draws may repeat in a replay, because tokens must not.
   runtime::KvMachine machine_;
   runtime::Services services_;
@@ -128,6 +142,7 @@ class ServiceReplica final : public Replica,
   uint64_t done_ = 0;              // Up to the end of the last turn.
   uint64_t restores_ = 0;
   bool has_proposed_ = false;
+  std::map<std::tuple<int64_t, int64_t, Term>, int64_t> lease_ages_;  // The key is an id, a deadline and a term.
 };
 
 }  // namespace lockstep::sim

@@ -919,19 +919,21 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
     sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
     sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
-    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc sim/service/client_calls.h
-    sim/service/client_generated.cc sim/service/client_generated.h sim/service/client_keys.cc
-    sim/service/client_keys.h sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc
-    sim/service/client_lines.h sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc
-    sim/service/client_space.h sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc
-    sim/service/client_watches.h sim/service/clients.cc sim/service/clients.h sim/service/connections.cc
-    sim/service/connections.h sim/service/disk_application.cc sim/service/disk_application.h sim/service/goals.cc
-    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
-    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
-    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/plain_history.cc
-    sim/service/plain_history.h sim/service/request_generator.cc sim/service/request_generator.h
-    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
-    sim/service/service_replica.h sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
+    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
+    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
+    sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
+    sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
+    sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
+    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
+    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
+    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
+    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
+    sim/service/ledger.h sim/service/plain_history.cc sim/service/plain_history.h sim/service/replica_progress.cc
+    sim/service/request_generator.cc sim/service/request_generator.h sim/service/request_rules.cc
+    sim/service/request_rules.h sim/service/service_application.cc sim/service/service_application.h
+    sim/service/service_replica.cc sim/service/service_replica.h sim/service/starving_scheduler.h
+    sim/service/watch_audit.cc sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
     sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h
     sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
     sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
@@ -1024,10 +1026,10 @@ lockstep_library(lockstep.kvsm.model.model
   LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.kvsm)
 lockstep_library(lockstep.sim.service.service
   DIRECTORY sim/service
-  SOURCES client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc client_members.cc
-    client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc judge_leases.cc
-    judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc plain_history.cc
-    service_application.cc service_replica.cc
+  SOURCES call_audit.cc client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc
+    client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc
+    judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc
+    plain_history.cc replica_progress.cc request_rules.cc service_application.cc service_replica.cc watch_audit.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model
