@@ -248,6 +248,8 @@ void StackNode::OnStopped(const absl::Status& why) {
     return;
   }
   stopped_ = true;
+  if (!open_.empty())
+    return world_.Fail("StopEndsRequestsProp", id_, "has stopped, and leaves requests without an outcome");
   if (IsExpectedStop(why) || faults_.struck() || !intact_) return;
   world_.Fail("StopsOnlyOnDamage", id_, std::string(why.message()));
 }

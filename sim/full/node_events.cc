@@ -45,6 +45,7 @@ void StackNode::RunNodeCode(absl::FunctionRef<void()> code) {
   } catch (const ProcessExit& exit) {
     in_task_ = false;
     faults_.SetInBackground(false);
+    open_.clear();  // The callers end with their process.
     OnStopped(exit.why);
   }
 }
