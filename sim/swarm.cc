@@ -278,6 +278,7 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   static constexpr uint64_t kSnapshotEntries[] = {0, 10, 25};
   scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
   scenario.options.lease_micros = 0;
+  if (scenario.options.snapshot_interval_entries != 0) MaybeAdd(choices, options, {Fault::kPartition}, scenario);
   // Most faults of a start need restarts to strike at, and power loss makes them harder.
   MaybeAdd(choices, options, {Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kEngineSwitch}, scenario);
   MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
@@ -321,7 +322,8 @@ void DrawApplication(Choices& choices, const SwarmOptions& options, Scenario& sc
   scenario.disk_engine = choices.Below(32) == 0;
   static constexpr uint64_t kSnapshotEntries[] = {0, 0, 25};
   scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
-  for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition}) MaybeAdd(choices, options, {fault}, scenario);
+  for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition})
+    MaybeAdd(choices, options, {fault}, scenario);
   DropUnknownFaults(scenario);
 }
 

@@ -48,6 +48,7 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.state_check_interval_micros = settings.state_check_interval_micros;
   options.cluster_version_max = settings.cluster_version_max;
   options.threshold_divisor = settings.threshold_divisor;
+  options.watch_slice_bytes_max = options.Threshold(options.watch_slice_bytes_max);
   options.observer = &observer;
   return options;
 }

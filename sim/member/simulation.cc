@@ -111,6 +111,7 @@ class Simulation {
       recovery_.Await("the generated calls have ended", [this] { return careless_.is_idle(); });
     }
     PlanComparison();
+    PlanReload();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
   }
 
@@ -184,6 +185,21 @@ class Simulation {
       workload_.RunWithoutFaults(done);
     });
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
+  }
+
+  // Appends steps that compare the state that one member loads from its disk with the others' state in memory.
+  void PlanReload() {
+    if (world_.choices.Below(2) == 0) return;
+    Host* const host = context_.Pick(fleet_.Members());
+    recovery_.Retry("a member starts again", [host](const Workload::Done& done) {
+      if (!host->can_be_stopped()) return done(false);
+      host->OnStart([host, done] {
+        host->OnStart(nullptr);
+        done(true);
+      });
+      host->Stop();
+    });
+    PlanComparison();
   }
 
   void PlanComparison() {

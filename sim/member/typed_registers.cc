@@ -85,7 +85,8 @@ void TypedRegisters::Complete(uint32_t client, const kv::Failure& failure, uint6
 void TypedRegisters::StartWatch() {
   is_watching_ = true;
   events_.clear();
-  first_revision_ = std::max<int64_t>(1, client_.cluster.newest_revision + client_.context.Pick<int64_t>({1, -50}));
+  first_revision_ =
+      std::max<int64_t>(1, client_.cluster.newest_revision + client_.context.Pick<int64_t>({1, -10, -19, -50}));
   watched_revision_ = first_revision_ - 1;
   const int64_t deadline = client_.DrawDeadline();
   const auto created = [this](const Result<std::weak_ptr<WatchStream>>& watch) {

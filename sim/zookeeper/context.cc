@@ -53,11 +53,12 @@ std::string_view Context::DigestOf(std::string_view login) {
   return *digests.insert(DigestWith(options.digest_algorithm, login)).first;
 }
 
-// The IP address starts with 0, because the simulated network (StackWires) treats such hosts as clients.
+// A host uses the links of the server with whose number its name begins (StackWires). No partition cuts those of 0.
 std::string Context::NewAddress(uint32_t client) {
   ++addresses;
   LOCKSTEP_CHECK(addresses < 1 << 16);
-  return absl::StrCat("0.", client, ".", addresses >> 8, ".", addresses & 0xff);
+  return absl::StrCat(client % 2 == 1 ? 0 : 1 + client / 2 % world.scenario.servers, ".", client, ".", addresses >> 8,
+                      ".", addresses & 0xff);
 }
 
 }  // namespace lockstep::sim::zk

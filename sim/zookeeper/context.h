@@ -60,8 +60,8 @@ struct Context {
   T Pick(std::initializer_list<T> items) {
     return items.begin()[world.choices.Below(items.size())];
   }
-  // Returns an IPv4 address that no other connection of the run has, within 0.`client`.0.0/16. Each write in the log
-  // includes its connection's address, by which the Ledger identifies the sender.
+  // Returns an IPv4 address that no other connection of the run has, with `client` as its second byte. Each write in
+  // the log includes its connection's address, by which the Ledger identifies the sender.
   std::string NewAddress(uint32_t client);
   // Returns the identity of "user:password" with the run's digest algorithm. It stays valid for the run.
   std::string_view DigestOf(std::string_view login);

@@ -117,6 +117,10 @@ void Ledger::Follow(uint32_t server, const runtime::Command& command) {
   applied_micros_[server] = context_.world.now;
   if (context_.world.failed() || (!zxids_before_.empty() && command.index <= zxids_before_.rbegin()->first)) return;
   zxids_before_[command.index] = zxid();
+  // Much of the state is derived when it is loaded. A mistake there makes this copy differ from the model or the
+  // members.
+  constexpr Index kReloadInterval = 32;
+  if (command.index % kReloadInterval == 0) CopyMachine(std::move(machine_));
   term_ = command.term;
   batch_.reset();
   applied_writes_ = 0;
