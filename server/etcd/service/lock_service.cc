@@ -57,19 +57,23 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   }
 
   bool Accepts() const override { return call_->unsent_bytes() < context_.options.watch_unsent_bytes_max; }
-  void OnEvents(Watch&, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool) override {
+  void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool) override {
     for (const EncodedEvent& bytes : events) {
       mvccpb::Event event;
-      if (!event.ParseFromString(*bytes)) continue;
+      if (is_restarting_ || !event.ParseFromString(*bytes)) continue;
       const bool is_elected = !elected_.empty() && event.kv().key() == elected_;
       if (event.type() == mvccpb::Event::PUT) {
         if (is_elected || elected_.empty()) Tell(event.kv(), revision);
       } else if (is_elected) {
+        // The hub delivers events that were compacted a moment ago, but the successor at that revision cannot be read.
+        const kvsm::Revision compacted = context_.keys().compact_revision();
+        if (event.kv().mod_revision() < compacted) return OnCompacted(watch, compacted);
         Follow(event.kv().mod_revision(), revision);
       }
     }
   }
   void OnCompacted(Watch&, kvsm::Revision) override {
+    if (std::exchange(is_restarting_, true)) return;
     context_.scheduler.RunAfter(0, [self = shared_from_this()] {
       if (!self->closed_) self->Restart();
     });
@@ -77,6 +81,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
 
  private:
   void Restart() {
+    is_restarting_ = false;
     EndWatch();
     const kvsm::Revision now = context_.keys().revision();
     Follow(now, now);
@@ -111,6 +116,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   const kvsm::Asker asker_;
   std::string elected_;
   Watch* watch_ = nullptr;
+  bool is_restarting_ = false;
   bool closed_ = false;
 };
 

@@ -222,6 +222,35 @@ TEST_F(LockServiceTest, ALeaderWithoutAKeyIsRefused) {
   }
 }
 
+TEST_F(LockServiceTest, AnObserverFindsTheSuccessorAfterACompaction) {
+  v3electionpb::CampaignResponse won;
+  ASSERT_TRUE(cluster.Await(*Campaign(leader, Grant(60), "one"), &won).ok());
+  const auto second = Campaign(leader, Grant(60), "two");
+  v3electionpb::LeaderRequest named;
+  named.set_name("e");
+  const auto observed = cluster.Begin(leader, "/v3electionpb.Election/Observe");
+  observed->Write(named.SerializeAsString());
+  v3electionpb::LeaderResponse seen;
+  ASSERT_TRUE(cluster.Next(*observed, &seen));
+
+  // The three commands are applied in one batch, before the observer hears of the first.
+  etcdserverpb::DeleteRangeRequest resignation;
+  resignation.set_key(won.leader().key());
+  etcdserverpb::PutRequest candidacy;
+  candidacy.set_key("e/3");
+  candidacy.set_value("three");
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(seen.header().revision() + 2);
+  const std::array calls = {cluster.Begin(leader, "/etcdserverpb.KV/DeleteRange"),
+                            cluster.Begin(leader, "/etcdserverpb.KV/Put"),
+                            cluster.Begin(leader, "/etcdserverpb.KV/Compact")};
+  calls[0]->Write(resignation.SerializeAsString());
+  calls[1]->Write(candidacy.SerializeAsString());
+  calls[2]->Write(compaction.SerializeAsString());
+  ASSERT_TRUE(cluster.Next(*observed, &seen));
+  EXPECT_EQ(seen.kv().value(), "two");
+}
+
 TEST_F(LockServiceTest, ElectionsAreWonProclaimedObservedAndResigned) {
   v3electionpb::LeaderRequest named;
   named.set_name("e");
