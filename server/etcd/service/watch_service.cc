@@ -101,6 +101,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   std::multiset<kvsm::Revision> later_;  // First revisions that were still to come when their watches began.
   int64_t next_id_ = 0;
   uint64_t bytes_ = 0;  // The estimated memory of watches_.
+  size_t ending_ = 0;   // Counts the pending cancellations of watches that have skipped events.
   bool closed_ = false;
   // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
   // only some of its fragments.
@@ -260,7 +261,11 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   }
   if (Judge(watching) != kvsm::Error::kNone) {
     watching.events = {};
-    context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = &watch] { self->EndRefused(id, ended); });
+    ++ending_;
+    context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = &watch] {
+      --self->ending_;
+      self->EndRefused(id, ended);
+    });
     return;
   }
   watching.told_since = true;
@@ -336,7 +341,7 @@ void WatchService::Session::OnCompacted(Watch& watch, kvsm::Revision compact_rev
 
 // ---- Progress: a promise that nothing up to a revision is still to come.
 
-bool WatchService::Session::AllUpToDate() const { return hub_.told() >= now() && behind() == 0; }
+bool WatchService::Session::AllUpToDate() const { return hub_.told() >= now() && behind() == 0 && ending_ == 0; }
 
 void WatchService::Session::RequestProgress() {
   // Whoever watches from a later revision on would hear of one before it.
@@ -353,7 +358,7 @@ void WatchService::Session::SetNotify() {
 
 // Tells those watches from `first` on that have been silent.
 void WatchService::Session::Notify(int64_t first) {
-  const bool up_to_date = hub_.told() == now();
+  const bool up_to_date = hub_.told() == now() && ending_ == 0;
   uint64_t left = context_.options.Threshold(kWatchesAtOnce);
   for (auto at = watches_.lower_bound(first); at != watches_.end(); ++at) {
     auto& [id, watching] = *at;
