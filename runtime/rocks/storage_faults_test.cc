@@ -153,6 +153,29 @@ TEST_F(StorageFaultsTest, OpeningDamagedFilesChangesNothing) {
   DamageEveryFile();
 }
 
+TEST_F(StorageFaultsTest, DamagedTablePropertiesAreRefused) {
+  ASSERT_TRUE(AddRow().ok());
+  tables_.reset();
+  const std::string block_end("\0\0\0\0\1\0\0\0\0", 9);
+  int tables = 0;
+  for (const auto& [path, content] : ReadFiles()) {
+    if (path.extension() != ".sst") continue;
+    ++tables;
+    const size_t end = content.find(block_end, content.find("value.size"));
+    ASSERT_NE(end, std::string::npos);
+    for (size_t bit = 0; bit < 8 * block_end.size(); ++bit) {
+      std::string damaged = content;
+      damaged[end + bit / 8] = static_cast<char>(damaged[end + bit / 8] ^ (1 << bit % 8));
+      std::ofstream(path, std::ios::binary) << damaged;
+      EXPECT_FALSE(Open().ok()) << path << ", bit " << bit;
+    }
+    std::ofstream(path, std::ios::binary) << content;
+  }
+  EXPECT_GT(tables, 0);
+  ASSERT_TRUE(Open().ok());
+  EXPECT_EQ(CountRows(), 1U);
+}
+
 TEST_F(StorageFaultsTest, OpeningDamagedFilesOfACheckpointChangesNothing) {
   ASSERT_TRUE(AddRow().ok());
   {

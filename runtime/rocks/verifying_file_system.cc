@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "runtime/rocks/rocksdb_options.h"
@@ -24,6 +25,22 @@ using rocksdb::FSRandomAccessFile;
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
+
+// RocksDB parses a table's properties block before it verifies the checksum, and fails an assertion if a damaged bit
+// announces a hash index, which that block never has. Returns an error if `block` is such a block, and else `read`.
+IOStatus CheckPropertiesBlock(const IOStatus& read, const rocksdb::Slice& block) {
+  // The block begins with three sizes and a key. It ends with its one restart offset, the number of such offsets with
+  // the flag of the index, a compression type and a checksum.
+  constexpr size_t kSizesBytes = 3;
+  constexpr size_t kEndBytes = 13;
+  constexpr size_t kBlockBytesMax = 4000;  // A longer read may be read-ahead, which can begin within a user's value.
+  if (!read.ok() || block.size() < kEndBytes || block.size() > kBlockBytesMax) return read;
+  const std::string_view bytes(block.data(), block.size());
+  if (!bytes.substr(kSizesBytes).starts_with("rocksdb.")) return read;
+  const std::string_view end = bytes.substr(bytes.size() - kEndBytes);
+  const bool has_index = end.starts_with(std::string_view("\0\0\0\0", 4)) && (end[7] & 0x80) != 0 && end[8] == 0;
+  return has_index ? IOStatus::Corruption("the properties of a table are damaged") : read;
+}
 
 // ReadResults caches the reads of one table file, mapping each (offset, size) to the bytes that were read. It ends up
 // holding the table's index, its filter and a few data blocks.
@@ -42,6 +59,7 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
       return IOStatus::OK();
     }
     IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+    status = CheckPropertiesBlock(status, *result);
     if (status.ok()) results_->emplace(std::pair(offset, size), result->ToString());
     return status;
   }
@@ -89,7 +107,8 @@ class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
       const OpenVerified open = std::exchange(open_verified_, nullptr);
       if (IOStatus status = size == kFooterBytes ? open(&verified_) : IOStatus::OK(); !status.ok()) return status;
     }
-    return (verified_ != nullptr ? verified_.get() : target())->Read(offset, size, options, result, scratch, debug);
+    if (verified_ != nullptr) return verified_->Read(offset, size, options, result, scratch, debug);
+    return CheckPropertiesBlock(target()->Read(offset, size, options, result, scratch, debug), *result);
   }
   IOStatus Prefetch(uint64_t offset, size_t size, const IOOptions& options, IODebugContext* debug) override {
     if (open_verified_ != nullptr) open_verified_ = nullptr;
