@@ -49,6 +49,8 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   const auto numbers = ParseNumbers(arguments);
   if (!numbers.has_value()) return "invalid";
   if (verb == "reserve" && numbers->size() == 1) {
+    // A forced restart skips a million terms. It may have lost reservations, whose ids must not be used again.
+    last_object_ = std::max<uint64_t>(last_object_, command.term / 1'000'000 * 1'000'000'000'000);
     reserved_[++last_object_] = Deadline(command.log_millis, numbers->back());
     return absl::StrCat(last_object_);
   }

@@ -10,8 +10,8 @@
 namespace filestore {
 namespace {
 
-std::string Apply(NameMachine& machine, const std::string& bytes, int64_t millis = 0) {
-  const lockstep::Command command{.bytes = bytes, .log_millis = millis};
+std::string Apply(NameMachine& machine, const std::string& bytes, int64_t millis = 0, uint64_t term = 1) {
+  const lockstep::Command command{.term = term, .bytes = bytes, .log_millis = millis};
   std::vector<std::string> replies;
   machine.Apply({&command, 1}, replies);
   return replies.at(0);
@@ -35,6 +35,13 @@ TEST(NameMachineTest, AnObjectIsDeadOnceItsReservationHasExpired) {
   EXPECT_EQ(Apply(machine, "renew 1 100", 150), "expired");
   EXPECT_EQ(Apply(machine, "publish 1 2 5 late", 150), "expired");
   EXPECT_EQ(machine.Lookup("stat late").value(), "none");
+}
+
+TEST(NameMachineTest, AForcedRestartSkipsTheIdsThatItMayHaveLost) {
+  NameMachine machine;
+  EXPECT_EQ(Apply(machine, "reserve 100"), "1");
+  EXPECT_EQ(Apply(machine, "reserve 100", 0, 1'000'003), "1000000000001");
+  EXPECT_EQ(Apply(machine, "reserve 100", 0, 1'000'004), "1000000000002");
 }
 
 TEST(NameMachineTest, NamesMayContainAnyBytes) {
