@@ -34,6 +34,7 @@ bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& respondin
     if (replica->leads && replica->term >= view->term) view = replica;
   }
   std::vector<std::string> troubles;
+  if (std::string split = group.DescribeSplit(); !split.empty()) troubles.push_back(std::move(split));
   const bool has_majority = group.HasMajority(*view);
   if (!has_majority || !view->leads) troubles.emplace_back(has_majority ? "no leader" : "no majority");
   for (const NodeId voter : view->voters) {

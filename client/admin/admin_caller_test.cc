@@ -238,6 +238,31 @@ TEST_F(AdminCallerTest, ByDefaultADamagedReplicaWaitsForTheOperator) {
   EXPECT_EQ(At(3).status(7)->health(), absl::OkStatus());
 }
 
+TEST_F(AdminCallerTest, TheOperatorChoosesBetweenTwoForcedRestarts) {
+  Begin();
+  for (const uint32_t number : {1, 2, 3}) Kill(number);
+  for (const uint32_t number : {1, 2}) {
+    Serve(number);
+    ASSERT_EQ(Follow(PlanForceRestart(number)), absl::OkStatus());
+    ASSERT_EQ(Propose(7, absl::StrCat("key=", number)).status, absl::OkStatus());
+    Kill(number);
+  }
+  for (const uint32_t number : {1, 2}) Serve(number);
+  clock_.Advance(10 * kSecond);
+  for (const client::Plan& plan : {PlanMove(0, 2, 0), PlanRemove(2, 0), PlanForceRestart(0)}) {
+    EXPECT_TRUE(absl::StrContains(Follow(plan).message(), "split brain"));
+  }
+  ASSERT_EQ(Follow(PlanRemove(1, 1)), absl::OkStatus());
+  ASSERT_EQ(Follow(PlanMove(0, 1, 0)), absl::OkStatus());
+  EXPECT_EQ(Read(7, "key").reply, "2");
+}
+
+TEST_F(AdminCallerTest, NothingIsRestoredWhileAProcessMayHaveTheGroup) {
+  Begin();
+  Kill(5);
+  EXPECT_TRUE(absl::StrContains(Follow(client::PlanRestore("map", "monday", 7, 1), 8).message(), "may exist already"));
+}
+
 TEST_F(AdminCallerTest, AForcedRestartStopsEvenMembersThatTheSurvivorNeverKnew) {
   placement_.rebuilds_replicas = true;
   Begin();

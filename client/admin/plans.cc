@@ -44,6 +44,12 @@ Decision NoSuchGroup(const Survey& survey) {
   return {absl::NotFoundError("no process that responds has a replica of it" + survey.DescribeSilence())};
 }
 
+// Only an operator can choose between two copies. The reports are not simultaneous, so another survey may differ.
+std::optional<Decision> RefuseIfSplit(const Survey& survey) {
+  const std::string split = survey.DescribeSplit();
+  return split.empty() ? std::nullopt : std::optional(Decision{absl::UnavailableError(split)});
+}
+
 Decision AwaitLeader(const Survey& survey) {
   if (IsDestroyed(survey)) return RefuseDestroyed();
   if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
@@ -99,6 +105,8 @@ class MovePlan {
   MovePlan(uint32_t from, uint32_t to, uint32_t voters) : from_(from), to_(to), voters_(voters) {}
 
   Decision operator()(const Survey& survey) {
+    if (auto refusal = RefuseIfSplit(survey)) return *refusal;
+
     const ReplicaReport* const leader = survey.FindLeader();
     if (leader == nullptr) return AwaitLeader(survey);
     if (survey.FindProcess(to_) == nullptr) return Unreachable(survey, to_);
@@ -155,8 +163,12 @@ class MovePlan {
            .peers = {{target.id, survey.FindProcess(to_)->peer_address}},
            .voters = voters_});
     }
-    // An empty replica has a member's id if its process has lost its disk but kept its incarnation. It soon stops.
-    if (!IsMember(target, target.id)) return AwaitReplica(to_);
+    // An empty replica has a member's id if its process has lost its disk but kept its incarnation.
+    if (!IsMember(target, target.id) || target.last_index == 0) {
+      return Wait(absl::StrCat("waiting for the empty replica on process ", to_,
+                               "; if that process has lost its disk, ",
+                               "start it on empty directories with the next incarnation"));
+    }
     const ReplicaReport* const old = survey.FindReplica(from_);
     return old != nullptr && (old->id == left_ || IsLeftOver(leader, *old)) ? Delete(survey, *old) : Succeed();
   }
@@ -172,7 +184,14 @@ class MovePlan {
 Plan PlanMove(uint32_t from, uint32_t to, uint32_t voters) { return MovePlan(from, to, voters); }
 
 Plan PlanRemove(uint32_t process, uint32_t voters) {
-  return [process, voters](const Survey& survey) mutable {
+  return [process, voters, may_discard = voters == 1, was_split = false](const Survey& survey) mutable {
+    const std::optional<Decision> refusal = RefuseIfSplit(survey);
+    const bool is_confirmed = std::exchange(was_split, refusal.has_value());
+    if (refusal.has_value()) {
+      const ReplicaReport* const discarded = survey.FindReplica(process);
+      if (!may_discard || discarded == nullptr) return *refusal;
+      return is_confirmed ? Delete(survey, *discarded) : Wait("confirming the split brain");
+    }
     const ReplicaReport* const leader = survey.FindLeader();
     if (leader == nullptr) return AwaitLeader(survey);
     const NodeId member = FindMember(*leader, process);
@@ -255,6 +274,8 @@ Plan PlanDestroy() {
 
 Plan PlanForceRestart(uint32_t survivor) {
   return [survivor](const Survey& survey) {
+    if (auto refusal = RefuseIfSplit(survey)) return *refusal;
+
     if (IsDestroyed(survey)) return RefuseDestroyed();
     const std::vector<const ReplicaReport*> replicas = survey.ListReplicas();
     if (replicas.empty()) return NoSuchGroup(survey);
@@ -280,6 +301,7 @@ Plan PlanForceRestart(uint32_t survivor) {
 Plan PlanBackup(std::string name, uint32_t process, bool is_stale) {
   return [name = std::move(name), process, is_stale, before = std::optional<uint64_t>()](const Survey& survey) mutable {
     if (!before.has_value()) {
+      if (auto refusal = RefuseIfSplit(survey); refusal.has_value() && process == 0) return *refusal;
       const ReplicaReport* const best = is_stale ? survey.FindNewest() : survey.FindLeader();
       if (best == nullptr) return AwaitLeader(survey);
       if (process == 0) process = best->id.number;
@@ -305,6 +327,12 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
       if (replica->id.number == process && (has_begun || !replica->is_working)) continue;
       return Decision{absl::AlreadyExistsError(
           absl::StrCat("it exists already on process ", replica->id.number, ", and has not been changed"))};
+    }
+    if (!has_begun && !survey.DescribeSilence().empty()) {
+      return Decision{
+          absl::UnavailableError("it may exist already on a process that does not respond: start that process, or "
+                                 "leave its address out if it is gone for good" +
+                                 survey.DescribeSilence())};
     }
     has_begun = true;
     const ReplicaReport* const replica = survey.FindReplica(process);

@@ -64,6 +64,19 @@ const ReplicaReport* Survey::FindNewest() const {
   return newest;
 }
 
+std::string Survey::DescribeSplit() const {
+  std::vector<const ReplicaReport*> leaders = ListReplicas();
+  std::erase_if(leaders, [this](const ReplicaReport* replica) { return !replica->leads || !HasMajority(*replica); });
+  for (const ReplicaReport* one : leaders) {
+    for (const ReplicaReport* other : leaders) {
+      if (one == other || IsMember(*one, other->id) || IsMember(*other, one->id)) continue;
+      return absl::StrCat("split brain: the processes ", one->id.number, " and ", other->id.number,
+                          " lead separate copies; back both up with --on, and then remove one with --voters=1");
+    }
+  }
+  return "";
+}
+
 bool Survey::HasMajority(const ReplicaReport& view) const {
   const auto works = [this](NodeId voter) {
     const ReplicaReport* const replica = FindReplica(voter.number);

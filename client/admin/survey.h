@@ -26,6 +26,9 @@ struct Survey {
   const runtime::ReplicaReport* FindNewest() const;
   // Returns true if a majority of the voters that `view` knows are working members.
   bool HasMajority(const runtime::ReplicaReport& view) const;
+  // Describes two leaders that are not members of each other's group, or returns an empty string. That happens if a
+  // group has been restored or restarted by force twice, on processes that could not reach each other.
+  std::string DescribeSplit() const;
 
   std::vector<runtime::ProcessReport> processes;
 };

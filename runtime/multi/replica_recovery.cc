@@ -78,9 +78,15 @@ void Replica::ExportState(Files& destination, ReadLevel level, const AnswerDone&
 // ---- Restoring a backup --------------------------------------------------------------------------------
 
 void Replica::CheckBackup(Files& backup, Completion done) {
-  const auto check = [&backup, kind = machine_kind(), own = snapshot_options()] {
+  const auto check = [&backup, kind = machine_kind(), own = snapshot_options(),
+                      has_bulk = machine_->bulk_backup() != nullptr] {
     const auto opened = OpenBackup(backup, kind);
     if (!opened.ok()) return opened.status();
+    const absl::Status bulk = backup.Open("chunks", OpenMode::kRead).status();
+    if (bulk.ok() && !has_bulk)
+      return absl::FailedPreconditionError("this is the backup of an object group: name that kind");
+    if (absl::IsNotFound(bulk) && has_bulk)
+      return absl::DataLossError("the backup is incomplete, or of another kind: it has no file 'chunks'");
     const ImageHeader& header = opened->reader->header();
     if (header.cluster != own.cluster || header.group != own.group) return absl::OkStatus();
     return absl::FailedPreconditionError(

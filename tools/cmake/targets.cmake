@@ -213,7 +213,8 @@ lockstep_library(lockstep.runtime.multi.admin.admin
   DIRECTORY runtime/multi/admin
   SOURCES admin_service.cc
   LINKS absl::status absl::statusor absl::strings lockstep.runtime.multi.admin.admin_protocol
-    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.runtime)
+    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.runtime
+    lockstep.runtime.storage.snapshots.snapshots)
 lockstep_library(lockstep.runtime.posix.pooled
   DIRECTORY runtime/posix
   SOURCES file_cache.cc pooled_files.cc worker_pool.cc

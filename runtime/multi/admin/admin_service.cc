@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/storage/snapshots/image.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -47,6 +48,12 @@ const char* DescribeVerb(AdminVerb verb) {
 bool IsBackupName(const std::string& name) {
   const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.'; };
   return !name.empty() && name.size() <= kBackupNameBytesMax && name[0] != '.' && std::ranges::all_of(name, is_allowed);
+}
+
+// Returns 0 if the group is unknown.
+GroupId GroupOfBackup(Files& backup) {
+  const auto image = ImageReader::Open(backup, "backup");
+  return image.ok() ? (*image)->header().group : 0;
 }
 
 // Turns the errors that another attempt or another leader may not meet into Unavailable.
@@ -166,6 +173,12 @@ void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
   };
   const ReadLevel level = request.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable;
   if (writes) return host_.groups.Backup(request.group, *place->files, level, finish);
+  // RestoreGroup reports a backup that cannot be read. That of a single node names no group.
+  const GroupId source = GroupOfBackup(*place->files);
+  if (source != 0 && source != request.source) {
+    return finish({absl::FailedPreconditionError(
+        absl::StrCat("the directory holds a backup of group ", source, ", not of group ", request.source))});
+  }
   host_.groups.RestoreGroup(request.group, request.kind, *place->files,
                             [finish](const absl::StatusOr<NodeId>& id) { finish({id.status()}); });
 }
