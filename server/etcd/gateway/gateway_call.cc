@@ -156,7 +156,7 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   const size_t bytes = SizeOf(pieces);
   // A short response is sent even if the buffers are full. Dropping it would free almost no memory, and the client
   // would not learn the outcome of its write.
-  const bool is_short = responses_.size() == 0 && bytes <= kServiceBytes;
+  const bool is_short = responses_.empty() && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
     // Notify the service in a later task that the call has ended, because the service's code is still on the call
     // stack.
