@@ -36,6 +36,8 @@ struct TailCopy {
     host.log.ReadInBackground(first, next - 1, lifetime.Guard(write));
   }
   bool IsInLog(Index first) const {
+    // An installation empties the log on disk before the core's log follows.
+    if (state.incoming.has_value() && state.incoming->installing) return false;
     return first >= state.log.first_index() && state.log.Matches(last) && last.index <= state.storage.durable_index;
   }
   static absl::Status Replaced() {
