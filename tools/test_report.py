@@ -80,9 +80,12 @@ def main(testlogs: str, bazel_status: str, options: str) -> int:
         else:
             directory = pathlib.Path(testlogs, target.removeprefix("//").replace(":", "/").lstrip("/"))
             counts = count_target(directory, result.split()[0], "--runs_per_test" in options)
+        if "--gtest_list_tests" in options:
+            counts.skipped.update(["the cases were only listed"] * counts.passed)
+            counts.passed = 0
         if counts.passed + counts.failed == 0:
             result = "SKIPPED"
-        print(f"{target:60} {counts.passed:5} passed {result}")
+        print(f"{target:60} {counts.passed:5} passed {result}{' (cached)' if 'cached) ' in line else ''}")
         total.passed += counts.passed
         total.failed += counts.failed
         total.skipped += counts.skipped
