@@ -52,6 +52,13 @@ class ExamplesTest(unittest.TestCase):
             self.assertEqual(status, result.returncode, report)
             self.assertTrue(page.matches(expected, result.stdout), report)
 
+    def test_embedding_page_quotes_the_examples(self):
+        quotations = [block for block in read_page("embedding").blocks if len(block.info) == 2]
+        self.assertTrue(quotations)
+        for block in quotations:
+            source = (ROOT / block.info[1]).read_text(encoding="utf-8")
+            self.assertIn(block.text, source, f"docs/embedding.md:{block.line}")
+
     def test_commands_use_options_that_exist(self):
         verbs = re.findall(r"^  (\w+) ", lockstep("help").stdout, re.MULTILINE)
         self.assertIn("fuzz", verbs)
