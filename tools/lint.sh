@@ -21,7 +21,7 @@ released_files() {
 }
 
 if [[ ${1:-} == -* ]]; then
-  echo 'usage: ./run lint [FILE...]' >&2
+  sed -n '2,7s/^# \?//p' tools/lint.sh
   [[ $1 == --help ]] && exit 0 || exit 2
 fi
 if [[ $# -gt 0 ]]; then

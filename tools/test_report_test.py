@@ -8,13 +8,14 @@ import unittest
 ONE_CASE = '<testsuites><testcase/></testsuites>'
 
 
-def report(summary, xml):
-    """Returns the exit status and the last line for a successful Bazel run in which //a:b wrote `xml`."""
+def report(summary, xml, options='', line=-1):
+    """Returns the exit status and a line of the report for a successful Bazel run in which //a:b wrote `xml`."""
     with tempfile.TemporaryDirectory() as logs:
         pathlib.Path(logs, 'a/b').mkdir(parents=True)
         pathlib.Path(logs, 'a/b/test.xml').write_text(xml)
-        result = subprocess.run(['tools/test_report.py', logs, '0', ''], input=summary, text=True, capture_output=True)
-    return result.returncode, result.stdout.splitlines()[-1]
+        command = ['tools/test_report.py', logs, '0', options]
+        result = subprocess.run(command, input=summary, text=True, capture_output=True)
+    return result.returncode, result.stdout.splitlines()[line]
 
 
 class TestReportTest(unittest.TestCase):
@@ -27,6 +28,12 @@ class TestReportTest(unittest.TestCase):
 
     def test_the_old_report_of_a_skipped_target_does_not_count(self):
         self.assertEqual(report('//a:b SKIPPED', ONE_CASE), (1, '0 passed, 0 failed'))
+
+    def test_a_listed_case_has_not_passed(self):
+        self.assertEqual(report('//a:b PASSED', ONE_CASE, '--test_arg=--gtest_list_tests'), (1, '0 passed, 0 failed'))
+
+    def test_a_cached_result_is_marked(self):
+        self.assertTrue(report('//a:b (cached) PASSED', ONE_CASE, line=0)[1].endswith('1 passed PASSED (cached)'))
 
     def test_an_unreadable_report_is_a_failure(self):
         self.assertEqual(report('//a:b PASSED', ''), (1, '0 passed, 1 failed'))

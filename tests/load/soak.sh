@@ -3,7 +3,7 @@
 # write is lost, a watch misses a change, memory grows, the members' recordings replay slower than 20 times real time, or the
 # responses to clients are not linearizable.
 #
-#   soak.sh [--minutes=N] [--kill-seconds=N] [--clients=N]
+#   ./run soak [--minutes=N] [--kill-seconds=N] [--clients=N]
 #
 # LOCKSTEPD names the daemon, and LOCKSTEP the program that replays the recordings. The members run on loopback. It needs Go
 # and Debian's golang-etcd-server-dev. A member's peak memory in the last third of the run may exceed the peak in the middle
