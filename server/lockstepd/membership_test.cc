@@ -192,9 +192,13 @@ TEST(MembershipTest, ARecordIsReadAsItWasWritten) {
   const auto none = ReadMemberFile(process.env, folder);
   ASSERT_TRUE(none.ok());
   EXPECT_FALSE(none->has_value());
-  const MemberRecord record = RecordOfFounding(SettingsOf("m1", false));
+  MemberRecord record = RecordOfFounding(SettingsOf("m1", false));
+  record.awaited = {{3, 0}};
   ASSERT_TRUE(WriteMemberFile(process.env, folder, record).ok());
   EXPECT_EQ(**ReadMemberFile(process.env, folder), record);
+  std::ofstream(folder + "/member.json") << R"({"cluster_id": 1, "member": [1, 0], "name": "m1", "founder": true,
+      "addresses": [{"member": [1, 0], "address": "a:1"}, {"member": [2, 0], "address": "a:2"}]})";
+  EXPECT_EQ(ReadMemberFile(process.env, folder)->value().awaited, (std::set{NodeId{2, 0}}));
   std::ofstream(folder + "/member.json") << "{\"cluster_id\":";
   EXPECT_EQ(ReadMemberFile(process.env, folder).status().code(), absl::StatusCode::kDataLoss);
 }

@@ -1,5 +1,6 @@
 #include "server/member/introduction.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -67,6 +68,8 @@ void Introduction::DecideAsFounder() {
 
 void Introduction::DecideAsJoiner() {
   if (!pages_.empty()) {
+    // The most recent table has the most addresses.
+    std::ranges::stable_sort(pages_, std::greater(), &MembersPage::last_number);
     const auto record = RecordOfJoining(settings_, pages_);
     if (record.ok()) return Finish(record);
     last_refusal_ = record.status();

@@ -6,7 +6,8 @@
 
 namespace lockstep::runtime {
 
-absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses) {
+absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses, std::set<NodeId> awaited) {
+  record_.awaited = std::move(awaited);
   record_.addresses = std::move(addresses);
   return WriteMemberFile(env_, settings_.data_dir, record_);
 }
@@ -55,6 +56,27 @@ MembersPage MemberBook::ListMembers() const {
                             .peer_urls = {member.peerurls().begin(), member.peerurls().end()},
                             .client_urls = {member.clienturls().begin(), member.clienturls().end()},
                             .is_learner = member.islearner()});
+  }
+  return page;
+}
+
+MembersPage MemberBook::ListKnownMembers(const State& state) const {
+  MembersPage page = ListMembers();
+  const NodeSet members = state.configuration().Members();
+  if (!IsReplaying(state) && state.applied_index >= state.log.configuration().index) return page;
+  for (const auto& [id, address] : record_.addresses) {
+    // A page implies the removal of the lower numbers that it omits, which only the log can confirm.
+    if (id.number <= page.last_number || members.empty() || id > *std::prev(members.end())) continue;
+    ListedMember& member = page.members.emplace_back(ListedMember{.id = MemberOf(id)});
+    if (id == record_.self) {
+      member = {member.id, settings_.name, settings_.peer_urls, settings_.client_urls};
+    } else if (record_.awaited.contains(id)) {
+      member.peer_urls = {FormatUrl({settings_.listen_peers.front().is_secure, address})};
+    }
+  }
+  // A joining member takes the id that has its peer URLs, and the log decides which ids are still valid.
+  for (ListedMember& member : page.members) {
+    if (!members.contains(NodeOf(member.id))) member.peer_urls.clear();
   }
   return page;
 }

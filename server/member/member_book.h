@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -33,8 +34,8 @@ class MemberBook {
 
   // Returns the content of the member file.
   const MemberRecord& record() const { return record_; }
-  // Replaces the peer addresses in the member file (member.json). Fails on a disk error.
-  absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
+  // Replaces the peer addresses and the awaited members in the member file (member.json). Fails on a disk error.
+  absl::Status KeepAddresses(std::map<NodeId, std::string> addresses, std::set<NodeId> awaited);
   // Records durably that the cluster has authentication users or roles. Fails on a disk error.
   absl::Status KeepHasUsers();
   // Records durably that the state machine holds znodes. It may be called again after an error.
@@ -59,7 +60,11 @@ class MemberBook {
   // Returns true if the member table may be sent to clients. A table that still lacks this member's URLs would make
   // a client conclude that this member is unreachable.
   bool CanBeShown() const;
+  // Returns the members of the table.
   MembersPage ListMembers() const;
+  // Returns what this member knows from the table, the member file and the log in `state`. Unlike the table, that needs
+  // no quorum after a restart, so a member that the quorum needs can still learn its id.
+  MembersPage ListKnownMembers(const State& state) const;
 
   // Returns a member's name and address, for use in messages.
   std::string NameOf(NodeId member) const;

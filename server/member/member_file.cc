@@ -45,7 +45,10 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     record.name = json.at("name").get<std::string>();
     record.is_founder = json.at("founder").get<bool>();
     for (const Json& entry : json.at("addresses")) {
-      record.addresses[NodeIdOf(entry.at("member"))] = entry.at("address").get<std::string>();
+      const NodeId id = NodeIdOf(entry.at("member"));
+      record.addresses[id] = entry.at("address").get<std::string>();
+      // Version 1 lacks this key. One of two members is in every quorum, so it may safely await the other.
+      if (entry.value("awaited", json.at("addresses").size() == 2 && id > record.self)) record.awaited.insert(id);
     }
     record.next_cluster_id = json.value("next_cluster_id", uint64_t{0});
     record.was_forced = json.value("forced", false);
@@ -66,7 +69,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
 absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
   Json addresses = Json::array();
   for (const auto& [id, address] : record.addresses) {
-    addresses.push_back({{"member", ToJson(id)}, {"address", address}});
+    addresses.push_back({{"member", ToJson(id)}, {"address", address}, {"awaited", record.awaited.contains(id)}});
   }
   Json json = {{record.has_znodes ? kClusterKeyWithZnodes : kClusterKey, record.cluster_id},
                {"member", ToJson(record.self)},

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -28,6 +29,9 @@ struct MemberRecord {
   bool has_users = false;   // True once this member has applied a change of users or roles.
   bool has_log = false;     // True once `member/` holds a node that takes part.
   bool has_znodes = false;  // True once the state has znodes. Programs that do not know them cannot read the file then.
+
+  // Holds the members of `addresses` that have been added, and are not known to have started.
+  std::set<NodeId> awaited;
 
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
 };

@@ -79,9 +79,13 @@ absl::Status MemberMonitor::StoreAddresses() {
       ForgetLater(id);
     }
   }
+  std::set<NodeId> awaited = book_.record().awaited;
+  std::erase_if(awaited, has_left);
   for (const auto& [id, member] : members) {
     const auto url = FirstUrl(member.peerurls());
     if (!url.ok()) continue;
+    if (!addresses.contains(NodeOf(id))) awaited.insert(NodeOf(id));
+    if (!member.clienturls().empty()) awaited.erase(NodeOf(id));
     std::string& address = addresses[NodeOf(id)];
     // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
     if (!address.empty() && address != url->address && book_.IsReplaying(node_.state())) {
@@ -91,8 +95,9 @@ absl::Status MemberMonitor::StoreAddresses() {
     address = url->address;
     if (id != MemberOf(book_.record().self)) node_.SetAddress(NodeOf(id), url->address);
   }
-  if (addresses == book_.record().addresses && !has_failed_to_store_) return absl::OkStatus();
-  absl::Status status = book_.KeepAddresses(std::move(addresses));
+  if (addresses == book_.record().addresses && awaited == book_.record().awaited && !has_failed_to_store_)
+    return absl::OkStatus();
+  absl::Status status = book_.KeepAddresses(std::move(addresses), std::move(awaited));
   has_failed_to_store_ = !status.ok();
   return status;
 }

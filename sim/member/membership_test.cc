@@ -131,6 +131,22 @@ TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
   }
 }
 
+// The restarted members cannot replay their logs, because every quorum needs the member that has yet to learn its id.
+TEST(MembershipTest, AVoterJoinsMembersThatHaveRestartedWithoutAQuorum) {
+  for (const uint32_t founders : {1u, 3u}) {
+    SCOPED_TRACE(founders);
+    QuietCluster cluster(founders);
+    cluster.AddVoter(founders + 1);
+    cluster.RunUntil([] { return false; });
+    ASSERT_EQ(CountVoters(cluster.host(1)), founders + 1);
+    if (founders == 3) cluster.host(3).Retire();
+    for (uint32_t number = 1; number <= std::min(founders, 2u); ++number) cluster.host(number).Crash();
+    Host& added = cluster.host(founders + 1);
+    added.Install(*cluster.host(1).cluster(), {.initial_cluster = {1, founders + 1}, .joins = true});
+    EXPECT_TRUE(cluster.RunUntil([&] { return added.is_ready(); }));
+  }
+}
+
 // One of two members is removed. The remaining member updates its member table, but cannot store the new
 // configuration. If it restarted now, it would need the removed member's vote. The removed member must therefore
 // keep running. One of the two test cases removes the leader.

@@ -27,39 +27,6 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
 
 }  // namespace
 
-// Builds the /members response, normally from the member table. The exception is a sole member that added a
-// second voter and then restarted. It replays its log only once entries are committed, which now needs the
-// second voter. But that voter cannot start until it learns its id from this response. To break the deadlock,
-// the response lists the latest Raft configuration in the log instead.
-//
-// Such a response cannot say whether the second voter has run before and lost its files. That is safe for two
-// reasons. First, every quorum includes this member. Second, the other voter has never been leader: this
-// member's last log entry still has the same term as the entry that added that voter.
-MembersPage Pages::ListMembers() const {
-  MembersPage page = book_.ListMembers();
-  const Log& log = node_.state().log;
-  const ConfigurationEntry& entry = log.configuration();
-  const MemberRecord& record = book_.record();
-  const NodeSet members = entry.configuration.Members();
-  // A joining member takes the id that has its peer URLs. If the table is older than the log, the configuration decides
-  // which ids are still valid.
-  if (book_.IsReplaying(node_.state()) || node_.state().applied_index < entry.index) {
-    for (ListedMember& member : page.members) {
-      if (!members.contains(NodeOf(member.id))) member.peer_urls.clear();
-    }
-  }
-  const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);
-  if (!is_pair || entry.index <= log.base_index() || log.TermAt(entry.index) != log.TermAt(log.last_index()))
-    return page;
-  const NodeId newcomer = *std::prev(members.end());
-  const auto address = record.addresses.find(newcomer);
-  if (newcomer == record.self || newcomer.number <= page.last_number || address == record.addresses.end()) return page;
-  if (log.ConfigurationAt(entry.index - 1).configuration.voters != NodeSet{record.self}) return page;
-  page.members = {{MemberOf(record.self), settings_.name, settings_.peer_urls, settings_.client_urls},
-                  {MemberOf(newcomer), "", {FormatUrl({settings_.listen_peers.front().is_secure, address->second})}}};
-  return page;
-}
-
 void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
   const auto done = [&reply](HttpResponse response) { reply->Respond(std::move(response)); };
   if (request.method != "GET" && request.method != "HEAD") {
@@ -70,7 +37,7 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
     return done({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_.Write()});
   }
   if (request.path == "/members") {
-    MembersPage page = ListMembers();
+    MembersPage page = book_.ListKnownMembers(node_.state());
     KeepRequesterIfNeeded(node_.state(), request.query, page);
     return done({.content_type = "application/json", .body = EncodeMembersPage(page)});
   }

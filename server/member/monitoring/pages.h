@@ -13,7 +13,6 @@
 #include "server/http/http_pages.h"
 #include "server/member/environment.h"
 #include "server/member/member_book.h"
-#include "server/member/members_page.h"
 #include "server/member/monitoring/health_pages.h"
 #include "server/member/monitoring/metrics_page.h"
 #include "server/member/settings.h"
@@ -30,8 +29,6 @@ class Pages {
   void Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
  private:
-  MembersPage ListMembers() const;
-
   MemberEnvironment& env_;
   const Settings& settings_;
   const MemberBook& book_;
