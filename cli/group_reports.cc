@@ -73,7 +73,8 @@ bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_re
       if (with_replicas) PrintReplica(replica, out);
     }
   }
-  bool is_healthy = true;
+  if (groups.empty()) out << "no process that responds has a group\n";
+  bool is_healthy = !groups.empty();
   for (const auto& [id, group] : groups) is_healthy = PrintGroup(group, responding, out) && is_healthy;
   return is_healthy;
 }

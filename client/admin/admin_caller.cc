@@ -92,7 +92,10 @@ void AdminCaller::Poll() {
 
 void AdminCaller::Decide(const Survey& survey, bool may_step) {
   Decision decision = running_.plan(survey);
-  if (decision.result.has_value()) return Finish(*decision.result);
+  if (decision.result.has_value()) {
+    if (!decision.activity.empty()) Report(absl::StrCat("group ", running_.group, ": ", decision.activity));
+    return Finish(*decision.result);
+  }
   if (std::ranges::count(running_.activities, decision.activity) == 0) {
     if (running_.activities.size() == kRememberedActivitiesMax) running_.activities.pop_front();
     running_.activities.push_back(decision.activity);

@@ -249,12 +249,44 @@ TEST_F(AdminCallerTest, TheOperatorChoosesBetweenTwoForcedRestarts) {
   }
   for (const uint32_t number : {1, 2}) Serve(number);
   clock_.Advance(10 * kSecond);
+  At(1).transport().peers().SetAddress({2, 0}, AddressOf(2));
+  clock_.Advance(10 * kSecond);
+  for (const uint32_t at : {1, 2}) EXPECT_TRUE(absl::StrContains(At(at).status(7)->health().message(), "split brain"));
   for (const client::Plan& plan : {PlanMove(0, 2, 0), PlanRemove(2, 0), PlanForceRestart(0)}) {
     EXPECT_TRUE(absl::StrContains(Follow(plan).message(), "split brain"));
   }
   ASSERT_EQ(Follow(PlanRemove(1, 1)), absl::OkStatus());
   ASSERT_EQ(Follow(PlanMove(0, 1, 0)), absl::OkStatus());
   EXPECT_EQ(Read(7, "key").reply, "2");
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(At(2).status(7)->health(), absl::OkStatus());
+}
+
+TEST_F(AdminCallerTest, AFormerMemberCanBeRestartedOnceTheSurvivorIsLost) {
+  Begin();
+  for (const uint32_t number : {2, 3}) Kill(number);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  Serve(2);
+  clock_.Advance(10 * kSecond);
+  ASSERT_TRUE(absl::StrContains(At(2).status(7)->health().message(), "by force"));
+  Kill(1);
+  EXPECT_EQ(Follow(PlanForceRestart(0)).code(), StatusCode::kFailedPrecondition);
+  ASSERT_EQ(Follow(PlanForceRestart(2)), absl::OkStatus());
+  Serve(2);
+  EXPECT_EQ(Read(7, "key").reply, "old");
+}
+
+TEST_F(AdminCallerTest, AProcessWithoutGroupsLeadsAClientToTheOthers) {
+  Begin();
+  Kill(1);
+  disks_.erase(1);
+  Serve(1, /*incarnation=*/1);
+  client::MultiCaller caller({clock_, clock_, entropy_, host_}, {ClientAddress(1)}, {});
+  EXPECT_EQ(Await<std::string>([&](const auto& done) {
+              caller.Call(7, ClientCallKind::kReadLinearizable, "key",
+                          [done](const auto& answer) { done(answer.reply); });
+            }),
+            "old");
 }
 
 TEST_F(AdminCallerTest, NothingIsRestoredWhileAProcessMayHaveTheGroup) {

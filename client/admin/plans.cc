@@ -170,7 +170,11 @@ class MovePlan {
                                "start it on empty directories with the next incarnation"));
     }
     const ReplicaReport* const old = survey.FindReplica(from_);
-    return old != nullptr && (old->id == left_ || IsLeftOver(leader, *old)) ? Delete(survey, *old) : Succeed();
+    if (old != nullptr && (old->id == left_ || IsLeftOver(leader, *old))) return Delete(survey, *old);
+    if (from_ == 0 || from_ == to_ || left_ != kNoNode) return Succeed();
+    // A mistyped source looks exactly like a move that has been completed.
+    return {absl::OkStatus(),
+            absl::StrCat("nothing to move: it has a member on process ", to_, ", and none on process ", from_)};
   }
 
   uint32_t from_;
@@ -289,11 +293,12 @@ Plan PlanForceRestart(uint32_t survivor) {
       return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
-    if (chosen == nullptr || !chosen->is_working)
-      return Refuse("there is no working replica to restart it from" + survey.DescribeSilence());
+    if (chosen == nullptr)
+      return Refuse("there is no working replica to restart it from; a former member must be named" +
+                    survey.DescribeSilence());
     return Step(survey, chosen->id.number,
-                absl::StrCat("restarting it from process ", chosen->id.number, ", whose log ends at entry ",
-                             chosen->last_index),
+                absl::StrCat("restarting it from process ", chosen->id.number,
+                             chosen->is_working ? absl::StrCat(", whose log ends at entry ", chosen->last_index) : ""),
                 {.verb = AdminVerb::kForceRestart});
   };
 }

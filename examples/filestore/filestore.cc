@@ -37,7 +37,8 @@ constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
 
   put NAME FILE    stores FILE, or the standard input if FILE is -
   get NAME FILE    writes FILE, or the standard output if FILE is -; --offset=N and --length=N select a range of bytes
-  list [PREFIX]    prints sizes and escaped names; with --null, prints only the exact names, each followed by a NUL
+  list [PREFIX]    prints sizes and escaped names; with --null, prints only the exact names, each followed by a NUL;
+                   --objects begins each line with the GROUP/KEY of the file's object
   delete NAME      deletes a file
   status [GROUP]   counts the objects of the data groups, including garbage that is not collected yet
 
@@ -76,8 +77,9 @@ absl::Status Get(FileStore& store, const std::string& name, const std::string& p
   return status.ok() ? output.Commit() : status;
 }
 
-absl::Status List(FileStore& store, const std::string& prefix, bool exact) {
-  return store.List(prefix, [exact](const File& file) {
+absl::Status List(FileStore& store, const std::string& prefix, bool exact, bool with_objects) {
+  return store.List(prefix, [exact, with_objects](const File& file) {
+    if (with_objects) std::cout << file.group << '/' << file.object << '\t';
     if (exact) {
       std::cout << file.name << '\0';
     } else {
@@ -116,7 +118,8 @@ std::function<absl::Status(FileStore&)> ParseCommand(Arguments& arguments) {
   }
   if (verb == "list" && words.size() <= 2) {
     const bool exact = arguments.Text("--null").has_value();
-    return [=](FileStore& store) { return List(store, words.size() == 2 ? words[1] : "", exact); };
+    const bool with_objects = arguments.Text("--objects").has_value();
+    return [=](FileStore& store) { return List(store, words.size() == 2 ? words[1] : "", exact, with_objects); };
   }
   if (verb == "delete" && words.size() == 2) return [=](FileStore& store) { return store.Delete(words[1]); };
   if (verb == "status" && words.size() == 1) {

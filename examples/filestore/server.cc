@@ -91,6 +91,10 @@ void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, con
 }
 
 int Main(Arguments arguments) {
+  if (arguments.Text("--help").has_value()) {
+    std::cout << kUsage;
+    return 0;
+  }
   const auto micros = [&](const std::string& flag, uint64_t seconds) {
     return static_cast<int64_t>(arguments.Number(flag, seconds, 1, kSecondsMax)) * kSecond;
   };

@@ -32,8 +32,12 @@ std::string BackupLine(MachineKind kind, bool has_entries) {
 
 class BackupSink : public StateSink {
  public:
-  BackupSink(Files& files, const GroupOptions& options, MachineKind kind)
-      : files_(files), cluster_(options.cluster), group_(options.group), kind_(kind) {}
+  BackupSink(Files& files, const GroupOptions& options, MachineKind kind, std::string group_kind)
+      : files_(files),
+        cluster_(options.cluster),
+        group_(options.group),
+        kind_(kind),
+        group_kind_(std::move(group_kind)) {}
 
   absl::Status Begin(LogPosition position, const ConfigurationEntry& configuration) override {
     const absl::Status existing = files_.Open(kBackupName, OpenMode::kRead).status();
@@ -55,6 +59,7 @@ class BackupSink : public StateSink {
     absl::Status status = Append("");
     if (status.ok()) status = writer_->Finish().status();
     writer_.reset();
+    if (status.ok() && !group_kind_.empty()) status = ReplaceFile(files_, "", kBackupKindName, group_kind_);
     if (status.ok()) status = files_.Rename(kPartialBackupName, kBackupName);
     return status.ok() ? files_.SyncDirectory("") : status;
   }
@@ -72,6 +77,7 @@ class BackupSink : public StateSink {
   const ClusterId cluster_;
   const uint64_t group_;
   const MachineKind kind_;
+  const std::string group_kind_;
   std::optional<ImageWriter> writer_;
   std::string before_state_;  // These bytes have yet to be written ahead of the state.
 };
@@ -198,12 +204,14 @@ absl::Status RestoreEntries(Files& backup, MachineKind kind, Files& staged, Entr
 
 }  // namespace
 
-std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind) {
-  return std::make_shared<BackupSink>(destination, options, kind);
+std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind,
+                                          std::string group_kind) {
+  return std::make_shared<BackupSink>(destination, options, kind, std::move(group_kind));
 }
 
-std::shared_ptr<StateSink> MakeBackupSinkWithLog(Files& destination, const GroupOptions& options, MachineKind kind) {
-  return std::make_shared<BackupSinkWithLog>(destination, options, kind);
+std::shared_ptr<StateSink> MakeBackupSinkWithLog(Files& destination, const GroupOptions& options, MachineKind kind,
+                                                 std::string group_kind) {
+  return std::make_shared<BackupSinkWithLog>(destination, options, kind, std::move(group_kind));
 }
 
 absl::StatusOr<OpenedBackup> OpenBackup(Files& backup, MachineKind kind) {

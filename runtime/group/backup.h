@@ -26,12 +26,18 @@
 
 namespace lockstep::runtime {
 
+// The backup of one of many groups has a further file of this name, with the kind of that group.
+inline constexpr const char* kBackupKindName = "kind";
+
 // Returns a sink that writes a backup to the root of `destination`, which outlives it. The file gets its name only once
-// it is complete and durable, and an existing backup is never replaced.
-std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
+// it is complete and durable, and an existing backup is never replaced. Unless `group_kind` is empty, it is written to
+// the file kBackupKindName.
+std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind,
+                                          std::string group_kind = "");
 
 // Works like MakeBackupSink, but the backup also holds the durable log entries that follow the state.
-std::shared_ptr<StateSink> MakeBackupSinkWithLog(Files& destination, const GroupOptions& options, MachineKind kind);
+std::shared_ptr<StateSink> MakeBackupSinkWithLog(Files& destination, const GroupOptions& options, MachineKind kind,
+                                                 std::string group_kind = "");
 
 // BackupEntries is a batch of the log entries that follow the state in a backup.
 struct BackupEntries {

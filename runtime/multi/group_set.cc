@@ -10,6 +10,7 @@
 #include "runtime/multi/log_budget.h"
 #include "runtime/multi/process_directory.h"
 #include "runtime/multi/replica_table.h"
+#include "runtime/multi/rival_watch.h"
 #include "runtime/multi/tick_scheduler.h"
 #include "runtime/multi/transport/replica_id.h"
 
@@ -57,6 +58,7 @@ struct GroupSet::Impl {
   MultiTransport transport;
   const ReplicaHost host;
   ReplicaTable replicas;
+  RivalWatch rivals{host, replicas};
   Administer administer;
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
@@ -223,7 +225,11 @@ absl::Status GroupSet::CheckRunning(GroupId group) const { return impl_->replica
 
 std::vector<GroupId> GroupSet::groups() const { return impl_->replicas.groups(); }
 
-std::optional<ReplicaStatus> GroupSet::status(GroupId group) const { return impl_->replicas.status(group); }
+std::optional<ReplicaStatus> GroupSet::status(GroupId group) const {
+  std::optional<ReplicaStatus> status = impl_->replicas.status(group);
+  if (status.has_value()) status->machine.health.Update(impl_->rivals.Check(group));
+  return status;
+}
 
 // ---- Clients -------------------------------------------------------------------------------------------
 

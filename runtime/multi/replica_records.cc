@@ -46,6 +46,8 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
   return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty(), forced};
 }
 
+bool IsSuperseded(const SharedLog& log, GroupId group) { return log.GetMetadata(group, kSupersededKey).has_value(); }
+
 absl::Status ReplicaRecords::CheckNotRefused() const {
   if (const auto why = log_.GetMetadata(group_, kSupersededKey)) return absl::FailedPreconditionError(*why);
   const auto why = log_.GetMetadata(group_, kRefusedKey);
@@ -57,7 +59,10 @@ void ReplicaRecords::SaveRestored(Completion done) { Save({{kRestoringKey, ""}},
 void ReplicaRecords::SaveForced(uint64_t random, Completion done) {
   // Snapshots are not tied to an identity with this bit, so those of the former group stay valid.
   const uint64_t identity = random | roster::kChosenByLeader;
-  Save({{kForcedKey, std::to_string(identity)}, {kPositionsKey, roster::Encode({.group = identity})}}, std::move(done));
+  Save({{kSupersededKey, ""},
+        {kForcedKey, std::to_string(identity)},
+        {kPositionsKey, roster::Encode({.group = identity})}},
+       std::move(done));
 }
 
 // If the write fails, the survivor stops this replica again after its next start.

@@ -30,6 +30,9 @@ SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
 // Reads the descriptor of the replica of `group`. Returns DataLoss if the records are malformed or of a later version.
 absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group);
 
+// Returns true if `group` was restarted by force without the replica in `log`.
+bool IsSuperseded(const SharedLog& log, GroupId group);
+
 // ReplicaRecords stores a Group's metadata records in the shared log. Completions are not called once this
 // object has been destroyed.
 class ReplicaRecords final : public GroupRecords {

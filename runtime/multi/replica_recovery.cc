@@ -68,7 +68,8 @@ void Replica::ExportState(Files& destination, ReadLevel level, const AnswerDone&
   const auto write = [this, &destination, level, done](const Answer& current) {
     if (!current.status.ok()) return done(current);
     const auto make_sink = level == ReadLevel::kStale ? MakeBackupSinkWithLog : MakeBackupSink;
-    const auto id = driver_->ExportState(0, make_sink(destination, group_->options(), machine_kind()), done);
+    const auto id =
+        driver_->ExportState(0, make_sink(destination, group_->options(), machine_kind(), context_.kind), done);
     if (!id.ok()) done({.status = id.status()});
   };
   if (level == ReadLevel::kStale) return write({});

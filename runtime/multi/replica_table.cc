@@ -194,6 +194,12 @@ void ReplicaTable::RestoreGroup(GroupId group, const std::string& kind, Files& b
 }
 
 void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
+  if (Entry* const failed = FindEntry(group);
+      failed != nullptr && failed->phase == ReplicaPhase::kFailed && !failed->is_releasing) {
+    // A former member has the last copy if the survivor of an earlier restart is lost as well.
+    if (IsSuperseded(host_.log, group)) return Force(*failed, std::move(done));
+    return AnswerLater(absl::FailedPreconditionError(CheckRunning(group).message()), std::move(done));
+  }
   if (absl::Status status = CheckRunning(group); !status.ok()) return AnswerLater(status, std::move(done));
   Entry& entry = *FindEntry(group);
   const Group& running = *entry.replica->group();
@@ -208,9 +214,14 @@ void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
   if (state.role == Role::kLeader ? LeadsMajority(running) : state.leader != kNoNode) {
     return AnswerLater(absl::UnavailableError("the group is not restarted while it has a leader"), done);
   }
+  Force(entry, std::move(done));
+}
+
+void ReplicaTable::Force(Entry& entry, ReplicaDone done) {
   entry.phase = ReplicaPhase::kCreating;
+  entry.failure = absl::OkStatus();
   entry.awaiting_start.push_back(std::move(done));
-  host_.role_changed(group);
+  host_.role_changed(entry.group);
   StopReplica(entry, [this, &entry] {
     entry.is_stopped = false;
     if (absl::Status status = Prepare(entry); !status.ok()) return Fail(entry, status);

@@ -97,6 +97,7 @@ class ReplicaTable {
   void RepeatRestore(Entry& entry, Files& backup, ReplicaDone done);
   void CheckAndRestore(Entry& entry, Files& backup);
   void Restore(Entry& entry, Files& backup);
+  void Force(Entry& entry, ReplicaDone done);
   void Start(Entry& entry, bool is_new);
   void Fail(Entry& entry, const absl::Status& why);
   void StopReplica(Entry& entry, std::function<void()> released);

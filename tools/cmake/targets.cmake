@@ -192,7 +192,7 @@ lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
   SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
     replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc replica_table.cc
-    restart_fence.cc tick_scheduler.cc
+    restart_fence.cc rival_watch.cc tick_scheduler.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -212,9 +212,9 @@ lockstep_library(lockstep.runtime.multi.placement.placement
 lockstep_library(lockstep.runtime.multi.admin.admin
   DIRECTORY runtime/multi/admin
   SOURCES admin_service.cc
-  LINKS absl::status absl::statusor absl::strings lockstep.runtime.multi.admin.admin_protocol
-    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.runtime
-    lockstep.runtime.storage.snapshots.snapshots)
+  LINKS absl::status absl::statusor absl::strings lockstep.runtime.group.group
+    lockstep.runtime.multi.admin.admin_protocol lockstep.runtime.multi.multi
+    lockstep.runtime.multi.placement.placement lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots)
 lockstep_library(lockstep.runtime.posix.pooled
   DIRECTORY runtime/posix
   SOURCES file_cache.cc pooled_files.cc worker_pool.cc
@@ -686,50 +686,50 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
     runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
     runtime/multi/replica_table.h runtime/multi/restart_fence.cc runtime/multi/restart_fence.h
-    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/transport_of.h
-    runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h
-    runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h
-    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
-    runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
-    runtime/multi/placement/replica_mover.h runtime/multi/placement/replica_rebuilder.cc
-    runtime/multi/placement/replica_rebuilder.h runtime/multi/transport/catch_up_limiter.cc
-    runtime/multi/transport/catch_up_limiter.h runtime/multi/transport/multi_transport.cc
-    runtime/multi/transport/multi_transport.h runtime/multi/transport/records.cc runtime/multi/transport/records.h
-    runtime/multi/transport/replica_catch_up.cc runtime/multi/transport/replica_id.h
-    runtime/multi/transport/replica_transport.cc runtime/multi/transport/replica_transport.h
-    runtime/multi/transport/send_queues.cc runtime/multi/transport/send_queues.h runtime/objects/bare_machine.h
-    runtime/objects/chunk_exchange.cc runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc
-    runtime/objects/chunk_fetcher.h runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h
-    runtime/objects/chunk_store.cc runtime/objects/chunk_store.h runtime/objects/disk_watch.h runtime/objects/fields.h
-    runtime/objects/object.cc runtime/objects/object.h runtime/objects/object_backup.cc
-    runtime/objects/object_backup.h runtime/objects/object_format.cc runtime/objects/object_format.h
-    runtime/objects/object_machine.cc runtime/objects/object_machine.h runtime/objects/object_options.h
-    runtime/objects/object_reader.cc runtime/objects/object_reader.h runtime/objects/object_replica.cc
-    runtime/objects/object_replica.h runtime/objects/object_report.cc runtime/objects/object_report.h
-    runtime/objects/object_snapshots.cc runtime/objects/object_snapshots.h runtime/objects/object_state.cc
-    runtime/objects/object_state.h runtime/objects/object_table.cc runtime/objects/object_table.h
-    runtime/objects/pack_label.cc runtime/objects/pack_label.h runtime/objects/read_only_files.h
-    runtime/objects/reclaimer.cc runtime/objects/reclaimer.h runtime/objects/replica_host.h
-    runtime/objects/scrubber.cc runtime/objects/scrubber.h runtime/objects/space_guard.cc
-    runtime/objects/space_guard.h runtime/objects/state_encoding.cc runtime/objects/stored_objects.cc
-    runtime/objects/stored_objects.h runtime/peers/group_transport.h runtime/peers/notice_buffer.cc
-    runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc
-    runtime/peers/peers.h runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
-    runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
-    runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h runtime/rocks/rocksdb_options.cc
-    runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
-    runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
-    runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
-    runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
-    runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc
-    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
-    runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
-    runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
-    runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
-    runtime/storage/packs/pack_writer.h runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h
-    runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
-    runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
-    runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/multi/rival_watch.cc runtime/multi/rival_watch.h runtime/multi/tick_scheduler.cc
+    runtime/multi/tick_scheduler.h runtime/multi/transport_of.h runtime/multi/admin/admin_options.h
+    runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h runtime/multi/admin/admin_service.cc
+    runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h runtime/multi/placement/leader_balancer.cc
+    runtime/multi/placement/leader_balancer.h runtime/multi/placement/placement.cc runtime/multi/placement/placement.h
+    runtime/multi/placement/replica_mover.cc runtime/multi/placement/replica_mover.h
+    runtime/multi/placement/replica_rebuilder.cc runtime/multi/placement/replica_rebuilder.h
+    runtime/multi/transport/catch_up_limiter.cc runtime/multi/transport/catch_up_limiter.h
+    runtime/multi/transport/multi_transport.cc runtime/multi/transport/multi_transport.h
+    runtime/multi/transport/records.cc runtime/multi/transport/records.h runtime/multi/transport/replica_catch_up.cc
+    runtime/multi/transport/replica_id.h runtime/multi/transport/replica_transport.cc
+    runtime/multi/transport/replica_transport.h runtime/multi/transport/send_queues.cc
+    runtime/multi/transport/send_queues.h runtime/objects/bare_machine.h runtime/objects/chunk_exchange.cc
+    runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h
+    runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc
+    runtime/objects/chunk_store.h runtime/objects/disk_watch.h runtime/objects/fields.h runtime/objects/object.cc
+    runtime/objects/object.h runtime/objects/object_backup.cc runtime/objects/object_backup.h
+    runtime/objects/object_format.cc runtime/objects/object_format.h runtime/objects/object_machine.cc
+    runtime/objects/object_machine.h runtime/objects/object_options.h runtime/objects/object_reader.cc
+    runtime/objects/object_reader.h runtime/objects/object_replica.cc runtime/objects/object_replica.h
+    runtime/objects/object_report.cc runtime/objects/object_report.h runtime/objects/object_snapshots.cc
+    runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
+    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/pack_label.cc
+    runtime/objects/pack_label.h runtime/objects/read_only_files.h runtime/objects/reclaimer.cc
+    runtime/objects/reclaimer.h runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
+    runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
+    runtime/objects/stored_objects.cc runtime/objects/stored_objects.h runtime/peers/group_transport.h
+    runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
+    runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/topic.h runtime/rocks/background_work.h
+    runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc
+    runtime/rocks/disk_tables.h runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h
+    runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h
+    runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h
+    runtime/rocks/state_files.cc runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc
+    runtime/rocks/state_folders.cc runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc
+    runtime/rocks/storage_environment.h runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h
+    runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc
+    runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h
+    runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc
+    runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h
+    runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h runtime/storage/packs/scrub_mark.cc
+    runtime/storage/packs/scrub_mark.h runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc
+    runtime/storage/segments/segment_pool.h runtime/storage/shared_log/committer.cc
+    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
     runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
     runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc

@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/group/backup.h"
 #include "runtime/storage/snapshots/image.h"
 
 namespace lockstep::runtime {
@@ -50,10 +52,19 @@ bool IsBackupName(const std::string& name) {
   return !name.empty() && name.size() <= kBackupNameBytesMax && name[0] != '.' && std::ranges::all_of(name, is_allowed);
 }
 
-// Returns 0 if the group is unknown.
-GroupId GroupOfBackup(Files& backup) {
+// Returns an error if `backup` is of another group or kind than `request` says. The backup of a single node names
+// neither. RestoreGroup reports a backup that cannot be read.
+absl::Status CheckOrigin(Files& backup, const AdminRequest& request) {
   const auto image = ImageReader::Open(backup, "backup");
-  return image.ok() ? (*image)->header().group : 0;
+  if (const GroupId source = image.ok() ? (*image)->header().group : 0; source != 0 && source != request.source) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the directory holds a backup of group ", source, ", not of group ", request.source));
+  }
+  const absl::StatusOr<std::string> kind = ReadWholeFile(backup, kBackupKindName, kKindBytesMax);
+  if (!kind.ok()) return absl::IsNotFound(kind.status()) ? absl::OkStatus() : kind.status();
+  if (*kind == request.kind) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the backup is of the kind '", absl::CHexEscape(*kind), "': name that kind"));
 }
 
 // Turns the errors that another attempt or another leader may not meet into Unavailable.
@@ -173,12 +184,7 @@ void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
   };
   const ReadLevel level = request.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable;
   if (writes) return host_.groups.Backup(request.group, *place->files, level, finish);
-  // RestoreGroup reports a backup that cannot be read. That of a single node names no group.
-  const GroupId source = GroupOfBackup(*place->files);
-  if (source != 0 && source != request.source) {
-    return finish({absl::FailedPreconditionError(
-        absl::StrCat("the directory holds a backup of group ", source, ", not of group ", request.source))});
-  }
+  if (absl::Status status = CheckOrigin(*place->files, request); !status.ok()) return finish({status});
   host_.groups.RestoreGroup(request.group, request.kind, *place->files,
                             [finish](const absl::StatusOr<NodeId>& id) { finish({id.status()}); });
 }

@@ -196,7 +196,9 @@ void MultiTransport::LearnClientAddress(NodeId process, std::string address) {
   if (client_addresses_.size() >= kClientAddressesMax && !client_addresses_.contains(process.number)) return;
   ClientAddress& known = client_addresses_[process.number];
   if (process.incarnation < known.incarnation) return;
-  known.incarnation = process.incarnation;
+  if (std::exchange(known.incarnation, process.incarnation) != process.incarnation) known.connection = 0;
+  // Without a common group, this process would have no other reason to connect to that one.
+  if (std::exchange(known.connection, accepted_[process]) != accepted_[process]) SendClientAddress(process);
   if (known.address == address) return;
   known.address = std::move(address);
   ReportClientAddresses();

@@ -135,6 +135,7 @@ class MultiTransport final : private Multiplexer {
   struct ClientAddress {
     uint32_t incarnation = 0;
     std::string address;
+    uint64_t connection = 0;  // Holds the process's count in `accepted_` when it last sent the address.
   };
 
   absl::Status OnFrame(NodeId process, const Frame& frame) override;

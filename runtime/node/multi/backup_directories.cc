@@ -17,7 +17,7 @@ bool IsEmptyOrInterrupted(const std::string& path) {
     names.insert(at->path().filename());
   }
   if (names.erase("chunks.part") != 0) names.erase("backup");
-  names.erase("backup.part");
+  for (const char* name : {"backup.part", "kind", "kind.new"}) names.erase(name);
   return !error && names.empty();
 }
 

@@ -112,9 +112,8 @@ void LinuxProcess::LogTroubles() {
   trouble_timer_.Set(kTroublePollMicros, [this] { LogTroubles(); });
   std::map<GroupId, absl::Status> before = std::exchange(logged_troubles_, {});
   for (const GroupId group : groups_->groups()) {
-    const ReplicaMachine* const machine = groups_->FindMachine(group);
-    if (machine == nullptr) continue;
-    const absl::Status health = machine->Report().health;
+    if (groups_->FindMachine(group) == nullptr) continue;
+    const absl::Status health = groups_->status(group)->machine.health;
     if (!health.ok()) logged_troubles_[group] = health;
     if (health == before[group]) continue;
     observers_->Log(
