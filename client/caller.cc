@@ -184,6 +184,11 @@ bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
     GiveUp(id, absl::NotFoundError("the request's session has ended"));
     return true;
   }
+  if (IsTooLate(open)) {
+    GiveUp(id, absl::ResourceExhaustedError(
+                   "the request has waited too long to finish in time, and was not sent: try again later"));
+    return true;
+  }
   if (open.kind == CallKind::kPropose && !Number(open)) return false;
   const std::string prefix =
       open.kind == CallKind::kPropose
@@ -200,6 +205,13 @@ bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
   Send(id, connection, open.kind, prefix, open.bytes);
   open.attempt = last_attempt_;
   return true;
+}
+
+// Under overload, every request would otherwise be sent just before its deadline, and none would be answered in time.
+bool Caller::IsTooLate(const Open& open) const {
+  const int64_t left_micros = open.end_micros - host_.clock.ReadMonotonic().micros;
+  return open_.size() > options_.window && !open.may_have_happened &&
+         left_micros < std::min(open.timeout_micros / 2, open.timeout_micros / 8 + 2 * latency_micros_);
 }
 
 // Assigns a command its sequence number in the session. Returns false if it has to wait for one.
@@ -234,7 +246,7 @@ void Caller::EndSession() {
 void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string_view prefix,
                   runtime::SharedBytes bytes) {
   const uint64_t attempt = ++last_attempt_;
-  attempts_.emplace(attempt, Attempt{call, &connection});
+  attempts_.emplace(attempt, Attempt{call, &connection, host_.clock.ReadMonotonic().micros});
   connection.Send({attempt, kind, std::move(bytes)}, prefix);
 }
 
@@ -252,6 +264,8 @@ void Caller::OnReply(const ClientReply& reply) {
   open.attempt = 0;
   switch (reply.verdict) {
     case ClientVerdict::kDone:
+      latency_micros_ = std::max(host_.clock.ReadMonotonic().micros - attempt.mapped().sent_micros,
+                                 latency_micros_ - latency_micros_ / 256);
       if (open.kind == CallKind::kPropose) {
         OnCommandDone(id, open, reply);
       } else {

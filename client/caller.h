@@ -95,6 +95,7 @@ class Caller {
   struct Attempt {
     uint64_t call = 0;  // Holds the request's id, or 0 for a command that opens or ends the session.
     MemberConnection* connection = nullptr;
+    int64_t sent_micros = 0;
   };
 
   static Queue QueueOf(CallKind kind);
@@ -103,6 +104,7 @@ class Caller {
   void ChooseLeader();
   void Pump();
   bool Begin(uint64_t id, Open& open, MemberConnection& connection);
+  bool IsTooLate(const Open& open) const;
   bool Number(Open& open);
   void OpenSession();
   void EndSession();
@@ -139,6 +141,7 @@ class Caller {
   std::array<std::set<uint64_t>, kQueues> waiting_;
   uint64_t last_attempt_ = 0;
   std::map<uint64_t, Attempt> attempts_;
+  int64_t latency_micros_ = 0;  // Follows the peaks of the recent replies' latencies.
 
   runtime::SessionId session_ = 0;  // The id is 0 while there is no session.
   uint64_t session_attempt_ = 0;    // Identifies the in-flight command that opens or ends the session, or is 0.

@@ -207,6 +207,22 @@ uint64_t NumberIn(const std::string& text) {
   return number;
 }
 
+TEST(CallerTest, GoodputSurvivesOverload) {
+  Members members(1);
+  Process process(members, 1, {Members::AddressOf(1)}, {.window = 4});
+  ASSERT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "a").reply, "1");
+  std::map<Outcome, int> outcomes;
+  for (int i = 0; i < 10'000; ++i) {
+    process.caller.Call(
+        ClientCallKind::kPropose, "b", [&](const Answer& answer) { ++outcomes[answer.outcome]; }, 50'000);
+    members.clock().Advance(50);
+  }
+  members.clock().Advance(1'000'000);
+  EXPECT_GT(outcomes[Outcome::kRefused], 5000);
+  EXPECT_GT(outcomes[Outcome::kDone], 300);
+  EXPECT_EQ(outcomes[Outcome::kMayHaveHappened], 0);
+}
+
 TEST(CallerTest, ACommandThatWasSentIsNotRefusedByALowerLimit) {
   Members members(1);
   Process process(members, 1, {Members::AddressOf(1)}, {});
