@@ -114,7 +114,7 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
 
 void Line::Enter(const std::string& name, const std::string& value, int64_t lease, std::shared_ptr<RpcCall> call,
                  Done done) {
-  // The waiter and both branches of its transaction hold further copies.
+  // The waiter and its transaction hold further copies.
   const int64_t bytes = kvsm::BytesOf({name, value});
   if (!context_.quota.Admits(call, bytes, /*copied_bytes=*/3 * bytes)) return;
   const uint64_t number = ++last_waiter_;
@@ -169,13 +169,13 @@ void Line::Waiter::Take() {
   claim_ = 0;
   is_pinned_ = false;
   TxnRequest txn;
-  *txn.add_compare() = CreatedAt(place_.key, 0);
+  TxnRequest& look = *txn.add_success()->mutable_request_txn();
   AddClaim(*txn.add_success());
-  AddClaim(*txn.add_failure());
-  RangeRequest& own = *txn.add_failure()->mutable_request_range();
+  *look.add_compare() = CreatedAt(place_.key, 0);
+  RangeRequest& own = *look.add_failure()->mutable_request_range();
   own.set_key(place_.key);
   own.set_keys_only(true);
-  RangeRequest& first = *txn.add_failure()->mutable_request_range();
+  RangeRequest& first = *look.add_failure()->mutable_request_range();
   first = FirstBelow(prefix_);
   first.set_keys_only(true);
   context().submitter.SubmitFor(call_, asker_, CommandKind::kTxn, txn.SerializeAsString(),
@@ -189,10 +189,10 @@ void Line::Waiter::OnTaken(const kvsm::Reply& reply) {
   etcdserverpb::TxnResponse response;
   response.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
   claim_ = place_.created = reply.revision;
-  if (!response.succeeded()) {
+  if (const auto& look = response.responses(0).response_txn(); !look.succeeded()) {
     // The lease has a place here already.
-    place_.created = response.responses(1).response_range().kvs(0).create_revision();
-    is_pinned_ = response.responses(2).response_range().kvs(0).key() == place_.key;
+    place_.created = look.responses(0).response_range().kvs(0).create_revision();
+    is_pinned_ = look.responses(1).response_range().kvs(0).key() == place_.key;
   }
   AwaitTurn();
 }

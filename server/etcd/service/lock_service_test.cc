@@ -213,6 +213,15 @@ TEST_F(LockServiceTest, WaitingGoesOnUnderTheNextLeader) {
   EXPECT_TRUE(cluster.Await(*second, &held).ok());
 }
 
+TEST_F(LockServiceTest, ACampaignTakesAValueNearTheRequestLimit) {
+  v3electionpb::CampaignRequest request;
+  request.set_name("election");
+  request.set_lease(Grant(60));
+  request.set_value(std::string(1'400'000, 'v'));
+  v3electionpb::CampaignResponse response;
+  EXPECT_EQ(cluster.Call(leader, "/v3electionpb.Election/Campaign", request, &response).text, "");
+}
+
 TEST_F(LockServiceTest, ALeaderWithoutAKeyIsRefused) {
   v3electionpb::ProclaimRequest request;
   request.mutable_leader()->set_lease(Grant(60));
