@@ -116,12 +116,14 @@ std::string SeedsWord(uint64_t seeds) { return WithThousands(seeds) + (seeds == 
 
 std::string TotalsLine(const CampaignSize& size) {
   const double seconds = std::max(size.seconds, 1e-3);
+  // An operation that never ended, as when its process crashed, has an unknown outcome too.
+  const uint64_t unknown = size.operations.invoked - size.operations.ok - size.operations.failed;
   return absl::StrCat(SeedsWord(size.seeds), ", ", WithThousands(size.steps), " steps, ", WithThousands(size.faults),
                       " faults, ", WithThousands(size.operations.invoked), " client operations (",
                       WithThousands(size.operations.ok), " ok, ", WithThousands(size.operations.failed), " failed, ",
-                      WithThousands(size.operations.unknown), " unknown)\n", LongTime(size.simulated_seconds),
-                      " simulated in ", LongTime(size.seconds), ": ", Short(static_cast<double>(size.steps) / seconds),
-                      " steps/s, ", Short(size.simulated_seconds / seconds), " simulated seconds per second");
+                      WithThousands(unknown), " unknown)\n", LongTime(size.simulated_seconds), " simulated in ",
+                      LongTime(size.seconds), ": ", Short(static_cast<double>(size.steps) / seconds), " steps/s, ",
+                      Short(size.simulated_seconds / seconds), " simulated seconds per second");
 }
 
 std::string PassVerdict(const CampaignSize& size, const std::vector<std::string>& never, const Palette& palette) {

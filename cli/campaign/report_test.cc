@@ -88,7 +88,7 @@ TEST(CampaignReport, TotalsNameWorkAndSpeed) {
                         .seconds = 10,
                         .faults = 5000,
                         .operations = {.invoked = 1234}}),
-            "2 seeds, 3,000,000 steps, 5,000 faults, 1,234 client operations (0 ok, 0 failed, 0 unknown)\n"
+            "2 seeds, 3,000,000 steps, 5,000 faults, 1,234 client operations (0 ok, 0 failed, 1,234 unknown)\n"
             "22 h 13 min simulated in 10.0 s: 300 k steps/s, 8.00 k simulated seconds per second");
 }
 
