@@ -97,8 +97,9 @@ void Atlas::LoseFiles(StackNode& node) {
   // What is in doubt there stays: what it cannot do without must be certain.
   node.disk().Crash([] { return true; });
   const Log& log = node.durable_log();
-  // Without a term on its disk there is nothing yet that it could have promised.
-  if (StoredTerm(node.disk(), node.identity()) == 0) {
+  // Without a term on its disk there is nothing yet that it could have promised. And the crash may have kept a
+  // configuration that the node had already truncated in memory.
+  if (StoredTerm(node.disk(), node.identity()) == 0 || !Spares(node)) {
     return RestartLater(node);
   }
   std::string gone = "log/";
