@@ -168,6 +168,29 @@ TEST_F(BackupTest, AStaleBackupOfARestartedSurvivorHasAllThatItStored) {
   }
 }
 
+// Node 3 has entries that it cannot apply, and its log is about to be replaced.
+TEST_F(BackupTest, AStaleBackupEndsAtEveryMomentOfASnapshotInstallation) {
+  options_.driver.core.snapshot_trailing_entries = 0;
+  for (int tasks = 0; tasks < 30; ++tasks) {
+    SCOPED_TRACE(tasks);
+    processes_.clear();
+    disks_.clear();
+    backup_.Remove("backup").IgnoreError();
+    Bootstrap();
+    ASSERT_EQ(Put(1), absl::OkStatus());
+    clock_.Advance(kSecond);
+    processes_.erase(3);
+    for (int i = 0; i < 3; ++i) ASSERT_EQ(Put(1), absl::OkStatus());
+    clock_.Advance(2 * kSecond);
+    At(1).TakeSnapshot();
+    clock_.Advance(kSecond);
+    Start(3);
+    ASSERT_TRUE(clock_.RunUntil([this] { return At(3).state().incoming.has_value(); }));
+    for (int i = 0; i < tasks; ++i) clock_.RunNext();
+    EXPECT_THAT(Backup(3, ReadLevel::kStale).code(), testing::AnyOf(absl::StatusCode::kOk, absl::StatusCode::kAborted));
+  }
+}
+
 // These tests copy files from one node's directory into another's, as an operator may do by mistake.
 class MixedFilesTest : public BackupTest {
  protected:
