@@ -18,10 +18,9 @@ void StackWires::Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) {
 }
 
 void StackWires::DrawCapacities() {
-  // Whole servers must make progress at 1 MB/s. Many groups have slow links of their own (sim/multi/slow_network.h).
-  const std::array<size_t, 3> rates = {SIZE_MAX, world_.scenario.member_stack ? 1U : 125U, 12};
+  constexpr std::array<size_t, 3> kBytesPerMicro = {SIZE_MAX, 1, 12};
   constexpr std::array<size_t, 3> kBufferBytes = {0, 4 << 10, 256 << 10};
-  bytes_per_micro_ = rates[world_.choices.Below(rates.size())];
+  bytes_per_micro_ = kBytesPerMicro[world_.choices.Below(kBytesPerMicro.size())];
   socket_buffer_bytes_ = kBufferBytes[world_.choices.Below(kBufferBytes.size())];
 }
 

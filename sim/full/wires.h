@@ -42,6 +42,9 @@ class StackWires final : public Wires, private runtime::LinkFaults {
 
   // Gives each direction between two hosts a random bandwidth, and each connection a socket buffer.
   void DrawCapacities();
+  // Removes the limit on bandwidth, for a run that imposes its own on each connection. A second, narrower one would
+  // delay all connections of a link without bound, which TCP's congestion control prevents.
+  void LeaveBandwidthToSenders() { bytes_per_micro_ = SIZE_MAX; }
 
   void Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) override;
   LinkSet cut() const override { return cut_; }

@@ -191,13 +191,13 @@ class Simulation {
   void PlanReload() {
     if (world_.choices.Below(2) == 0) return;
     Host* const host = context_.Pick(fleet_.Members());
-    recovery_.Retry("a member starts again", [host](const Workload::Done& done) {
-      if (!host->can_be_stopped()) return done(false);
-      host->OnStart([host, done] {
-        host->OnStart(nullptr);
-        done(true);
-      });
+    const auto stopped = std::make_shared<std::optional<uint64_t>>();
+    recovery_.Await("a member starts again", [host, stopped] {
+      if (!host->can_be_stopped()) return false;
+      if (stopped->has_value()) return host->process()->id() != *stopped;
+      *stopped = host->process()->id();
       host->Stop();
+      return false;
     });
     PlanComparison();
   }

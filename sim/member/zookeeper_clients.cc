@@ -15,6 +15,8 @@
 #include "server/member/zookeeper_port.h"
 #include "sim/member/process.h"
 #include "sim/process/client_computer.h"
+#include "sim/service/disk_application.h"
+#include "sim/service/reload_check.h"
 #include "sim/zookeeper/ledger.h"
 #include "sim/zookeeper/lock_client.h"
 #include "sim/zookeeper/random_client.h"
@@ -81,6 +83,8 @@ class ZooKeeperClients::Parts {
   zk::Context zk_;
   std::map<uint32_t, zk::Ledger> ledgers_;  // The key is the cluster's number.
   std::map<uint32_t, Progress> progress_;   // The key is the server's number.
+  std::vector<std::string> first_log_;      // Holds the commands of the first cluster.
+  Index first_log_end_ = 0;
   zk::RequestGenerator generator_;
   std::deque<zk::RandomClient> clients_;
   std::deque<zk::LockClient> lock_clients_;
@@ -150,7 +154,12 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
       ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent));
     }
   }
-  for (const runtime::Command& command : commands) ledger.Follow(host.number(), command);
+  for (const runtime::Command& command : commands) {
+    ledger.Follow(host.number(), command);
+    if (cluster.parent != nullptr || command.index <= first_log_end_) continue;
+    first_log_.emplace_back(command.bytes);
+    first_log_end_ = command.index;
+  }
   if (host.was_ready()) ledger.CheckInheritedUpTo(cluster.inherited_zxid);
   cluster.newest_zxid = ledger.zxid();
   if (store == nullptr || store->is_applying()) return;
@@ -173,7 +182,7 @@ void ZooKeeperClients::Parts::Visit() {
   visit_timer_.Set(world_.choices.Between(100'000, 1'500'000), [this] {
     Visit();
     visitors_.Visit(clients_[world_.choices.Below(clients_.size())].session());
-    visitors_.VisitAsGuest();
+    for (int guests = zk_.Pick({1, 3}); guests > 0; --guests) visitors_.VisitAsGuest();
   });
 }
 
@@ -254,6 +263,7 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
 
 void ZooKeeperClients::Parts::CheckFinalState() {
   for (const Host* host : fleet_.Members()) LedgerOf(*host->cluster()).CheckReplica(host->number(), *host->store(), 0);
+  if (zk_.OneIn(2)) CheckReloads(world_, first_log_, /*generated=*/0, MakeDiskOpener(world_.scenario.seed));
   zk_.Reach(zk::Goal::kRecovered);
 }
 

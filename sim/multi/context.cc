@@ -5,6 +5,7 @@
 namespace lockstep::sim::multi {
 
 Context::Context(World& run, Tuning given) : StackContext(run), tuning(std::move(given)) {
+  if (tuning.link_bytes != 0) wires.LeaveBandwidthToSenders();
   world.counters.service.resize(kGoalNames.size());
   for (uint32_t server = 1; server <= world.scenario.servers; ++server) processes.push_back({server, 0});
 }

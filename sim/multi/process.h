@@ -54,6 +54,8 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
                                                            const std::string& directory) override;
   absl::Status RemoveTree(runtime::DiskRole disk, const std::string& directory) override;
 
+  const runtime::MemoryDisk& disk() const { return *disk_; }
+
  private:
   class ViewFaults;
 

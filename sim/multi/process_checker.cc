@@ -5,6 +5,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/memory/memory_clock.h"
+#include "runtime/objects/read_only_files.h"
 #include "runtime/storage/shared_log/shared_log.h"
 #include "sim/multi/machines.h"
 
@@ -40,6 +42,9 @@ void ProcessChecker::CheckStart(runtime::GroupSet& groups) {
 
 void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& input, const EffectSink& effects) {
   stepped_.insert(group.id);
+  constexpr uint64_t kWritesPerAudit = 64;
+  if (std::holds_alternative<input::WriteDone>(input.event) && context_.world.step % kWritesPerAudit == 0)
+    audited_.insert(group.id);
   for (const Effect& effect : effects) {
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
@@ -47,7 +52,9 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     // When one group's snapshot transfer ends, another group's transfer starts. OnSnapshotChunk may mistake the two for
     // concurrent transfers, so discard the latest suspected violation that it has recorded.
     if (!round_ends_.empty()) round_ends_.pop_back();
-    if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
+    if (!installed->ok) return;
+    context_.Reach(Goal::kSnapshotInstalled);
+    audited_.insert(group.id);
   }
 }
 
@@ -72,7 +79,39 @@ void ProcessChecker::AfterTask(runtime::GroupSet& groups) {
   ObserveLog(groups);
   ObserveTransport(groups);
   ObserveObjects(groups);
+  CheckStoredLogs(groups);
   stepped_.clear();
+}
+
+// Checks that a start after a power loss would find the vote and the log of a replica that has no write in progress.
+void ProcessChecker::CheckStoredLogs(runtime::GroupSet& groups) {
+  for (const GroupId id : std::exchange(audited_, {})) {
+    const runtime::Group* const replica = groups.Find(id);
+    if (replica == nullptr || process_.is_dead() || Has(context_.damaged, process_.server())) continue;
+    const State& state = replica->state();
+    const Storage& storage = state.storage;
+    if (storage.failing || storage.pending_vote_write != 0 || !storage.pending_log_writes.empty() ||
+        storage.durable_index != state.log.last_index() || state.incoming.has_value())
+      continue;
+    runtime::MemoryDisk disk = process_.disk().Durable();
+    runtime::MemoryClock clock;
+    runtime::DiskFaults no_faults;
+    runtime::MemoryFiles files(disk, clock, no_faults);
+    runtime::objects::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
+    const auto log = runtime::SharedLog::Open(own, clock, MakeLogOptions(groups.options()));
+    const auto opened = log.ok() ? (*log)->OpenReplica(id) : log.status();
+    const auto fail = [&](const std::string& why) {
+      context_.Fail("DiskMatchesState", *context_.FindRecord(id, process_.server()), state.id, why);
+    };
+    if (!opened.ok()) return fail(opened.status().ToString());
+    const auto& stored = opened->stored;
+    if (stored.term != state.current_term || stored.voted_for != state.voted_for)
+      return fail("the disk has another term or vote");
+    if (stored.log.last_index() != state.log.last_index() || stored.log.last_term() != state.log.last_term() ||
+        stored.log.configuration() != state.log.configuration()) {
+      return fail(absl::StrCat("the disk has another log, which ends at ", stored.log.last_index()));
+    }
+  }
 }
 
 // Tracks the shared log's garbage collection, which copies live records out of old segments. The log's statistics

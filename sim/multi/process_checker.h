@@ -34,6 +34,7 @@ class ProcessChecker {
 
  private:
   void OnSnapshotChunk(GroupRecord& group, NodeId replica);
+  void CheckStoredLogs(runtime::GroupSet& groups);
   void ObserveLog(runtime::GroupSet& groups);
   void ObserveTransport(runtime::GroupSet& groups);
   void ObserveObjects(runtime::GroupSet& groups);
@@ -46,6 +47,7 @@ class ProcessChecker {
   // is cleared.
   std::set<GroupId> round_;
   std::vector<int64_t> round_ends_;
+  std::set<GroupId> audited_;  // The logs of these groups are read from the disk after the current task.
   std::set<GroupId> stepped_;  // These groups have taken a Raft step in the current scheduler task.
   // The following fields hold the statistics as of the end of the previous task.
   runtime::SharedLogStats log_;

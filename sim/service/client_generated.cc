@@ -151,7 +151,13 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     return Send<api::LeaseTimeToLiveResponse>(number, is_guest, kRead, "/etcdserverpb.Lease/LeaseTimeToLive",
                                               Draw<api::LeaseTimeToLiveRequest>(number), check);
   }
-  const auto txn = Draw<api::TxnRequest>(number);
+  // Most long transactions write some key twice, and would never get past the validation.
+  auto txn = Draw<api::TxnRequest>(number);
+  for (uint64_t more = world_.choices.Below(2) * 8; more > 0; --more) {
+    api::TxnRequest longer = txn;
+    *longer.add_success() = Draw<api::RequestOp>(number);
+    if (IsWellFormed(longer)) txn = std::move(longer);
+  }
   if (!kvsm::IsReadOnly(txn)) {
     judge_.Expect(txn);
     return Write<api::TxnResponse>(number, is_guest, "/etcdserverpb.KV/Txn", CommandKind::kTxn, txn);

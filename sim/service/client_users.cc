@@ -113,29 +113,31 @@ void UserClients::VisitAsGuest(uint32_t number) {
   range.set_key(plain_key ? "p" : choices.Below(2) == 0 ? "x" : "x1");
   if (choices.Below(2) == 0) range.set_range_end(plain_key ? "q" : "y");
   if (choices.Below(4) == 0) range.set_revision(std::max<int64_t>(1, calls_.revision(number) - 3));
-  range.set_serializable(choices.Below(4) == 0);
+  range.set_serializable(choices.Below(2) == 0);
   const bool in_txn = choices.Below(3) == 0;
   etcdserverpb::TxnRequest txn;
   *txn.add_success()->mutable_request_range() = range;
   calls_.Open(number, OperationKind::kRead, absl::StrCat("guest: ", range.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
-  const Asked asked = judge_.Ask(server, (in_txn ? txn.SerializeAsString() : range.SerializeAsString()));
+  Asked asked = judge_.Ask(server, (in_txn ? txn.SerializeAsString() : range.SerializeAsString()));
+  // Even a serializable read must not be judged by users that are older than its token.
+  const Login login = choices.Below(2) == 1 ? logins_[number] : Login();
+  if (range.serializable()) asked.told = login.asked_position;
   const auto told = [this, number, server, asked, range, in_txn](const CallOutcome& outcome) {
-    const bool fresh = !range.serializable();
     if (outcome.end == CallEnd::kOk) {
       // The revision is in the header of either response type.
       const int64_t revision = in_txn ? ReadMessage<etcdserverpb::TxnResponse>(outcome.response).header().revision()
                                       : ReadMessage<etcdserverpb::RangeResponse>(outcome.response).header().revision();
-      judge_.ShownTo(kGuestUser, asked, fresh, range.key(), range.range_end(), revision);
+      judge_.ShownTo(kGuestUser, asked, /*fresh=*/true, range.key(), range.range_end(), revision);
       calls_.Saw(number, revision);
     } else if (outcome.error == kvsm::Error::kPermissionDenied) {
-      judge_.ClosedTo(kGuestUser, asked, fresh, range.key(), range.range_end());
+      judge_.ClosedTo(kGuestUser, asked, /*fresh=*/true, range.key(), range.range_end());
     }
     calls_.Close(number, outcome, server);
   };
   calls_.Call(number, server, in_txn ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range", asked.request,
               calls_.TimeoutMicros(), told,
-              /*is_guest=*/true);
+              /*is_guest=*/true, login.token);
 }
 
 void UserClients::LogIn(uint32_t number) {
@@ -191,6 +193,7 @@ void UserClients::WriteAsGuest(uint32_t number) {
   const Asked asked = judge_.Ask(server, put.SerializeAsString(), /*own=*/true);
   const auto told = [this, number, server, asked, key = put.key(), position = login.position,
                      deadline = TokenDeadline(), leads = calls_.Leads(server, asked.term)](const CallOutcome& outcome) {
+    if (outcome.error == kvsm::Error::kUserEmpty) judge_.Fail("LoginProp", "a token has been ignored");
     if (leads) CheckToken(logins_[number], deadline, outcome);
     const bool is_old =
         outcome.error == kvsm::Error::kInvalidAuthToken || outcome.error == kvsm::Error::kAuthOldRevision;

@@ -56,11 +56,12 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
 }
 
 ServiceClients::ServiceClients(World& world, const Habits& habits, Servers& servers, Connections& connections,
-                               Judge& judge)
+                               Judge& judge, std::function<void()> finished)
     : world_(world),
       habits_(habits),
       connections_(connections),
       judge_(judge),
+      finished_(std::move(finished)),
       calls_(world, habits.request_bytes_max, servers, connections, judge),
       leases_(world, connections, judge, calls_),
       keys_(world, judge, calls_, leases_),
@@ -148,6 +149,7 @@ void ServiceClients::Finish() {
   } else if (!judgement.in_log_order) {
     world_.Fail("LogOrderProp", kNoNode, judgement.evidence);
   }
+  if (!world_.failed()) finished_();
 }
 
 }  // namespace lockstep::sim

@@ -37,7 +37,8 @@ namespace lockstep::sim {
 
 class ServiceClients final : public Workload {
  public:
-  ServiceClients(World& world, const Habits& habits, Servers& servers, Connections& connections, Judge& judge);
+  ServiceClients(World& world, const Habits& habits, Servers& servers, Connections& connections, Judge& judge,
+                 std::function<void()> finished);
 
   void Begin() override;
   void WriteTo(ServerSet servers) override;
@@ -61,6 +62,7 @@ class ServiceClients final : public Workload {
   const Habits habits_;
   Connections& connections_;
   Judge& judge_;
+  const std::function<void()> finished_;  // Runs the checks that follow those of the history.
   ClientCalls calls_;
   LeaseClients leases_;
   KeyClients keys_;

@@ -5,12 +5,11 @@
 #include "kvsm/disk/database.h"
 #include "runtime/memory/memory_files.h"
 #include "sim/rocks/disk_engine_options.h"
-#include "sim/service/service_application.h"
 
 namespace lockstep::sim {
 
-std::unique_ptr<Application> MakeDiskServiceApplication(World& world) {
-  const auto open_storage = [seed = world.scenario.seed](const ServerDisk& disk) -> std::shared_ptr<kvsm::Storage> {
+StorageOpener MakeDiskOpener(uint64_t seed) {
+  return [seed](const ServerDisk& disk) -> std::shared_ptr<kvsm::Storage> {
     // SetPlace gives the simulated disk a mount path, so that the engine can hard-link a received checkpoint's files.
     // One seed in five skips it, so that they are copied.
     if (seed % 5 != 0) disk.disk.SetPlace("/disk");
@@ -20,7 +19,10 @@ std::unique_ptr<Application> MakeDiskServiceApplication(World& world) {
     if (!database.ok()) throw ProcessExit{database.status()};
     return *std::move(database);
   };
-  return MakeServiceApplication(world, open_storage);
+}
+
+std::unique_ptr<Application> MakeDiskServiceApplication(World& world) {
+  return MakeServiceApplication(world, MakeDiskOpener(world.scenario.seed));
 }
 
 }  // namespace lockstep::sim

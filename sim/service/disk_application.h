@@ -5,9 +5,13 @@
 #include <memory>
 
 #include "sim/full/application.h"
+#include "sim/service/service_application.h"
 #include "sim/world.h"
 
 namespace lockstep::sim {
+
+// `seed` selects the options of the engine.
+StorageOpener MakeDiskOpener(uint64_t seed);
 
 // Returns a simulated key-value service in which some servers keep their keys in RocksDB, on their simulated disks.
 // `world` must outlive the result.

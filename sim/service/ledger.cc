@@ -95,6 +95,7 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
   }
   entry.revision = told->revision;
   entries_.push_back(std::move(entry));
+  commands_.emplace_back(command);
   const Entry& entered = entries_.back();
   if (!first_.contains(entered.revision)) {
     first_[entered.revision] = size();

@@ -67,6 +67,7 @@ class Ledger {
   size_t size() const { return entries_.size(); }
   Entry& at(size_t position) { return entries_[position - 1]; }
   const Entry& at(size_t position) const { return entries_[position - 1]; }
+  const std::vector<std::string>& commands() const { return commands_; }
   int64_t revision() const { return model_.revision(); }
   int64_t compact_revision() const { return model_.compact_revision(); }
   int64_t CompactRevisionAt(size_t position) const;
@@ -134,6 +135,7 @@ class Ledger {
   kvsm::model::Model model_;
   kvsm::model::Model archive_;  // Never compacted.
   std::vector<Entry> entries_;
+  std::vector<std::string> commands_;
   std::map<std::string, std::string> asked_as_;  // Transactions, by what they are with counts.
   std::map<int64_t, size_t> first_{{1, 0}};      // Positions, by the revision that begins there.
   std::map<size_t, int64_t> compactions_;        // By position.

@@ -10,6 +10,7 @@
 #include "sim/service/connections.h"
 #include "sim/service/habits.h"
 #include "sim/service/judge.h"
+#include "sim/service/reload_check.h"
 #include "sim/service/service_replica.h"
 
 namespace lockstep::sim {
@@ -35,7 +36,11 @@ class ServiceApplication final : public Application {
   }
   bool ComparesStateAt(Index index) const override { return open_storage_ != nullptr && IsSampled(index); }
   Workload* MakeWorkload(Servers& servers) override {
-    clients_ = std::make_unique<ServiceClients>(world_, habits_, servers, connections_, judge_);
+    clients_ = std::make_unique<ServiceClients>(world_, habits_, servers, connections_, judge_, [this] {
+      constexpr size_t kGeneratedCommands = 400;
+      if (world_.choices.Below(2) == 1)
+        CheckReloads(world_, judge_.ledger().commands(), kGeneratedCommands, open_storage_);
+    });
     if (habits_.changes_members) servers.SetPlans(&clients_->member_plans());
     return clients_.get();
   }

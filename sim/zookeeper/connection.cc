@@ -1,5 +1,6 @@
 #include "sim/zookeeper/connection.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -64,6 +65,12 @@ void Connection::HalfClose() {
   Log("half-closes");
   socket_.EndOutput();
   judge_.OnHalfClose();
+}
+
+void Connection::Abandon() {
+  Log("abandons the connection");
+  callbacks_ = {};
+  std::ranges::fill(callbacks_of_requests_, nullptr);
 }
 
 void Connection::Close() {

@@ -39,6 +39,8 @@ class Connection {
   // Logs in if the members serve no anonymous clients.
   void LogInIfRequired();
   void Close();
+  // Leaves the connection open, and reports nothing more to its owner. The judge goes on.
+  void Abandon();
 
   bool is_open() const { return socket_.is_open(); }
   bool is_established() const { return is_open() && has_session_; }
@@ -55,7 +57,7 @@ class Connection {
   Context& context_;
   const uint32_t server_;
   const std::string address_;
-  const Callbacks callbacks_;
+  Callbacks callbacks_;
   Judge judge_;
   Socket socket_;
   bool has_session_ = false;

@@ -280,6 +280,7 @@ bool Judge::CheckZxid(const Pending& request, const Response& response) {
     return false;
   };
   if (response.zxid < zxid_) return fail("SessionOrder", absl::StrCat("the client has seen ", zxid_));
+  if (response.zxid > stream_->replaced_at) return fail("SessionOrder", "the session had moved by then");
   if (!ledger_.versions().contains(response.zxid)) return fail("ResponsesMatchModel", "no such zxid is committed");
   const bool is_next_write_applied = answered_writes_ < stream_->applied.size();
   const znodes::Zxid next_write = is_next_write_applied ? stream_->applied[answered_writes_].zxid : 0;

@@ -271,7 +271,7 @@ void Ledger::OnSessionEnded(SessionId id) {
 
 WriteStream& Ledger::Establish(const std::string& address, SessionId session) {
   WriteStream& stream = streams_[address] = {session, address};
-  sessions_[session].newest_stream = &stream;
+  if (WriteStream* const older = std::exchange(sessions_[session].newest_stream, &stream)) older->replaced_at = zxid();
   return stream;
 }
 

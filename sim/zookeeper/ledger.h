@@ -50,13 +50,14 @@ struct WriteStream {
   std::vector<Sent> sent;
   std::vector<Applied> applied;  // Holds the outcomes of the writes applied so far, which are a prefix of `sent`.
   int32_t timeout_millis = 0;
+  znodes::Zxid replaced_at = INT64_MAX;  // By this zxid, another connection had resumed the session.
 };
 
 class Ledger final : private znodes::Observer {
  public:
   struct Session {
     std::string password;
-    const WriteStream* newest_stream = nullptr;
+    WriteStream* newest_stream = nullptr;
     int64_t relied_on_until_micros = 0;
     std::optional<int64_t> expired_micros;
     int64_t opens = 0;  // Counts the connections that have opened or resumed the session.

@@ -4,6 +4,7 @@ namespace lockstep::sim::zk {
 namespace {
 
 constexpr size_t kOpenRequestsMax = 48;
+constexpr int64_t kRushPeriodMicros = 500'000;
 
 }  // namespace
 
@@ -13,8 +14,22 @@ RandomClient::RandomClient(Context& context, uint32_t number, RequestGenerator& 
       think_micros_max_(context.Pick({300'000, 150'000, 60'000})),
       burst_max_(context.Pick({1, 4, 12})),
       session_(context, number, /*follows_clusters=*/true, {.connected = [this] { OnConnected(); }}),
-      timer_(context.tasks) {
+      timer_(context.tasks),
+      rush_timer_(context.tasks) {
   Think();
+  Rush(0, 0);
+}
+
+void RandomClient::Rush(uint64_t kind, int requests) {
+  World& world = context_.world;
+  if (requests == 0) {
+    return rush_timer_.Set(kRushPeriodMicros - world.now % kRushPeriodMicros, [this] {
+      Rush(generator_.DrawKindForRush(), context_.Pick({1, 12}));
+    });
+  }
+  if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax)
+    session_.Send(generator_.Draw(session_.ledger()->tree(), kind), nullptr);
+  rush_timer_.Set(world.NetworkDelay(), [=, this] { Rush(kind, requests - 1); });
 }
 
 void RandomClient::Think() {
@@ -45,7 +60,7 @@ void RandomClient::LeaveSoon() {
   timer_.Set(context_.world.choices.Between(1, 4) * context_.world.NetworkDelay(), [this] {
     Think();
     if (context_.OneIn(4)) session_.FallSilent(2 * session_.timeout_micros());
-    session_.Reconnect();
+    context_.OneIn(3) ? session_.ReconnectCarelessly() : session_.Reconnect();
   });
 }
 
@@ -69,6 +84,7 @@ void RandomClient::Act() {
 
 void RandomClient::Stop() {
   timer_.Stop();
+  rush_timer_.Stop();
   if (session_.is_connected() && context_.OneIn(2)) session_.Close();
   session_.Stop();
 }

@@ -25,6 +25,8 @@ class RandomClient {
  private:
   void Think();
   void Act();
+  // At regular times, all clients send a quick series of requests, each client of one kind, so that they overlap.
+  void Rush(uint64_t kind, int requests);
   void OnConnected();
   void SendBurst();
   // Drops the connection after a delay in which the last requests can reach the server, but perhaps not its Raft log.
@@ -36,6 +38,7 @@ class RandomClient {
   const int64_t burst_max_;
   Session session_;
   runtime::Timer timer_;
+  runtime::Timer rush_timer_;
 };
 
 }  // namespace lockstep::sim::zk

@@ -34,12 +34,21 @@ RequestGenerator::RequestGenerator(Context& context)
 std::string_view RequestGenerator::Keep(std::string text) { return strings_.emplace_back(std::move(text)); }
 
 znodes::Request RequestGenerator::Draw(const znodes::model::Model& tree) {
-  tree_ = &tree;
-  strings_.clear();
   uint64_t kind = 0;
   for (uint64_t draw = choices_.Below(std::reduce(kWeights.begin(), kWeights.end())); draw >= kWeights[kind];)
     draw -= kWeights[kind++];
-  switch (context_.OneIn(3) ? favourite_ : kind) {
+  return Draw(tree, context_.OneIn(3) ? favourite_ : kind);
+}
+
+uint64_t RequestGenerator::DrawKindForRush() {
+  constexpr uint64_t kWrite = 1;
+  return context_.OneIn(3) ? kWrite : choices_.Below(kWeights.size());
+}
+
+znodes::Request RequestGenerator::Draw(const znodes::model::Model& tree, uint64_t kind) {
+  tree_ = &tree;
+  strings_.clear();
+  switch (kind) {
     case 0:
       return {DrawRead()};
     case 1:
@@ -176,7 +185,11 @@ std::vector<znodes::Acl> RequestGenerator::DrawAcl() {
 }
 
 int32_t RequestGenerator::DrawVersion() {
-  return context_.OneIn(5) ? static_cast<int32_t>(choices_.Below(3)) : znodes::kAnyVersion;
+  if (!context_.OneIn(3)) return znodes::kAnyVersion;
+  // The version is near one that the operation's node has, or will have after the operations before it.
+  const auto node = tree_->nodes().find(last_path_);
+  const znodes::Stat stat = node != tree_->nodes().end() ? node->second.stat : znodes::Stat();
+  return context_.Pick({stat.version, stat.version, stat.aversion}) + context_.Pick({0, 0, 1});
 }
 
 }  // namespace lockstep::sim::zk

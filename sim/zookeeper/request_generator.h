@@ -28,6 +28,9 @@ class RequestGenerator {
 
   // Draws a request, taking some paths from `tree`. The strings of the result are valid until the next call.
   znodes::Request Draw(const znodes::model::Model& tree);
+  // Does the same for a `kind` from DrawKindForRush.
+  znodes::Request Draw(const znodes::model::Model& tree, uint64_t kind);
+  uint64_t DrawKindForRush();
 
  private:
   znodes::Operation DrawWrite();

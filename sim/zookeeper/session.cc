@@ -43,6 +43,8 @@ void Session::Forget() {
 void Session::Tick() {
   timer_.Set(world_.choices.Between(20'000, 100'000), [this] { Tick(); });
   if (world_.now < silent_until_micros_) return;
+  if (abandoned_ != nullptr && abandoned_->is_established())
+    abandoned_->Send({{.op = znodes::OpCode::kExists, .path = "/"}}, nullptr);
   if (connection_ == nullptr || !connection_->is_open()) return Connect();
   if (world_.now - connection_->heard_micros() > silence_micros_) return Reconnect();
   if (is_connected() && world_.now - sent_micros_ > silence_micros_ / 3) Send({{.op = znodes::OpCode::kPing}}, nullptr);
@@ -88,6 +90,10 @@ void Session::OnAnswered(const Target& target, const Handshake& response) {
 void Session::Disconnect() {
   if (connection_ == nullptr) return;
   connection_->Close();
+  RememberProgress();
+}
+
+void Session::RememberProgress() {
   if (!std::exchange(has_restored_watches_, false)) return;
   const Judge& judge = connection_->judge();
   watches_ = judge.watches();
@@ -98,6 +104,15 @@ void Session::Disconnect() {
 void Session::Reconnect() {
   Disconnect();
   timer_.Set(0, [this] { Tick(); });
+}
+
+void Session::ReconnectCarelessly() {
+  if (is_connected()) {
+    RememberProgress();
+    abandoned_ = std::move(connection_);
+    abandoned_->Abandon();
+  }
+  Reconnect();
 }
 
 void Session::FallSilent(int64_t micros) { silent_until_micros_ = std::max(silent_until_micros_, world_.now + micros); }

@@ -38,6 +38,8 @@ class Session {
   void HalfClose();
   // Drops the connection, and resumes the session on a random member.
   void Reconnect();
+  // Reconnects without closing the old connection. It must not be called from a callback.
+  void ReconnectCarelessly();
   // Sends nothing for the given time, as a client does during a long pause.
   void FallSilent(int64_t micros);
   // Stops sending permanently. The connection stays open.
@@ -60,6 +62,7 @@ class Session {
   void OnAnswered(const Target& target, const Handshake& response);
   // Closes the connection, and saves the state that is needed to resume the session on the next connection.
   void Disconnect();
+  void RememberProgress();
   void Forget();
 
   Context& context_;
@@ -82,6 +85,7 @@ class Session {
 
   // These fields describe the connection. The next Connect destroys a closed connection.
   std::unique_ptr<Connection> connection_;
+  std::unique_ptr<Connection> abandoned_;  // A forgotten thread still reads through this earlier connection.
   bool has_restored_watches_ = false;
   bool is_closing_ = false;
   int64_t sent_micros_ = 0;

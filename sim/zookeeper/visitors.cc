@@ -70,7 +70,9 @@ void Visitors::VisitAsGuest() {
     if (!context_.options.required_schemes.empty()) return SendRefused(connection, generator_.Draw(ledger.tree()));
     SendAndHalfClose(connection, ledger);
   };
-  Connect(*target, {.is_read_only = true}, established, nullptr);
+  // The guest may have been to another member just before.
+  Connect(*target, {.last_zxid = context_.OneIn(2) ? target->ledger->zxid() : 0, .is_read_only = true}, established,
+          nullptr);
 }
 
 void Visitors::LogInWithDigestMd5(Connection& connection, const Ledger& ledger) {

@@ -930,19 +930,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
     sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
     sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
-    sim/service/ledger.h sim/service/plain_history.cc sim/service/plain_history.h sim/service/replica_progress.cc
-    sim/service/request_generator.cc sim/service/request_generator.h sim/service/request_rules.cc
-    sim/service/request_rules.h sim/service/service_application.cc sim/service/service_application.h
-    sim/service/service_replica.cc sim/service/service_replica.h sim/service/starving_scheduler.h
-    sim/service/watch_audit.cc sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
-    sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h
-    sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
-    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
-    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
-    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
-    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
-    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
-    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
+    sim/service/ledger.h sim/service/plain_history.cc sim/service/plain_history.h sim/service/reload_check.cc
+    sim/service/reload_check.h sim/service/replica_progress.cc sim/service/request_generator.cc
+    sim/service/request_generator.h sim/service/request_rules.cc sim/service/request_rules.h
+    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
+    sim/service/service_replica.h sim/service/starving_scheduler.h sim/service/watch_audit.cc
+    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
+    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc
+    sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc
+    sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc sim/zookeeper/random_client.h
+    sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h sim/zookeeper/session.cc
+    sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h
+    sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc
+    sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h sim/zookeeper/wire.cc
+    sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
     spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
     spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
     spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
@@ -1030,14 +1031,16 @@ lockstep_library(lockstep.sim.service.service
   SOURCES call_audit.cc client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc
     client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc
     judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc
-    plain_history.cc replica_progress.cc request_rules.cc service_application.cc service_replica.cc watch_audit.cc
+    plain_history.cc reload_check.cc replica_progress.cc request_rules.cc service_application.cc service_replica.cc
+    watch_audit.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model
-    lockstep.runtime.driver.driver lockstep.runtime.machine.machine lockstep.runtime.memory.memory
-    lockstep.runtime.peers.peers lockstep.server.etcd.history.history lockstep.server.etcd.service.keys
-    lockstep.server.etcd.service.service lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals
-    lockstep.sim.service.request_generator lockstep.sim.sim lockstep.spec.linearizability.linearizability)
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.kvsm.memory.poisoning_engine
+    lockstep.kvsm.model.model lockstep.runtime.driver.driver lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.runtime.peers.peers lockstep.server.etcd.history.history
+    lockstep.server.etcd.service.keys lockstep.server.etcd.service.service lockstep.server.rpc.rpc
+    lockstep.sim.full.full lockstep.sim.service.goals lockstep.sim.service.request_generator lockstep.sim.sim
+    lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.sim.run
   DIRECTORY sim
   SOURCES run.cc
@@ -1322,8 +1325,9 @@ lockstep_library(lockstep.sim.member.member
     lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
     lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
     lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process
-    lockstep.sim.rocks.rocks lockstep.sim.service.request_generator lockstep.sim.sim lockstep.sim.zookeeper.zookeeper
-    pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+    lockstep.sim.rocks.rocks lockstep.sim.service.disk_application lockstep.sim.service.request_generator
+    lockstep.sim.service.service lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2
+    pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc

@@ -1,0 +1,174 @@
+#include "sim/service/reload_check.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/image.h"
+#include "kvsm/machine.h"
+#include "kvsm/memory/memory_engine.h"
+#include "kvsm/model/model.h"
+#include "kvsm/model/tape.h"
+#include "kvsm/storage.h"
+#include "runtime/memory/memory_clock.h"
+#include "runtime/memory/memory_files.h"
+#include "sim/server_disk.h"
+#include "sim/service/habits.h"
+
+namespace lockstep::sim {
+namespace {
+
+class ReloadCheck {
+ public:
+  ReloadCheck(World& world, const StorageOpener& open_storage)
+      : world_(world), open_storage_(open_storage), choices_(Choices::Seeded(world.choices.Bits())) {}
+  ~ReloadCheck() { ++process_; }
+
+  void Run(const std::vector<std::string>& log, size_t generated) {
+    constexpr size_t kReloads = 16;
+    reload_odds_ = 1 + (log.size() + generated) / kReloads;
+    OpenStorage();
+    store_ = std::make_shared<kvsm::Machine>(storage_->MakeEngine());
+    kvsm::model::Model model;
+    for (const std::string& command : log) {
+      if (generated != 0) model.Apply(command);
+      Apply(command);
+    }
+    for (; generated > 0 && !world_.failed(); --generated) {
+      std::vector<uint8_t> bytes(256);
+      for (uint8_t& byte : bytes) byte = static_cast<uint8_t>(choices_.Below(256));
+      kvsm::model::Tape tape(std::move(bytes));
+      const std::string command = tape.Command(model.revision(), model.log_millis());
+      Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
+      const etcdserverpb::RangeRequest range = tape.Range(model.revision());
+      etcdserverpb::RangeResponse expected, found;
+      const kvsm::Error error = model.Range(range, expected);
+      Expect(store_->Range(range, found) == error &&
+                 (error != kvsm::Error::kNone || found.SerializeAsString() == expected.SerializeAsString()),
+             "a range differs from the model's");
+    }
+  }
+
+ private:
+  static std::string ImageOf(const std::shared_ptr<kvsm::Machine>& store) {
+    kvsm::Image image(store);
+    std::string bytes;
+    for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
+    return bytes;
+  }
+  static void Require(const absl::Status& status) {
+    if (!status.ok()) throw ProcessExit{status};
+  }
+
+  void Expect(bool holds, const char* problem) {
+    if (!holds)
+      world_.Fail("ReloadProp", kNoNode,
+                  absl::StrCat("after ", applied_, " commands on a store that is often reloaded, ", problem));
+  }
+
+  std::string Apply(const std::string& command) {
+    ++applied_;
+    std::string expected, reply;
+    reference_->Apply(command, expected);
+    Require(reference_->EndTurn());
+    store_->work().SetThresholdDivisor(threshold_divisor_);
+    store_->work().SetSlice(1 + choices_.Below(20));
+    while (store_->ApplySome(command, kvsm::Slice(store_->work()), reply)) {
+    }
+    Expect(reply == expected, "the reply differs");
+    if (choices_.Below(3) == 0) store_->Collect(choices_.Below(20));
+    if (choices_.Below(2) == 0) Commit();
+    ReadSlowly();
+    if (choices_.Below(reload_odds_) == 0) {
+      slow_image_.reset();
+      open_storage_ != nullptr&& choices_.Below(4) != 0 ? Reopen() : Restore();
+      Expect(ImageOf(store_) == ImageOf(reference_), "the state differs");
+    }
+    Expect(store_->bytes() == reference_->bytes() && store_->key_count() == reference_->key_count(),
+           "the size differs");
+    return reply;
+  }
+
+  // Reads an image in many steps, while later commands and the garbage collection change the store.
+  void ReadSlowly() {
+    if (!slow_image_.has_value()) {
+      slow_image_.emplace(store_);
+      unread_ = ImageOf(reference_);
+    }
+    const std::string piece = slow_image_->Read(1 + unread_.size() / 8);
+    Expect(piece.empty() ? unread_.empty() : unread_.starts_with(piece), "a slow reader sees a later change");
+    unread_.erase(0, piece.size());
+    if (piece.empty()) slow_image_.reset();
+  }
+
+  // The engine refuses a commit while its background work is behind, and the driver would repeat it too.
+  void Commit() {
+    absl::Status status = store_->EndTurn();
+    while (absl::IsResourceExhausted(status) && clock_.RunNext()) status = store_->EndTurn();
+    Require(status);
+    if (choices_.Below(2) == 0) clock_.RunNext();
+  }
+
+  void OpenStorage() {
+    storage_ = open_storage_ == nullptr
+                   ? std::make_shared<kvsm::MemoryStorage>()
+                   : open_storage_({disk_, no_faults_, clock_, process_,
+                                    [this, own = process_] { return process_ != own; }, [this] { ++process_; }});
+  }
+
+  void Restore() {
+    kvsm::ImageReader reader(storage_->MakeEngine());
+    Require(reader.Take(ImageOf(store_)));
+    auto restored = reader.Finish();
+    Require(restored.status());
+    store_ = *std::move(restored);
+    Commit();
+  }
+
+  void Reopen() {
+    Commit();
+    Require(storage_->Sync()());
+    ++process_;
+    store_.reset();
+    storage_.reset();
+    disk_ = disk_.Durable();
+    OpenStorage();
+    auto engine = storage_->OpenEngine();
+    Require(engine.status());
+    if (*engine == nullptr) Require(absl::DataLossError("the disk has no state"));
+    auto opened = kvsm::Machine::Open(*std::move(engine));
+    Require(opened.status());
+    store_ = *std::move(opened);
+  }
+
+  World& world_;
+  const StorageOpener& open_storage_;
+  Choices choices_;
+  const uint64_t threshold_divisor_ = kThresholdDivisors[choices_.Below(std::size(kThresholdDivisors))];
+  uint64_t reload_odds_ = 1;
+  size_t applied_ = 0;
+  uint64_t process_ = 0;  // Incrementing this id kills the process that has the storage open.
+  runtime::MemoryDisk disk_;
+  runtime::MemoryClock clock_;
+  runtime::DiskFaults no_faults_;
+  std::shared_ptr<kvsm::Storage> storage_;
+  std::shared_ptr<kvsm::Machine> store_;
+  std::optional<kvsm::Image> slow_image_;
+  std::string unread_;  // Holds what `slow_image_` has yet to return.
+  const std::shared_ptr<kvsm::Machine> reference_ =
+      std::make_shared<kvsm::Machine>(std::make_unique<kvsm::MemoryEngine>());
+};
+
+}  // namespace
+
+void CheckReloads(World& world, const std::vector<std::string>& log, size_t generated,
+                  const StorageOpener& open_storage) {
+  try {
+    ReloadCheck(world, open_storage).Run(log, generated);
+  } catch (const ProcessExit& exit) {
+    world.Fail("ReloadProp", kNoNode, "a store cannot be reloaded: " + exit.why.ToString());
+  }
+}
+
+}  // namespace lockstep::sim
