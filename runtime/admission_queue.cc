@@ -68,8 +68,10 @@ void AdmissionQueue::Finish(int64_t now, const Ticket& ticket, bool is_delivered
   const int64_t latency = now - ticket.since_micros;
   const int64_t gap = std::min(latency, now - std::exchange(last_finish_micros_, now));
   busy_micros_ += std::clamp<int64_t>(gap, 0, election_timeout_micros_ / 2);
-  // The estimate rises gradually, because one probe may have met an election.
-  if (ticket.is_probe && is_delivered) idle_latency_micros_ = std::min(latency, idle_latency_micros_ * 5 / 4 + 1000);
+  // The estimate rises gradually, because one probe may have met an election. Any request can lower it.
+  if (is_delivered)
+    idle_latency_micros_ =
+        std::min(latency, ticket.is_probe ? idle_latency_micros_ * 5 / 4 + 1000 : idle_latency_micros_);
   const bool is_slow = latency > 2 * idle_latency_micros_ + election_timeout_micros_ / kTargetsPerElectionTimeout;
   // One impatient caller must not close the window on the others.
   wasted_in_a_row_ = is_delivered ? 0 : wasted_in_a_row_ + 1;
