@@ -158,6 +158,13 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     *longer.add_success() = Draw<api::RequestOp>(number);
     if (IsWellFormed(longer)) txn = std::move(longer);
   }
+  if (world_.choices.Below(4) == 3) {
+    // Few transactions would be read-only by chance.
+    for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
+      const auto writes = [](const api::RequestOp& operation) { return !operation.has_request_range(); };
+      branch->erase(std::remove_if(branch->begin(), branch->end(), writes), branch->end());
+    }
+  }
   if (!kvsm::IsReadOnly(txn)) {
     judge_.Expect(txn);
     return Write<api::TxnResponse>(number, is_guest, "/etcdserverpb.KV/Txn", CommandKind::kTxn, txn);

@@ -35,6 +35,9 @@ class ReloadCheck {
       if (generated != 0) model.Apply(command);
       Apply(command);
     }
+    for (const std::string& command : generated != 0 ? DrawBulkCommands() : std::vector<std::string>()) {
+      Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
+    }
     for (; generated > 0 && !world_.failed(); --generated) {
       std::vector<uint8_t> bytes(256);
       for (uint8_t& byte : bytes) byte = static_cast<uint8_t>(choices_.Below(256));
@@ -65,6 +68,31 @@ class ReloadCheck {
     if (!holds)
       world_.Fail("ReloadProp", kNoNode,
                   absl::StrCat("after ", applied_, " commands on a store that is often reloaded, ", problem));
+  }
+
+  // Returns commands that put many adjacent keys, most of them with one lease, and then revoke that lease.
+  std::vector<std::string> DrawBulkCommands() {
+    constexpr int64_t kLease = 1;
+    std::vector<std::string> commands;
+    const auto add = [&commands](kvsm::CommandKind kind, const google::protobuf::MessageLite& request) {
+      std::string body = request.SerializeAsString();
+      kvsm::AddAsker(kvsm::Asker::Member(), kind, body);
+      commands.push_back(kvsm::EncodeCommand(kind, 0, body));
+    };
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(kLease);
+    grant.set_ttl(1);
+    add(kvsm::CommandKind::kLeaseGrant, grant);
+    for (uint64_t count = choices_.Below(60); count > 0; --count) {
+      etcdserverpb::PutRequest put;
+      put.set_key(absl::StrCat("b/", count));
+      put.set_lease(choices_.Below(8) != 0 ? kLease : 0);
+      add(kvsm::CommandKind::kPut, put);
+    }
+    etcdserverpb::LeaseRevokeRequest revoke;
+    revoke.set_id(kLease);
+    add(kvsm::CommandKind::kLeaseRevoke, revoke);
+    return commands;
   }
 
   std::string Apply(const std::string& command) {
