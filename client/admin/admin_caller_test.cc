@@ -282,10 +282,10 @@ TEST_F(AdminCallerTest, AProcessWithoutGroupsLeadsAClientToTheOthers) {
   disks_.erase(1);
   Serve(1, /*incarnation=*/1);
   client::MultiCaller caller({clock_, clock_, entropy_, host_}, {ClientAddress(1)}, {});
-  EXPECT_EQ(Await<std::string>([&](const auto& done) {
+  EXPECT_EQ(Await<Answer>([&](const auto& done) {
               caller.Call(7, ClientCallKind::kReadLinearizable, "key",
-                          [done](const auto& answer) { done(answer.reply); });
-            }),
+                          [done](const auto& answer) { done(Answer{.reply = answer.reply}); });
+            }).reply,
             "old");
 }
 
