@@ -50,7 +50,20 @@ absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind
 
 void Replica::Backup(Files& destination, ReadLevel level, AnswerDone done) {
   BulkBackup* const bulk = machine_->bulk_backup();
-  if (bulk == nullptr || !group_->has_driver()) return group_->Backup(destination, level, std::move(done));
+  // The Group says why a backup is impossible.
+  if (!group_->has_driver() || (bulk == nullptr && !machine_->machine().snapshots_are_complete()))
+    return group_->Backup(destination, level, std::move(done));
+  if (bulk == nullptr) {
+    // A refusal must not be reported within this call.
+    const auto has_returned = std::make_shared<bool>(false);
+    ExportState(destination, level,
+                [&scheduler = host_.environment.scheduler, has_returned, done](const Answer& answer) {
+                  if (*has_returned) return done(answer);
+                  scheduler.RunAfter(0, [done, answer] { done(answer); });
+                });
+    *has_returned = true;
+    return;
+  }
   const auto answer = std::make_shared<Answer>();
   const auto save_state = [this, &destination, level, answer](const Completion& saved) {
     ExportState(destination, level, [answer, saved](const Answer& exported) { saved((*answer = exported).status); });
