@@ -122,8 +122,11 @@ class WebSocketExchange final : public Http1Exchange {
     uint64_t size = header_bytes == 2 ? byte(1) : 0;
     for (size_t at = 2; at < header_bytes; ++at) size = size << 8 | byte(at);
     if (input.size() - header_bytes < size) return;
-    if (byte(0) == (kFinal | kText)) {
-      result_.body.append(input.substr(header_bytes, size)).append("\n");
+    // The later frames of a message have the opcode 0.
+    if ((byte(0) & ~kFinal) == (is_in_message_ ? 0 : kText)) {
+      message_.append(input.substr(header_bytes, size));
+      is_in_message_ = (byte(0) & kFinal) == 0;
+      if (!is_in_message_) result_.body.append(std::exchange(message_, {})).append("\n");
     } else if (byte(0) == (kFinal | kClose) && size >= 2) {
       result_.close_code = byte(header_bytes) << 8 | byte(header_bytes + 1);
       result_.is_complete = true;
@@ -134,6 +137,8 @@ class WebSocketExchange final : public Http1Exchange {
   }
 
   bool is_open_ = false;
+  bool is_in_message_ = false;
+  std::string message_;
 };
 
 }  // namespace

@@ -24,6 +24,7 @@ CallOutcome OutcomeOf(const runtime::RpcStatus& status, std::string response) {
     case Error::kKeyNotFound:
     case Error::kLeaseNotFound:
     case Error::kLeaseExist:
+    case Error::kLeaseTtlTooLarge:
     case Error::kCompacted:
     case Error::kFutureRev:
     case Error::kNoSpace:
