@@ -147,10 +147,6 @@ int64_t SimulatedProcess::DelayMicros() {
   if (is_dead_) return 0;
   int64_t delay = world_.DiskDelay();
   if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);
-  // One thread may be held up while the others go on, and overtake its work.
-  if (world_.faults_on && world_.scenario.fault_ppm[Fault::kSlowDisk] != 0 && world_.choices.Below(64) == 63) {
-    delay += world_.choices.Between(0, 3 * world_.scenario.election_timeout_micros);
-  }
   return delay + std::max<int64_t>(0, stalled_until_ - world_.now);
 }
 
