@@ -10,6 +10,7 @@
 
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/state_files.h"
+#include "runtime/rocks/state_folders.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -23,10 +24,15 @@ constexpr int64_t kPollMicros = 1000;
 
 absl::Status StateFiles::Sync() {
   if (is_changed_) return CheckFlushed(Flush());
-  // Nothing has changed since Open, so the state is durable already. A full disk is therefore not an error here, which
-  // lets a node start without free space.
+  // Nothing has changed since Open, so the files hold the state already. A full disk is therefore not an error here,
+  // which lets a node start without free space.
   Accept();
-  const rocksdb::Status status = disk_->Retry();
+  rocksdb::Status status = disk_->Retry();
+  if (IsDiskFull(status)) {
+    // The old MANIFEST stays in force, unless another thread finds space for the new one meanwhile.
+    status = RewriteManifest(env(), folder_);
+    if (!status.ok() && disk_->Retry().ok()) return absl::OkStatus();
+  }
   return IsDiskFull(status) ? absl::OkStatus() : CheckFlushed(ToStatus(status));
 }
 

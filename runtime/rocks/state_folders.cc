@@ -209,6 +209,20 @@ rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder) {
   return status.ok() && env.NewDirectory(folder + "/..", &parent).ok() ? parent->Fsync() : status;
 }
 
+rocksdb::Status RewriteManifest(rocksdb::Env& env, const std::string& folder) {
+  std::string name, content, again;
+  rocksdb::Status status = rocksdb::ReadFileToString(&env, folder + kCurrent, &name);
+  const std::string path = folder + "/" + name.substr(0, name.find('\n'));
+  // One faulty read must not become lasting damage.
+  if (status.ok()) status = rocksdb::ReadFileToString(&env, path, &content);
+  if (status.ok()) status = rocksdb::ReadFileToString(&env, path, &again);
+  if (status.ok() && !again.starts_with(content)) status = rocksdb::Status::Corruption("two reads differ", path);
+  std::unique_ptr<rocksdb::RandomRWFile> manifest;
+  if (status.ok()) status = env.NewRandomRWFile(path, &manifest, {});
+  if (status.ok()) status = manifest->Write(0, content);
+  return status.ok() ? manifest->Sync() : status;
+}
+
 rocksdb::Status CopyFile(rocksdb::Env& env, const std::string& from, const std::string& to, uint64_t size) {
   std::string content;
   rocksdb::Status status = rocksdb::ReadFileToString(&env, from, &content);

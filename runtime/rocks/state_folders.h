@@ -43,6 +43,9 @@ rocksdb::Status MakeParentDirectories(rocksdb::Env& env, const std::string& fold
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
 // Syncs the directory, CURRENT and MANIFEST of a database without changing them. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);
+// Overwrites the MANIFEST with its own content, and syncs it. If an earlier process failed to sync the file, its end
+// may be only in the page cache, and marked as clean, so that SyncManifest does not write it.
+rocksdb::Status RewriteManifest(rocksdb::Env& env, const std::string& folder);
 // Removes a database or checkpoint directory with all its contents.
 rocksdb::Status RemoveDirectory(rocksdb::Env& env, const std::string& folder);
 // Removes the files of the database in `folder`. Nested databases, checkpoints and the user's own files stay.

@@ -299,6 +299,32 @@ TEST(RecoveryTest, ASyncCoversWritesBehindAPendingFlush) {
   }
 }
 
+// A sync that is cut short counts as failed, so no later sync writes the same pages.
+TEST(RecoveryTest, AStartOnAFullDiskKeepsWhatAFailedSyncHasLeft) {
+  for (uint64_t crash_at = 1; crash_at < 20; ++crash_at) {
+    SCOPED_TRACE(crash_at);
+    Host host(1);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.Restore(5), absl::OkStatus());
+    ASSERT_EQ(host.Commit(6), absl::OkStatus());
+    host.crash_at = host.operations + crash_at;
+    try {
+      host.tables->Sync()().IgnoreError();
+    } catch (const ProcessExit&) {
+      EXPECT_TRUE(host.has_ended);
+    }
+    host.crash_at = 0;
+    host.capacity = host.disk.used_bytes();
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.tables->Sync()(), absl::OkStatus());
+    const Index found = host.last;
+    host.End();
+    host.disk.Crash([] { return false; });
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    EXPECT_EQ(host.last, found);
+  }
+}
+
 // A restore that fails on a full disk is retried. The failed restore may already have switched the tables to the
 // new state (DiskTables::Commit) without syncing it to disk, and the retry then replaces that state.
 TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
