@@ -57,7 +57,12 @@ void ScaleLimitsToMemory(Settings& settings) {
 
 void SetDefaultQuota(Settings& settings) {
   constexpr int64_t kEtcdQuota = int64_t{2} << 30;
-  settings.resident_quota_bytes = std::min(kEtcdQuota, static_cast<int64_t>(MemoryLimit() / 3));
+  // The quota leaves room for what no budget counts: stacks, the log's cache, and freed memory that is too scattered
+  // for a large response.
+  constexpr uint64_t kUncountedBytes = 96 << 20;
+  const uint64_t memory = MemoryLimit();
+  settings.resident_quota_bytes =
+      std::min(kEtcdQuota, static_cast<int64_t>((memory - std::min(kUncountedBytes, memory / 2)) / 3));
   settings.quota_bytes = settings.keeps_on_disk ? kEtcdQuota : settings.resident_quota_bytes;
 }
 
