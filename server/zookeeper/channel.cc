@@ -13,6 +13,7 @@ namespace {
 
 constexpr size_t kBackedUpBytes = 256 << 10;
 constexpr size_t kShortReadBytes = 2 << 10;
+constexpr size_t kOutputPieceBytes = (64 << 10) - 1;  // A string allocates one byte more.
 
 }  // namespace
 
@@ -26,6 +27,9 @@ Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char
       handler_(handler),
       account_(budget.OpenAccount([this] {
         handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+        // The budget gives this memory to another client at once, but the channel is destroyed only in a later task.
+        std::string().swap(output_);
+        connection_.reset();
       })),
       charge_(account_, [this] { handler_.OnTransfer(); }) {
   connection_->SetHandler(*this);
@@ -76,11 +80,17 @@ std::string_view Channel::TakeFrames(std::string_view input) {
 }
 
 void Channel::Flush() {
-  if (output_.empty()) return;
-  // The budget counts sizes, and a string that has grown can take twice its size.
-  if (output_.capacity() - output_.size() > runtime::BufferBudget::kAllowanceBytes) output_.shrink_to_fit();
+  if (output_.empty() || connection_ == nullptr) return;
+  std::string output = std::exchange(output_, {});
   std::vector<runtime::SharedBytes> parts;
-  parts.emplace_back(std::exchange(output_, {}));
+  if (output.capacity() <= kOutputPieceBytes) {
+    parts.emplace_back(std::move(output));
+  } else {
+    // The budget counts only unsent bytes. A large string would also hold its spare capacity and the bytes already
+    // sent, and could not reuse scattered memory.
+    for (size_t at = 0; at < output.size(); at += kOutputPieceBytes)
+      parts.emplace_back(output.substr(at, kOutputPieceBytes));
+  }
   connection_->Write(std::move(parts));
   flushed_bytes_ = connection_->unsent_bytes();
 }

@@ -45,7 +45,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   std::string& output() { return output_; }
   void Flush();
   // Returns the number of output bytes that have not been sent yet, including those that Flush has not passed on.
-  size_t unsent_bytes() const { return output_.size() + connection_->unsent_bytes(); }
+  size_t unsent_bytes() const { return output_.size() + (connection_ != nullptr ? connection_->unsent_bytes() : 0); }
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;
   // Returns true if the server's buffers are filling up, so that every connection should hold as little as it can.
@@ -57,7 +57,9 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   // and returns false in two cases: the budget is exhausted, or the unsent output exceeds the maximum response size
   // plus one connection's share of the budget.
   bool Charge(size_t request_bytes);
-  void SetReadPaused(bool paused) { connection_->SetReadPaused(paused); }
+  void SetReadPaused(bool paused) {
+    if (connection_ != nullptr) connection_->SetReadPaused(paused);
+  }
   // Discards all further input.
   void IgnoreInput() { ignores_input_ = true; }
 
@@ -72,7 +74,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   // Passes the complete frames at the front of `input` to the handler, and returns the rest.
   std::string_view TakeFrames(std::string_view input);
 
-  const std::unique_ptr<runtime::Connection> connection_;
+  std::unique_ptr<runtime::Connection> connection_;  // The pointer is null after an eviction.
   const std::span<char> read_space_;
   const size_t frame_bytes_max_;
   const size_t unsent_bytes_max_;
