@@ -17,7 +17,7 @@ expect() {
 }
 
 export UNFENCED=1
-expect 1 'FAILED: NoEntryIsOverwritten' fuzz --start-seed=1 --seeds=100 --jobs=1
+expect 1 'FAILED: NoEntryIsOverwritten' fuzz --start-seed=1 --seeds=1000 --jobs=1
 expect 1 '^Reproduced' replay seed-*.trace
 expect 1 '^Reproduced' replay --in-process seed-*.trace
 expect 1 'AppendEntries' replay --group=1 seed-*.trace
