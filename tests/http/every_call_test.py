@@ -170,6 +170,11 @@ class EveryCallTest(unittest.TestCase):
             connection.send_bytes(pack_buffer(connect_request()))
             return connection
 
+        def is_served() -> bool:
+            with connect() as probe:
+                return probe.read_handshake() is not None
+
+        wait_for(is_served, 'the member opens sessions')
         with connect() as writer:
             writer.read_handshake()
             self.assertEqual(writer.call(Op.CREATE, '/big', data=VALUE).error, 0)
