@@ -278,9 +278,12 @@ TEST_F(AdminCallerTest, AFormerMemberCanBeRestartedOnceTheSurvivorIsLost) {
 
 TEST_F(AdminCallerTest, AProcessWithoutGroupsLeadsAClientToTheOthers) {
   Begin();
-  Kill(1);
+  for (uint32_t number = 1; number <= 5; ++number) Kill(number);
   disks_.erase(1);
   Serve(1, /*incarnation=*/1);
+  clock_.Advance(5 * kSecond);
+  for (const uint32_t number : {2, 3}) Serve(number);
+  clock_.Advance(5 * kSecond);
   client::MultiCaller caller({clock_, clock_, entropy_, host_}, {ClientAddress(1)}, {});
   EXPECT_EQ(Await<Answer>([&](const auto& done) {
               caller.Call(7, ClientCallKind::kReadLinearizable, "key",

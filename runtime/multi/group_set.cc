@@ -46,6 +46,7 @@ struct GroupSet::Impl {
 
   absl::StatusOr<Consensus*> FindForClients(GroupId group) const;
   void EnforceLogBudget();
+  void FindOtherProcesses(const std::string& client_address);
   ClientPort::Access MakeAccess();
 
   // The declaration order matters: each member may use the members declared before it.
@@ -62,6 +63,7 @@ struct GroupSet::Impl {
   Administer administer;
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
+  Timer discovery_timer{ticks};
   // Holds the callbacks of the PrepareShutdown calls that have not completed yet, oldest first.
   std::vector<Completion> awaiting_shutdown;
 };
@@ -118,6 +120,18 @@ ClientPort::Access GroupSet::Impl::MakeAccess() {
     });
   };
   return access;
+}
+
+// Exchanges client addresses until all configured processes have answered. One that is down now may never have a group
+// in common with this one, and thus no reason to connect.
+void GroupSet::Impl::FindOtherProcesses(const std::string& client_address) {
+  transport.ExchangeClientAddresses(client_address, [this](std::vector<std::string> addresses) {
+    if (client_port != nullptr) client_port->SetMembers(std::move(addresses));
+  });
+  discovery_timer.Set(options.replica.driver.election_timeout_micros, [this, client_address] {
+    const size_t others = options.addresses.size() - options.addresses.count(options.id);
+    if (client_port->members().size() <= others) FindOtherProcesses(client_address);
+  });
 }
 
 void GroupSet::Impl::EnforceLogBudget() {
@@ -251,12 +265,7 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
   port->SetAccess(impl.MakeAccess());
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   impl.client_port = std::move(port);
-  impl.transport.ExchangeClientAddresses(announced.empty() ? client_address() : announced,
-                                         [&impl](std::vector<std::string> addresses) {
-                                           if (impl.client_port != nullptr) {
-                                             impl.client_port->SetMembers(std::move(addresses));
-                                           }
-                                         });
+  impl.FindOtherProcesses(announced.empty() ? client_address() : announced);
   return absl::OkStatus();
 }
 
