@@ -24,7 +24,8 @@ void RandomClient::Rush(uint64_t kind, int requests) {
   World& world = context_.world;
   if (requests == 0) {
     return rush_timer_.Set(kRushPeriodMicros - world.now % kRushPeriodMicros, [this] {
-      Rush(generator_.DrawKindForRush(), context_.Pick({1, 12}));
+      const int count = context_.Pick({1, 12});
+      Rush(generator_.DrawKindForRush(), count);
     });
   }
   if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax)

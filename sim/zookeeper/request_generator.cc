@@ -189,7 +189,8 @@ int32_t RequestGenerator::DrawVersion() {
   // The version is near one that the operation's node has, or will have after the operations before it.
   const auto node = tree_->nodes().find(last_path_);
   const znodes::Stat stat = node != tree_->nodes().end() ? node->second.stat : znodes::Stat();
-  return context_.Pick({stat.version, stat.version, stat.aversion}) + context_.Pick({0, 0, 1});
+  const int32_t version = context_.Pick({stat.version, stat.version, stat.aversion});
+  return version + context_.Pick({0, 0, 1});
 }
 
 }  // namespace lockstep::sim::zk
