@@ -319,6 +319,10 @@ class MemoryFile final : public File {
 // ---- A process's view ----------------------------------------------------------------------------------
 
 MemoryFiles::~MemoryFiles() {
+  // Destroying a task may queue another one.
+  while (!waiting_[kWrites].empty() || !waiting_[kBackground].empty()) {
+    for (std::vector<Task>& tasks : waiting_) std::exchange(tasks, {}).clear();
+  }
   for (const TaskId id : running_) {
     if (id != 0) scheduler_.Cancel(id);
   }
