@@ -46,6 +46,8 @@ class Http1Session {
   const absl::Status& error() const { return error_; }
   // Done once the request under way is answered.
   void Shutdown();
+  // Frees the unsent bytes. Requires: the connection sends nothing afterwards.
+  void DiscardOutput() { out_.Clear(); }
 
  private:
   class Reply;
@@ -90,7 +92,7 @@ class Http1Session {
   bool head_sent_ = false;  // Of an answer of several pieces.
   bool chunked_ = false;
   bool is_within_message_ = false;  // A WebSocket message has been sent in part.
-  bool last_request_ = false;  // The connection ends with the answer under way.
+  bool last_request_ = false;       // The connection ends with the answer under way.
   bool closing_ = false;
   size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.
 };

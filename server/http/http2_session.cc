@@ -313,6 +313,10 @@ void Http2Session::NameLastStream() {
   WantSend();
 }
 
+void Http2Session::DiscardOutput() {
+  for (const auto& [id, call] : calls_) call->DiscardOutput();
+}
+
 void Http2Session::SendPing() {
   nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
   WantSend();

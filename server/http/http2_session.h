@@ -48,6 +48,8 @@ class Http2Session {
   // Tells the client to start no more calls, and serves those that it has sent already (RFC 9113, section 6.8). The
   // session is done once they have ended.
   void Shutdown();
+  // Frees the unsent bytes. Requires: the connection sends nothing afterwards.
+  void DiscardOutput();
   void SendPing();
   bool has_calls() const { return !calls_.empty(); }
 

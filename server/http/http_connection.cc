@@ -20,8 +20,7 @@ HttpConnection::HttpConnection(HttpService& service, BufferBudget& budget, std::
       space_(space),
       wants_send_(std::move(wants_send)),
       ended_(std::move(ended)),
-      account_(budget.OpenAccount(
-          [this] { End(absl::ResourceExhaustedError("the client held buffer memory that other clients needed")); })),
+      account_(budget.OpenAccount([this] { Evict(); })),
       charge_(account_),
       heard_micros_(service.clock.ReadMonotonic().micros) {
   ++service_.counters.connections;
@@ -150,6 +149,12 @@ void HttpConnection::LeaveIdle(int64_t now_micros, int64_t idle_micros) {
   // HTTP/2 has a word for it, after which the client connects again when it wants something.
   if (http2_ != nullptr && !shutdown_) return Shutdown();
   End(absl::OkStatus());
+}
+
+void HttpConnection::Evict() {
+  End(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+  if (http2_ != nullptr) http2_->DiscardOutput();
+  if (http1_ != nullptr) http1_->DiscardOutput();
 }
 
 void HttpConnection::End(const absl::Status& why) {

@@ -54,6 +54,8 @@ class HttpConnection final : public ConnectionHandler {
 
  private:
   void Receive(std::string_view bytes);
+  // Frees the unsent responses at once, because the budget gives their memory to others before this object ends.
+  void Evict();
   void WantSend();
   bool done() const;
   // Charges the connection's unsent bytes, and pauses or resumes reading.

@@ -248,6 +248,22 @@ TEST_F(HttpServerTest, ASlowClientShowsInTheUnsentBytesAndHoldsNobodyElseUp) {
   EXPECT_EQ(log, std::vector<std::string>{"progress"});
 }
 
+TEST_F(HttpServerTest, AnEvictionFreesItsMemoryBeforeAnotherResponseTakesIt) {
+  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 1 << 20, .oversize_bytes_max = 1 << 20}, {}};
+  HttpServer small(limited);
+  TestClient stalled(small), other(small);
+  for (TestClient* client : {&stalled, &other}) {
+    client->Call("/test.Echo/Later", "");
+    Run(*client);
+  }
+  kept[0]->Reply(std::string(kMessageMax, 'a'));
+  clock.Advance(500'000);
+  ASSERT_GT(kept[0]->unsent_bytes(), 0u);
+  kept[1]->Reply(std::string(kMessageMax, 'b'));
+  EXPECT_GT(kept[1]->unsent_bytes(), kMessageMax);
+  EXPECT_EQ(kept[0]->unsent_bytes(), 0u);
+}
+
 TEST_F(HttpServerTest, ManyCallsOfOneTurnLeaveTogether) {
   TestClient client(server);
   std::vector<int32_t> calls;
@@ -403,7 +419,8 @@ TEST_F(HttpServerTest, PagesAreServedOverBothVersions) {
 
 TEST_F(HttpServerTest, RequestsOfHttp1ComeOneAfterTheOtherInAnyPieces) {
   TestPipe pipe(server);
-  for (const char byte : std::string("GET /later HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")) {
+  for (const char byte : std::string(
+           "GET /later HTTP/1.1\r\nHost: x\r\n\r\nGET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")) {
     pipe.Write({&byte, 1});
   }
   clock.Advance(1000);
@@ -435,7 +452,8 @@ TEST_F(HttpServerTest, BodiesArriveOverBothVersions) {
   EXPECT_EQ(client.result(large).headers.at(":status"), "413");
 
   const std::string answer = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ";
-  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"), answer + "10\r\n\r\nPOST hello");
+  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"),
+            answer + "10\r\n\r\nPOST hello");
   EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\n\r\n"), answer + "5\r\n\r\nPOST ");
   EXPECT_EQ(AskHttp1("GET /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello"), answer + "4\r\n\r\nGET ");
   TestPipe pipe(server);
@@ -469,7 +487,8 @@ TEST_F(HttpServerTest, ABodyMayComeInChunks) {
                                                                                     {max + "9\r\n", "413"}}) {
     EXPECT_EQ(AskHttp1(head + bad).substr(9, 3), status) << bad.substr(0, 20);
   }
-  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n").substr(9, 3),
+  EXPECT_EQ(AskHttp1("POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n")
+                .substr(9, 3),
             "400");
 }
 
@@ -499,12 +518,14 @@ TEST_F(HttpServerTest, AnAmbiguousLengthIsRefused) {
 
 TEST_F(HttpServerTest, EveryLegalFormOfARequestIsServed) {
   for (const std::string head :
-       {"GET /health?a HTTP/1.1\r\nHost: x\r\nX.Y: 1\r\n!#$%&'*+-.^_`|~: 2\r\nEmpty:", "GET http://x:1/health?a HTTP/1.1\r\nHost: x",
-        "GET HTTPS://x/health?a HTTP/1.1\r\nHost: x", "\r\nGET /health?a HTTP/1.1\r\nHost: x", "GET /health?a HTTP/1.1\r\nHost: x\r\nContent-Length: 0 ",
+       {"GET /health?a HTTP/1.1\r\nHost: x\r\nX.Y: 1\r\n!#$%&'*+-.^_`|~: 2\r\nEmpty:",
+        "GET http://x:1/health?a HTTP/1.1\r\nHost: x", "GET HTTPS://x/health?a HTTP/1.1\r\nHost: x",
+        "\r\nGET /health?a HTTP/1.1\r\nHost: x", "GET /health?a HTTP/1.1\r\nHost: x\r\nContent-Length: 0 ",
         "GET /health?a HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c"}) {
     EXPECT_TRUE(AskHttp1(head + "\r\n\r\n").ends_with("{\"health\":\"true\",a}")) << head;
   }
-  EXPECT_NE(AskHttp1("GET /echo HTTP/1.1\r\nHost: x\r\nConnection: TE, close\r\n\r\n").find("Connection: close"), std::string::npos);
+  EXPECT_NE(AskHttp1("GET /echo HTTP/1.1\r\nHost: x\r\nConnection: TE, close\r\n\r\n").find("Connection: close"),
+            std::string::npos);
 }
 
 TEST_F(HttpServerTest, ACancelledCallStaysChargedUntilItsServiceDropsIt) {

@@ -133,8 +133,9 @@ std::string ZooKeeperPort::WhyUnavailable() const {
   return absl::StrCat("ZooKeeper's protocol", member_.settings.zookeeper.options.has_sasl() ? " with SASL" : "",
                       " needs cluster version ", needed_cluster_version(), ", but the cluster is at version ",
                       machine.cluster_version(),
-                      machine.is_downgraded() ? ": cancel the downgrade"
-                                              : ": upgrade and start every member, or remove those that are gone");
+                      machine.is_downgraded()
+                          ? ": cancel the downgrade"
+                          : ": if that lasts, upgrade and start every member, or remove those that are gone");
 }
 
 zookeeper::ReplicaStatus ZooKeeperPort::status() const {

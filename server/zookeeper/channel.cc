@@ -104,8 +104,9 @@ bool Channel::Charge(size_t request_bytes) {
   const size_t unsent = unsent_bytes();
   if (unsent <= unsent_bytes_max_ && charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent))
     return true;
-  // The connection is destroyed in a later task, and many others may be refused before that.
+  // The connection is destroyed in a later task, and others need its memory before that.
   std::string().swap(output_);
+  charge_.Set(partial_frame_.size() + request_bytes + unsent_bytes(), unsent_bytes());
   handler_.OnBroken(
       absl::ResourceExhaustedError(absl::StrCat("the client buffers are full, and this client has ", unsent,
                                                 " bytes of responses and events that it has not read")));

@@ -513,6 +513,27 @@ TEST(ZooKeeperServerTest, AClientThatDoesNotReadGetsBackpressure) {
   EXPECT_FALSE(client->is_read_paused);
 }
 
+TEST(ZooKeeperServerTest, EventsThatFillTheBuffersCloseOnlyAsManyWatchersAsNeeded) {
+  TestServer test({.request_bytes_max = 1 << 18, .response_bytes_max = 1 << 19, .buffer_bytes_max = 4 << 20});
+  std::vector<decltype(test.Open())> watchers;
+  for (int i = 0; i < 20; ++i) {
+    watchers.emplace_back(test.Open())
+        ->Send(WithMode(Make(OpCode::kAddWatch, "/"), znodes::AddWatchMode::kPersistentRecursive));
+  }
+  std::vector<std::string> paths(200);
+  Request multi = Make(OpCode::kMulti);
+  for (std::string& path : paths) {
+    path = "/" + std::to_string(multi.steps.size()) + std::string(900, 'x');
+    multi.steps.push_back(Make(OpCode::kCreate, path));
+  }
+  const auto writer = test.Open();
+  writer->Send(multi);
+  test.Run();
+  const auto open = std::ranges::count_if(watchers, [](const auto& watcher) { return watcher->handler != nullptr; });
+  EXPECT_GE(open, 10);
+  EXPECT_LT(open, 20);
+}
+
 TEST(ZooKeeperServerTest, AClientThatIsBehindKeepsItsSessionWhileItPingsOrReads) {
   for (const bool pings : {true, false}) {
     TestServer test;
