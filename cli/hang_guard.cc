@@ -18,7 +18,8 @@ constexpr int kTickMillis = 100;
 
 struct GuardedRun {
   const sim::Choices& choices;
-  const std::string report;
+  const std::string subject;
+  const std::string advice;
   const int idle_millis_max;
   uint64_t draws = 0;
   int idle_millis = 0;
@@ -49,13 +50,35 @@ class ThreadTicks {
   bool exists_ = false;
 };
 
+void Report(const GuardedRun& run, std::string_view what) {
+  for (const std::string_view text : {std::string_view(run.subject), what, std::string_view(run.advice)}) {
+    [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
+  }
+}
+
+void OnCrash(int signal) {
+  if (const GuardedRun* const run = guarded_run) Report(*run, " crashes");
+  raise(signal);
+}
+
+// A sanitizer's handlers stay, because they say more.
+void ReportCrashes() {
+  for (const int signal : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV}) {
+    struct sigaction action = {};
+    if (sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
+    action.sa_handler = OnCrash;
+    action.sa_flags = static_cast<int>(SA_RESETHAND);
+    sigaction(signal, &action, nullptr);
+  }
+}
+
 void OnCpuTick(int /*signal*/) {
   GuardedRun* const run = guarded_run;
   if (run == nullptr) return;
   const uint64_t draws = run->choices.draws();
   run->idle_millis = std::exchange(run->draws, draws) == draws ? run->idle_millis + kTickMillis : 0;
   if (run->idle_millis < run->idle_millis_max) return;
-  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, run->report.data(), run->report.size());
+  Report(*run, " runs in an endless loop");
   _exit(1);
 }
 
@@ -66,12 +89,11 @@ sim::Runner GuardAgainstHangs(sim::Runner run, int cpu_millis) {
   action.sa_handler = OnCpuTick;
   action.sa_flags = SA_RESTART;
   sigaction(SIGVTALRM, &action, nullptr);
+  ReportCrashes();
   return [run = std::move(run), cpu_millis](const sim::Scenario& scenario, sim::Choices& choices,
                                             sim::Observer* observer, const sim::Checks& checks) {
-    GuardedRun guarded{choices,
-                       absl::StrCat("\nFAILED: seed ", scenario.seed,
-                                    " runs in an endless loop. To find it, run the same "
-                                    "command in a debugger with --start-seed=",
+    GuardedRun guarded{choices, absl::StrCat("\nFAILED: seed ", scenario.seed),
+                       absl::StrCat(". To find the cause, run the same command in a debugger with --start-seed=",
                                     scenario.seed, " --seeds=1\n"),
                        cpu_millis};
     guarded_run = &guarded;

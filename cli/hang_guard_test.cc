@@ -21,6 +21,14 @@ void ComputeUnderGuard(bool draws, std::clock_t cpu_seconds) {
   std::_Exit(0);
 }
 
+TEST(HangGuardDeathTest, NamesTheSeedOfACrash) {
+  const auto crash = [](const sim::Scenario&, sim::Choices&, sim::Observer*, const sim::Checks&) -> sim::RunResult {
+    std::abort();
+  };
+  sim::Choices choices = sim::Choices::Seeded(1);
+  EXPECT_DEATH(GuardAgainstHangs(crash, /*cpu_millis=*/300)({.seed = 17}, choices, nullptr, {}), "seed 17 crashes");
+}
+
 TEST(HangGuardDeathTest, EndsOnlyARunThatMakesNoProgress) {
   EXPECT_EXIT(ComputeUnderGuard(/*draws=*/false, 60), testing::ExitedWithCode(1), "seed 17 runs in an endless loop");
   EXPECT_EXIT(ComputeUnderGuard(/*draws=*/true, 1), testing::ExitedWithCode(0), "");
