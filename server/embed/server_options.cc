@@ -165,7 +165,8 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.election_timeout_micros = options.election_timeout.count() * 1000;
   settings.heartbeat_micros = settings.election_timeout_micros / kHeartbeatsPerElectionTimeout;
   settings.keeps_on_disk = options.storage_engine == StorageEngine::kDisk;
-  settings.cache_bytes = options.cache_bytes;
+  const bool has_default_cache = options.cache_bytes == ServerOptions().cache_bytes && Simulator::Current() == nullptr;
+  settings.cache_bytes = has_default_cache ? runtime::DefaultCacheBytes() : options.cache_bytes;
   const bool has_default_quota = options.quota_bytes == ServerOptions().quota_bytes && Simulator::Current() == nullptr;
   settings.quota_bytes = options.quota_bytes;
   if (has_default_quota) runtime::SetDefaultQuota(settings);

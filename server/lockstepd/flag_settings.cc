@@ -232,7 +232,7 @@ absl::Status ReadStorage(const FlagValues& flags, Settings& settings) {
   const std::string engine = flags.Text("storage-engine");
   if (engine != "memory" && engine != "disk") return Refuse("storage-engine", "must be 'memory' or 'disk'");
   settings.keeps_on_disk = engine == "disk";
-  settings.cache_bytes = flags.Number("cache-bytes");
+  settings.cache_bytes = flags.IsSaid("cache-bytes") ? flags.Number("cache-bytes") : DefaultCacheBytes();
   if (settings.keeps_on_disk && settings.cache_bytes < kvsm::DiskOptions::kCacheBytesMin) {
     return Refuse("cache-bytes", absl::StrCat("must be at least ", kvsm::DiskOptions::kCacheBytesMin, " bytes"));
   }

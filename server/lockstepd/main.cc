@@ -25,11 +25,13 @@
 #include "server/embed/server.h"
 #include "server/lockstepd/directory_choice.h"
 #include "server/lockstepd/flag_settings.h"
+#include "server/lockstepd/heap_guard.h"
 #include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
 #include "server/lockstepd/zoo_config.h"
 #include "server/lockstepd/zookeeper_flags.h"
 #include "server/member/posix/backup_path.h"
+#include "server/member/posix/memory_limit.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore/restore.h"
 
@@ -75,7 +77,10 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
     return 1;
   }
   kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
-  options.configure = [&settings](Settings& defaults) { defaults = settings; };
+  options.configure = [&settings, &log](Settings& defaults) {
+    defaults = settings;
+    if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(2 * MemoryForData(), log);
+  };
   options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.
     if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();

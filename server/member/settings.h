@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVER_MEMBER_SETTINGS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -99,9 +100,10 @@ struct Settings {
   std::string answers_salt;
   int64_t quota_bytes = int64_t{2} << 30;
   int64_t resident_quota_bytes = 0;  // If positive, this limits the leases, users and znodes, which stay in memory.
-  bool backups_are_images = false;  // Not in etcd's form.
-  bool keeps_on_disk = false;  // Keys and values: --storage-engine=disk.
-  uint64_t cache_bytes = 512 << 20;  // Then.
+  std::function<bool(int64_t resident_bytes)> is_heap_full;  // This is passed on to ServiceOptions.
+  bool backups_are_images = false;                           // Not in etcd's form.
+  bool keeps_on_disk = false;                                // Keys and values: --storage-engine=disk.
+  uint64_t cache_bytes = 512 << 20;                          // Then.
   size_t request_bytes_max = 3 << 19;
   uint64_t response_bytes_max = 1 << 30;
   uint32_t transaction_operations_max = 128;
@@ -114,9 +116,9 @@ struct Settings {
   int64_t progress_notify_micros = 600'000'000;
   bool checks_state_at_start = true;
   int64_t state_check_interval_micros = 60'000'000;  // 0 turns the periodic corruption check off.
-  int64_t compaction_micros = 0;     // History older than this is compacted; 0: none.
-  int64_t compaction_revisions = 0;  // All but so many revisions are compacted; 0: none.
-  bool has_gateway = true;           // Calls as JSON.
+  int64_t compaction_micros = 0;                     // History older than this is compacted; 0: none.
+  int64_t compaction_revisions = 0;                  // All but so many revisions are compacted; 0: none.
+  bool has_gateway = true;                           // Calls as JSON.
   std::string advertised_version = "3.5.21";
   std::string log_level;
   std::vector<std::string> log_outputs;

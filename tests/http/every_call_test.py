@@ -164,19 +164,47 @@ class EveryCallTest(unittest.TestCase):
         self.assertTrue([pair['value'] for pair in json.loads(text)['kvs']] == [b64(VALUE)] * KEYS)
         self.assertTrue(answers == [(200, text)] * 4)
 
-    def test_zookeeper(self) -> None:
-        def connect() -> Connection:
-            connection = Connection((self.member.host, self.member.tls_port))
-            connection.send_bytes(pack_buffer(connect_request()))
-            return connection
+    def test_the_disk_engines_cache_fits_the_memory(self) -> None:
+        self.member.stop()
+        self.member.flags['storage-engine'] = 'disk'
+        self.member.start()
+        self.fill()
+        for _ in range(10):
+            self.member.call('kv/txn', success=[{'request_put': {'key': b64(f'k{number}'), 'ignore_value': True}}
+                                                for number in range(KEYS)])
 
+    def connect(self) -> Connection:
+        connection = Connection((self.member.host, self.member.tls_port))
+        connection.send_bytes(pack_buffer(connect_request()))
+        return connection
+
+    def open_session(self) -> Connection:
         def is_served() -> bool:
-            with connect() as probe:
+            with self.connect() as probe:
                 return probe.read_handshake() is not None
 
         wait_for(is_served, 'the member opens sessions')
-        with connect() as writer:
-            writer.read_handshake()
+        connection = self.connect()
+        connection.read_handshake()
+        return connection
+
+    @unittest.skipUnless(CAP, 'needs a memory cap')
+    def test_memory_that_deletions_strand_counts_against_the_quota(self) -> None:
+        with self.open_session() as writer:
+            for size in (450, 600, 750, 900, 1100, 1500, 2000):
+                batches = [[f'/{size}-{batch}-{number}' for number in range(800_000 // (size + 100))]
+                           for batch in range(45)]
+                for paths in batches:
+                    writer.call(Op.MULTI, steps=[Request(Op.CREATE, path, VALUE[:size]) for path in paths])
+                if self.member.call('maintenance/alarm').get('alarms'):
+                    break
+                for paths in batches:
+                    del paths[::12]
+                    writer.call(Op.MULTI, steps=[Request(Op.DELETE, path) for path in paths])
+        self.assertIn('deletions have fragmented the memory', self.member.log())
+
+    def test_zookeeper(self) -> None:
+        with self.open_session() as writer:
             self.assertEqual(writer.call(Op.CREATE, '/big', data=VALUE).error, 0)
             for number in range(10):
                 children = [Request(Op.CREATE, f'/big/{number}-{child}{NAME}') for child in range(30)]
@@ -188,10 +216,10 @@ class EveryCallTest(unittest.TestCase):
             request = Request(op, '/big', VALUE, mode=2 * ('CREATE' in op.name), watch=True, lists=[paths] * 5,
                               steps=[step] * (10 if op == Op.MULTI_READ else 1))
             data = writer.encode(request)
-            with self.clients(op.name, connect, lambda client: client.read_handshake() and client.send_bytes(data)):
+            with self.clients(op.name, self.connect,
+                              lambda client: client.read_handshake() and client.send_bytes(data)):
                 pass
-        with connect() as reader:
-            reader.read_handshake()
+        with self.open_session() as reader:
             self.assertEqual(reader.call(Op.EXISTS, '/big').error, 0)
 
 

@@ -364,10 +364,11 @@ lockstep_library(lockstep.server.common.common
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
-  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc context.cc corruption_check.cc errors.cc
-    garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc
-    long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc
-    request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
+  SOURCES access.cc auth_service.cc budgeted_calls.cc cluster_service.cc cluster_versions.cc context.cc
+    corruption_check.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
+    lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc quota.cc
+    quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc
+    watch_hub.cc watch_service.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_queue
@@ -764,18 +765,18 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
     server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
     server/etcd/service/access.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
-    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
-    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h server/etcd/service/context.cc
-    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
-    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
-    server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc server/etcd/service/jwt.h
-    server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.cc
-    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
-    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
-    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
-    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
-    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
-    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    server/etcd/service/budgeted_calls.cc server/etcd/service/budgeted_calls.h server/etcd/service/cluster_service.cc
+    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
+    server/etcd/service/cluster_versions.h server/etcd/service/context.cc server/etcd/service/context.h
+    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/errors.cc
+    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
+    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
+    server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
+    server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
+    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
+    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
+    server/etcd/service/line.h server/etcd/service/lock_service.cc server/etcd/service/lock_service.h
+    server/etcd/service/long_writes.cc server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
     server/etcd/service/prefetcher.h server/etcd/service/quota.cc server/etcd/service/quota.h
@@ -1339,8 +1340,8 @@ lockstep_program(lockstep-fuzz
   LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs lockstep.sim.member.member)
 lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc jaas_file.cc java_properties.cc
-    log_file.cc plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
+  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc jaas_file.cc
+    java_properties.cc log_file.cc plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
   PARTS 2
   LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member

@@ -98,7 +98,6 @@ void ServiceContext::Reply(const std::shared_ptr<RpcCall>& call, int64_t revisio
     call->SendPieces(std::move(pieces));
   }
   call->Finish({});
-  responses.CountUnsent(call);
 }
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {

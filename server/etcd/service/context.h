@@ -56,7 +56,7 @@ struct ServiceContext {
   // A response: the header, with that revision, and the rest as it is encoded.
   std::string Headed(int64_t revision, std::string_view body) const;
   std::string Headed(int64_t revision, const google::protobuf::MessageLite& body) const;
-  // Ends a call with such a response, which may be long. It counts against `responses` until the client has read it.
+  // Ends a call with such a response, which may be long.
   void Reply(const std::shared_ptr<RpcCall>& call, int64_t revision, kvsm::Encoded body);
   // Calls `read` once the state is fresh, unless the call has ended by then. An error ends the call.
   template <typename Read>

@@ -12,16 +12,24 @@ constexpr int64_t kPauseMicrosMax = 20'000;
 constexpr int64_t kPausePerStep = 5;
 // The member counts as busy for this long after a write, and then collects garbage more slowly.
 constexpr int64_t kBusyMicros = 20'000;
+// Once the store has grown by the first amount during a collection, each growth by the second adds a step.
+constexpr int64_t kUnpacedBytes = 4 << 20;
+constexpr int64_t kBytesPerStep = 32 << 10;
 
 }  // namespace
 
 void GarbageCollector::WakeUp() {
+  const int64_t allowed_bytes = machine_.state()->bytes() + kUnpacedBytes;
+  paced_bytes_ = next_.is_set() ? std::min(paced_bytes_, allowed_bytes) : allowed_bytes;
   if (!next_.is_set()) next_.Set(kFirstStepMicros, [this] { Step(); });
 }
 
 void GarbageCollector::Step() {
   const int64_t begun = clock_.ReadMonotonic().micros;
   if (!machine_.Collect()) return;
+  for (; machine_.state()->is_in_memory() && paced_bytes_ < machine_.state()->bytes(); paced_bytes_ += kBytesPerStep) {
+    if (!machine_.Collect()) return;
+  }
   const int64_t now = clock_.ReadMonotonic().micros;
   const kvsm::Revision revision = machine_.state()->revision();
   if (std::exchange(revision_, revision) != revision) busy_until_micros_ = now + kBusyMicros;

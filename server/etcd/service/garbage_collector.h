@@ -1,6 +1,7 @@
 // GarbageCollector makes the state machine free compacted versions incrementally, between other work.
 //
-// It pauses between steps. While commands are being applied, each pause is several times as long as a step.
+// It pauses between steps. While commands are being applied, each pause is several times as long as a step. In memory,
+// the steps grow with the writes, because the quota lets these use the space of the garbage at once.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_
 
@@ -26,6 +27,8 @@ class GarbageCollector {
   KvMachine& machine_;
   kvsm::Revision revision_ = 0;  // Holds the store's revision at the last collection step.
   int64_t busy_until_micros_ = 0;
+  // A store in memory may grow to this size before the collection must hurry.
+  int64_t paced_bytes_ = 0;
   Timer next_;
 };
 

@@ -41,6 +41,8 @@ struct ServiceOptions {
   bool compacts_for_quota = false;            // If true, the QuotaKeeper may also compact.
   // If positive, the quota also counts as exceeded once metadata and znodes, which stay in memory, take this much.
   int64_t resident_quota_bytes = 0;
+  // If set, the quota also counts as exceeded while this returns true. It is given the size of the data in memory.
+  std::function<bool(int64_t resident_bytes)> is_heap_full;
   // The largest response to a KV request, and the unit of the budget for all of them (response_budget.h).
   uint64_t response_bytes_max = 1 << 30;
 

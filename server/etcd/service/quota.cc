@@ -42,8 +42,10 @@ int64_t Quota::UsedBytes() const {
   const ServiceOptions& options = context_.options;
   const int64_t metadata = std::max<int64_t>(0, MetadataBytes() - kFreeMetadataBytes);
   const int64_t used = context_.keys().bytes() + metadata;
+  const int64_t beside_keys = metadata + ZnodeBytes(context_.keys());
   const bool is_memory_full =
-      options.resident_quota_bytes > 0 && metadata + ZnodeBytes(context_.keys()) > options.resident_quota_bytes;
+      (options.resident_quota_bytes > 0 && beside_keys > options.resident_quota_bytes) ||
+      (options.is_heap_full != nullptr && options.is_heap_full(context_.keys().is_in_memory() ? used : beside_keys));
   return is_memory_full ? std::max(used, std::min(options.quota_bytes, INT64_MAX - 1) + 1) : used;
 }
 
@@ -53,6 +55,11 @@ bool Quota::Admits(const std::shared_ptr<RpcCall>& call, int64_t bytes, int64_t 
   const int64_t room = std::min(options.quota_bytes, INT64_MAX - kOverdraftBytes) - UsedBytes();
   if (bytes <= room && bytes + copied_bytes <= room + kOverdraftBytes) {
     if (Reserve(call, bytes + copied_bytes, room + kOverdraftBytes)) return true;
+    Refuse(*call, kvsm::Error::kTooManyRequests);
+    return false;
+  }
+  // The store's size means nothing while a command, such as a compaction, is partly applied.
+  if (context_.keys().is_applying()) {
     Refuse(*call, kvsm::Error::kTooManyRequests);
     return false;
   }

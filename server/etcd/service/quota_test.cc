@@ -37,6 +37,37 @@ class QuotaTest : public testing::Test {
   etcdserverpb::PutRequest put_;
 };
 
+TEST_F(QuotaTest, RaisesNoAlarmWhileACompactionMakesRoom) {
+  cluster_.options.slice = 4;
+  Start(2 * kMebibyte);
+  etcdserverpb::PutRequest small = put_;
+  small.mutable_value()->resize(kMebibyte / 100);
+  for (int i = 0; i < 190; ++i) ASSERT_TRUE(Succeeds("/etcdserverpb.KV/Put", small));
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(cluster_.keys(1).revision());
+  const auto call = cluster_.Begin(1, "/etcdserverpb.KV/Compact");
+  call->Write(compaction.SerializeAsString());
+  ASSERT_TRUE(cluster_.clock().RunUntil([&] { return cluster_.keys(1).is_applying() || call->ended(); }));
+  ASSERT_FALSE(call->ended());
+  EXPECT_FALSE(Succeeds("/etcdserverpb.KV/Put", put_));
+  EXPECT_FALSE(IsFull());
+  EXPECT_TRUE(Succeeds("/etcdserverpb.KV/Put", put_));
+}
+
+TEST_F(QuotaTest, GarbageIsFreedAsFastAsWritesTakeItsSpace) {
+  cluster_.options.slice = 4;
+  Start(64 * kMebibyte);
+  etcdserverpb::PutRequest small;
+  small.set_key("small");
+  for (int i = 0; i < 1500; ++i) ASSERT_TRUE(Succeeds("/etcdserverpb.KV/Put", small));
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(cluster_.keys(1).revision());
+  ASSERT_TRUE(Succeeds("/etcdserverpb.KV/Compact", compaction));
+  for (int i = 0; i < 20; ++i) ASSERT_TRUE(Succeeds("/etcdserverpb.KV/Put", put_));
+  cluster_.clock().Advance(2000);
+  EXPECT_FALSE(cluster_.mutable_keys(1).Collect(1));
+}
+
 TEST_F(QuotaTest, CountsLeases) {
   Start(10'000);
   etcdserverpb::LeaseGrantRequest grant;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/fields.h"
 #include "server/etcd/service/errors.h"
+#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -30,6 +31,12 @@ constexpr size_t kTotalBytesMin = 32 << 20;
 // Returns the cost of copying `bytes` bytes in work units (kvsm::Work), which measure time slices. One unit is about a
 // kilobyte.
 uint64_t UnitsOf(size_t bytes) { return std::max<uint64_t>(1, bytes >> 10); }
+
+// Returns the unsent bytes of `call`, without the transport's signal of congestion.
+size_t BacklogOf(const RpcCall& call) {
+  const size_t bytes = call.unsent_bytes();
+  return call.ended() || bytes < kCongestedBytes ? bytes : bytes - kCongestedBytes;
+}
 
 RpcStatus Explained(Error error, const std::string& explanation) {
   RpcStatus status = StatusOf(error);
@@ -170,7 +177,7 @@ void ResponseBudget::Poll() {
   unsent_bytes_ = 0;
   for (Unsent& unsent : unsent_) {
     const std::shared_ptr<RpcCall> call = unsent.call.lock();
-    unsent.bytes = call == nullptr ? 0 : call->unsent_bytes();
+    unsent.bytes = call == nullptr ? 0 : BacklogOf(*call);
     unsent_bytes_ += unsent.bytes;
   }
   std::erase_if(unsent_, [](const Unsent& unsent) { return unsent.bytes == 0; });
@@ -195,10 +202,11 @@ void ResponseBudget::Poll() {
 // ---- Responses that are complete.
 
 void ResponseBudget::CountUnsent(const std::shared_ptr<RpcCall>& call) {
-  const size_t bytes = call->unsent_bytes();
+  const size_t bytes = BacklogOf(*call);
   if (bytes <= small_bytes_) return;
-  unsent_.push_back({call, bytes});
-  unsent_bytes_ += bytes;
+  const auto known = std::ranges::find(unsent_, call, [](const Unsent& unsent) { return unsent.call.lock(); });
+  Unsent& unsent = known != unsent_.end() ? *known : unsent_.emplace_back(Unsent{call});
+  unsent_bytes_ += bytes - std::exchange(unsent.bytes, bytes);
   if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
 }
 

@@ -1,4 +1,4 @@
-// ResponseBudget bounds the memory that one member spends on responses to KV requests.
+// ResponseBudget bounds the memory that one member spends on responses (budgeted_calls.h).
 //
 // One response takes at most limit() bytes. The budget also counts all responses that are being built, that wait to be
 // forwarded, or that clients have not received yet. While their total size exceeds limit():
@@ -40,6 +40,8 @@ class ResponseBudget {
   ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices, const ServiceOptions& options);
 
   size_t limit() const { return limit_; }
+  // Returns the size up to which a response is small.
+  size_t small_bytes() const { return small_bytes_; }
   // Returns the maximum size in bytes that the budget currently allows for the reply to a write.
   size_t WriteRoom() const;
   // Returns the part of the time slice `slice` that a new read may use immediately. A read that needs more time must

@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "kvsm/api/auth.pb.h"
 #include "kvsm/api/kv.pb.h"
+#include "kvsm/api/watch.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -212,6 +214,60 @@ TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrRefusedAndAQuietCo
   EXPECT_EQ(codes[RpcCode::kDeadlineExceeded], 0);
   EXPECT_GT(codes[RpcCode::kOk], 50);
   EXPECT_GT(codes[RpcCode::kResourceExhausted], 50);
+}
+
+TEST_F(ResponseBudgetTest, CoversAServiceThatKnowsNothingOfIt) {
+  constexpr char kRoleList[] = "/etcdserverpb.Auth/RoleList";
+  Start();
+  const auto add_roles = [&](std::string_view letters) {
+    for (const char letter : letters) {
+      etcdserverpb::AuthRoleAddRequest role;
+      role.set_name(std::string(1'000'000, letter));
+      ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Auth/RoleAdd", role, &txn_response).ok());
+    }
+  };
+  add_roles("ab");
+  const auto list = cluster.Begin(leader, kRoleList);
+  list->window_bytes = 0;
+  list->Write("");
+  cluster.clock().Advance(100'000);
+  const auto read = BeginReads(1).front();
+  EXPECT_FALSE(read->ended());
+  EXPECT_TRUE(list->Take().has_value());
+  cluster.clock().Advance(100'000);
+  EXPECT_TRUE(read->Take().has_value());
+
+  add_roles("cd");
+  etcdserverpb::AuthRoleListResponse roles;
+  EXPECT_THAT(cluster.Call(leader, kRoleList, etcdserverpb::AuthRoleListRequest(), &roles).text,
+              HasSubstr("response is too large"));
+}
+
+TEST_F(ResponseBudgetTest, CountsALargeEventUntilItIsRead) {
+  Start();
+  etcdserverpb::PutRequest put;
+  put.set_value(std::string(1'000'000, 'v'));
+  for (const char* key : {"x1", "x2", "x3", "x4", "x5"}) {
+    put.set_key(key);
+    ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &txn_response).ok());
+  }
+  etcdserverpb::WatchRequest request;
+  request.mutable_create_request()->set_key("x");
+  request.mutable_create_request()->set_range_end("y");
+  request.mutable_create_request()->set_prev_kv(true);
+  const auto watch = cluster.Begin(leader, "/etcdserverpb.Watch/Watch");
+  watch->window_bytes = 1000;
+  watch->Write(request.SerializeAsString());
+  etcdserverpb::DeleteRangeRequest deletion;
+  deletion.set_key("x");
+  deletion.set_range_end("y");
+  ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/DeleteRange", deletion, &txn_response).ok());
+  cluster.clock().Advance(100'000);
+  const auto read = BeginReads(1).front();
+  EXPECT_FALSE(read->ended());
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(watch->Take().has_value());
+  cluster.clock().Advance(100'000);
+  EXPECT_TRUE(read->Take().has_value());
 }
 
 }  // namespace

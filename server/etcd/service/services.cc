@@ -7,6 +7,7 @@
 #include "kvsm/fields.h"
 #include "kvsm/znodes/batch.h"
 #include "server/etcd/service/auth_service.h"
+#include "server/etcd/service/budgeted_calls.h"
 #include "server/etcd/service/cluster_service.h"
 #include "server/etcd/service/cluster_versions.h"
 #include "server/etcd/service/context.h"
@@ -162,7 +163,9 @@ void Services::Register(RpcMethods& methods) {
   parts_->versions.Register(own);
   parts_->auth.Register(own);
   for (const auto& [name, method] : own.all()) {
-    methods.Add(name, parts_->leaderless.Guard(parts_->context.access.Guard(name, method)));
+    ServiceContext& context = parts_->context;
+    methods.Add(name, parts_->leaderless.Guard(
+                          context.access.Guard(name, WithBudgetedCalls(method, context.responses, context.options))));
   }
 }
 
@@ -206,8 +209,9 @@ void Services::SubmitZnodes(std::string_view batch, std::function<void(bool is_a
     context.scheduler.RunAfter(0, [done = std::move(done)] { done(false); });
     return;
   }
-  context.submitter.Submit({}, kvsm::CommandKind::kZnodes, batch,
-                           [done = std::move(done)](const RpcStatus& status, const kvsm::Reply&) { done(status.ok()); });
+  context.submitter.Submit(
+      {}, kvsm::CommandKind::kZnodes, batch,
+      [done = std::move(done)](const RpcStatus& status, const kvsm::Reply&) { done(status.ok()); });
 }
 
 void Services::AwaitFresh(std::function<void(bool is_fresh)> done) {

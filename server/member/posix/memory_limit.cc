@@ -55,14 +55,22 @@ void ScaleLimitsToMemory(Settings& settings) {
       std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
 
-void SetDefaultQuota(Settings& settings) {
-  constexpr int64_t kEtcdQuota = int64_t{2} << 30;
-  // The quota leaves room for what no budget counts: stacks, the log's cache, and freed memory that is too scattered
-  // for a large response.
+int64_t MemoryForData() {
+  // This leaves room for what no budget counts: stacks, the log's cache, and freed memory that is too scattered for a
+  // large response.
   constexpr uint64_t kUncountedBytes = 96 << 20;
   const uint64_t memory = MemoryLimit();
-  settings.resident_quota_bytes =
-      std::min(kEtcdQuota, static_cast<int64_t>((memory - std::min(kUncountedBytes, memory / 2)) / 3));
+  return static_cast<int64_t>((memory - std::min(kUncountedBytes, memory / 2)) / 3);
+}
+
+uint64_t DefaultCacheBytes() {
+  constexpr uint64_t kCacheBytesMin = 16 << 20;
+  return std::clamp<uint64_t>(MemoryForData() / 2, kCacheBytesMin, Settings().cache_bytes);
+}
+
+void SetDefaultQuota(Settings& settings) {
+  constexpr int64_t kEtcdQuota = int64_t{2} << 30;
+  settings.resident_quota_bytes = std::min(kEtcdQuota, MemoryForData());
   settings.quota_bytes = settings.keeps_on_disk ? kEtcdQuota : settings.resident_quota_bytes;
 }
 

@@ -22,7 +22,13 @@ inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 
-// Sets the quota to etcd's default of 2 GiB, of which at most a third of the memory limit may be in memory.
+// Returns the bytes that stored data may take in memory by default, which is almost a third of the memory limit.
+int64_t MemoryForData();
+
+// Returns the default size of the disk engine's cache, which is smaller under a low memory limit.
+uint64_t DefaultCacheBytes();
+
+// Sets the quota to etcd's default of 2 GiB, of which at most MemoryForData() may be in memory.
 void SetDefaultQuota(Settings& settings);
 
 // Derives the ZooKeeper server's memory budgets from those of etcd's API.
