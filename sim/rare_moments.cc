@@ -23,7 +23,7 @@ std::vector<Scenario> RepetitionsOf(const Scenario& scenario, const RunResult& r
 bool IsRepeated(uint64_t seed, uint64_t count) {
   // The offset keeps this draw independent of the run's own first draw.
   constexpr uint64_t kSeedOffset = uint64_t{1} << 62;
-  return count != 0 && Choices::Seeded(seed + kSeedOffset).Below(count) == 0;
+  return count != 0 && Choices::Seeded(seed + kSeedOffset).Below(4 * count) == 0;
 }
 
 }  // namespace lockstep::sim

@@ -20,7 +20,7 @@ inline constexpr uint32_t kRareFaults = 3;
 std::vector<Scenario> RepetitionsOf(const Scenario& scenario, const RunResult& result);
 
 // Returns true if a campaign makes the `count` repetitions of `seed`. The more there are, the fewer seeds are chosen,
-// so that a run with a rare procedure costs one repetition on average.
+// so that a run with a rare procedure costs a quarter of a repetition on average.
 bool IsRepeated(uint64_t seed, uint64_t count);
 
 }  // namespace lockstep::sim

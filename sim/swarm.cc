@@ -234,6 +234,28 @@ void DrawServices(Choices& choices, Scenario& scenario) {
   scenario.watch_slice_bytes_max = OneOf(choices, kSlices);
 }
 
+// Most of what the services keep in memory must follow an installed snapshot, so some runs install many.
+void DrawFrequentSnapshots(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  scenario.options.snapshot_interval_entries = static_cast<uint64_t>(choices.Between(3, 10));
+  scenario.options.snapshot_trailing_entries = scenario.options.snapshot_trailing_bytes = 0;
+  if (!options.faults.has_value()) scenario.fault_ppm[Fault::kPartition] = RowOf(Fault::kPartition).rate_max;
+}
+
+// Races within a member need thousands of overlapping calls. Under faults, clients mostly wait for their timeouts.
+void DrawCrowd(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  scenario.servers = scenario.founders = options.servers.value_or(choices.Below(3) == 0 ? 3 : 1);
+  scenario.founding_learners = 0;
+  scenario.clients = static_cast<uint32_t>(choices.Between(8, 14));
+  scenario.think_time_max_micros = scenario.disk_delay_max_micros = scenario.network_delay_max_micros;
+  scenario.safety_micros = 4 * scenario.election_timeout_micros + 500 * scenario.network_delay_max_micros;
+  scenario.requests_max = Scenario().requests_max;
+  scenario.options.uncommitted_bytes_max = Options().uncommitted_bytes_max;
+  scenario.options.snapshot_interval_entries *= 20;
+  for (const FaultRow& row : FaultTable()) {
+    if (row.fault != Fault::kCancel) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 // Many clients share each connection. They think longer, so that a run has about as many operations as another.
 void DrawSharedConnections(Choices& choices, Scenario& scenario) {
   scenario.clients_per_caller = 8;
@@ -379,6 +401,12 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   DrawDiskEngine(choices, options, scenario);
   if (scenario.application_stack) DrawApplication(choices, options, scenario);
   DrawEmbedderFaults(choices, options, scenario);
+  const bool has_services = scenario.services || scenario.member_stack;
+  if (scenario.services && !options.faults.has_value() && choices.Below(4) == 0) {
+    DrawCrowd(choices, options, scenario);
+  } else if (has_services && scenario.servers >= 3 && choices.Below(5) == 0) {
+    DrawFrequentSnapshots(choices, options, scenario);
+  }
   return scenario;
 }
 

@@ -44,12 +44,9 @@ std::map<std::string, Change> Model::StateAt(int64_t at) const {
 }
 
 const Change* Model::Find(const std::string& key, int64_t at) const {
-  const Change* found = nullptr;
-  for (const Change& change : changes_) {
-    if (change.mod > at) break;
-    if (change.key == key) found = &change;
-  }
-  return found == nullptr || found->version == 0 ? nullptr : found;
+  const std::reverse_iterator newest(std::ranges::upper_bound(changes_, at, {}, &Change::mod));
+  const auto found = std::ranges::find(newest, changes_.rend(), key, &Change::key);
+  return found == changes_.rend() || found->version == 0 ? nullptr : &*found;
 }
 
 void Model::Add(Change change) {

@@ -39,8 +39,9 @@ struct ClusterRecord {
   std::shared_ptr<const znodes::model::Model> imported_znodes;
 
   History history{0};
-  int64_t newest_revision = 0;  // Holds the highest revision that a client has seen.
-  int64_t newest_zxid = 0;      // Holds the highest zxid that a member has applied.
+  int64_t newest_revision = 0;   // Holds the highest revision that a client has seen.
+  int64_t applied_revision = 0;  // Holds the highest revision that a member has applied.
+  int64_t newest_zxid = 0;       // Holds the highest zxid that a member has applied.
   // Holds the values that clients have seen, by key and by the revision that wrote them.
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };
@@ -85,6 +86,8 @@ struct Context : StackContext {
   bool clients_raise_alarms = false;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
+  // If this is set, it is called when a member slows down in the middle of a command.
+  std::function<void()> while_applying;
   // If this is set, it is called before the member on `server` applies some of `commands`.
   std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
 };

@@ -247,6 +247,17 @@ void Host::RunNextTask() {
   if (context_.has_fault(Fault::kVersionChange)) CheckVersion();
 }
 
+// The slices of a command follow each other at once, so no request would arrive between them.
+void Host::MaybeLinger() {
+  TaskList& tasks = process_->tasks();
+  if (!world_.faults_on || context_.while_applying == nullptr || tasks.is_paused() || world_.choices.Below(8) != 7)
+    return;
+  const int64_t delay = world_.scenario.network_delay_max_micros;
+  tasks.StarveUntil(world_.now + 6 * delay, delay);
+  tasks.PauseUntil(world_.now + delay);
+  context_.while_applying();
+}
+
 void Host::Observe() {
   if (expectation_ == Expectation::kRefusal) return;
   const State& now = *state();
@@ -254,6 +265,8 @@ void Host::Observe() {
     context_.tasks.RunAfter(0, std::exchange(receiving_callback_, nullptr));
   }
   const kvsm::Machine& keys = *program_->server->daemon()->machine().state();
+  if (keys.is_applying()) MaybeLinger();
+  cluster_->applied_revision = std::max(cluster_->applied_revision, keys.revision());
   stable_index_ = std::max(stable_index_, std::min(now.commit_index, now.storage.durable_index));
   if (now.commit_index <= stable_index_) {
     stable_revision_ = std::max(stable_revision_, keys.revision());

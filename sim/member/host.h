@@ -135,6 +135,7 @@ class Host final : public Supervisor {
   void OnReady();
   void OnFailure(const absl::Status& why);
   void CheckIdentity(uint64_t cluster_id);
+  void MaybeLinger();
   void Observe();
   void CheckVersion();
   void Fail(std::string property, std::string evidence);

@@ -184,6 +184,7 @@ class Simulation {
       clients_api_.Reconnect();
       workload_.RunWithoutFaults(done);
     });
+    recovery_.Retry("typed clients take turns", [this](const Workload::Done& done) { typed_.RunWithoutFaults(done); });
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
   }
 

@@ -21,6 +21,7 @@ class TypedClients::Client final : public Host::Guest {
   }
 
   const ClusterRecord& cluster() const { return client_.cluster; }
+  const TypedContext& context() const { return client_; }
   bool is_closed() const { return is_closed_; }
 
   // Shuts the client down in the same way as the real client's destructor does.
@@ -98,6 +99,15 @@ void TypedClients::ManageClients() {
   if (host == nullptr || host->has_guest() || host->process()->tasks().is_paused() || choices.Below(2) == 0) return;
   auto core = kv::internal::MakeLocalClient(*host->process(), *host->server(), DrawCredentials());
   host->SetGuest(std::make_unique<Client>(*this, *host->cluster(), host->process(), std::move(core)));
+}
+
+void TypedClients::RunWithoutFaults(const Workload::Done& done) {
+  constexpr int kContenders = 2;
+  ConnectRemote();
+  const auto join = [running = std::make_shared<int>(kContenders), done] {
+    if (--*running == 0) done(true);
+  };
+  for (int i = 0; i < kContenders; ++i) TakeTurns(remote_->context(), /*rounds=*/3, join);
 }
 
 void TypedClients::ConnectRemote() {

@@ -25,6 +25,8 @@ class TypedClients {
   // The clients start calls from Start until Stop.
   void Start();
   void Stop() { is_stopped_ = true; }
+  // Lets a new client contend for a lock with itself. Requires: Stop has been called.
+  void RunWithoutFaults(const Workload::Done& done);
 
  private:
   class Client;

@@ -14,10 +14,14 @@ using kv::internal::Ownership;
 
 constexpr int64_t kTtlSeconds = 1;
 
+int64_t TrueTimeOf(const TypedContext& client, int64_t micros) {
+  return dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
+}
+
 // Returns callbacks that keep `expiry` at the true time until which the client relies on the lease.
 kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry) {
   const auto renewed = [&client, expiry](int64_t micros) {
-    *expiry = dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
+    *expiry = TrueTimeOf(client, micros);
     client.Require(*expiry <= client.context.last_renewal_micros + kTtlSeconds * 1'000'000, "LeaseKept",
                    "it relies on a lease for longer than a TTL after the last renewal");
   };
@@ -52,8 +56,16 @@ void OnLocked(const TypedContext& client, const Ownership& ownership, const std:
   const int64_t deadline = client.DrawDeadline();
   kv::internal::Proclaim(client.caller(), ownership, "leading", deadline,
                          client.Track<Empty>("a proclamation", deadline));
-  client.RunAfter(client.context.Pick<int64_t>({10'000, 300'000, 2'500'000}),
-                  [&client, ownership] { Unlock(client, ownership); });
+  const int64_t hold_micros = client.context.Pick<int64_t>({10'000, 300'000, 2'500'000});
+  client.RunAfter(hold_micros,
+                  [&client, ownership, expiry, due = TrueTimeOf(client, client.caller().now() + hold_micros)] {
+                    // The second timer lets a notice come first that has become due while the process was paused.
+                    client.RunAfter(2, [&client, ownership, expiry, due] {
+                      client.Require(*expiry == 0 || *expiry >= due || ownership.contender.expired(), "LockExclusive",
+                                     "a holder is not told that its lease has run out");
+                      Unlock(client, ownership);
+                    });
+                  });
 }
 
 void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::shared_ptr<int64_t>& expiry,
@@ -84,6 +96,33 @@ void UseLock(const TypedContext& client, kv::LeaseId shared_lease) {
       client.Track<Ownership>("a lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
         if (ownership.ok()) OnLocked(client, *ownership, expiry);
       }));
+}
+
+void TakeTurns(const TypedContext& client, int rounds, const std::function<void()>& done) {
+  constexpr int64_t kPatienceMicros = 10'000'000;
+  if (rounds == 0) return done();
+  const auto soon = [&client](std::function<void()> task) {
+    const int64_t delays = client.choices().Between(0, 12);
+    client.RunAfter(delays * client.context.world.NetworkDelay(), std::move(task));
+  };
+  const auto locked = [=, &client](const Result<Ownership>& ownership) {
+    client.Require(!absl::IsDeadlineExceeded(ownership.status()) || !client.context.world.checks.liveness,
+                   "OutcomeKnown", "without faults, a lock that every holder releases is not granted");
+    if (!ownership.ok()) return done();
+    soon([=, &client, weak = ownership->contender] {
+      const auto contender = weak.lock();
+      if (contender == nullptr) return done();
+      contender->Release(client.caller().now() + kPatienceMicros,
+                         [=, &client](const Result<Empty>&) { TakeTurns(client, rounds - 1, done); });
+    });
+  };
+  soon([&client, locked] {
+    const int64_t deadline = client.caller().now() + kPatienceMicros;
+    client.caller().Spawn<kv::internal::Contender>(
+        kv::internal::LockRequest{client.Key("turns"), "", kTtlSeconds, true, 0},
+        TrackExpiry(client, std::make_shared<int64_t>(0)), deadline,
+        client.Track<Ownership>("a lock", deadline, locked));
+  });
 }
 
 void ObserveElection(const TypedContext& client) {

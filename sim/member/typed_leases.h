@@ -10,6 +10,9 @@ namespace lockstep::sim::member {
 // once, fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
 void UseLock(const TypedContext& client, kv::LeaseId shared_lease = 0);
 
+// Takes and releases a lock `rounds` times, and then calls `done`. No attempt may time out, so the faults must be over.
+void TakeTurns(const TypedContext& client, int rounds, const std::function<void()>& done);
+
 // Waits until some client holds the distributed lock that UseLock acquires, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 

@@ -87,10 +87,13 @@ void TypedRegisters::StartWatch() {
   events_.clear();
   first_revision_ =
       std::max<int64_t>(1, client_.cluster.newest_revision + client_.context.Pick<int64_t>({1, -10, -19, -50}));
+  if (client_.choices().Below(2) == 1) first_revision_ = 0;
   watched_revision_ = first_revision_ - 1;
   const int64_t deadline = client_.DrawDeadline();
   const auto created = [this](const Result<std::weak_ptr<WatchStream>>& watch) {
     is_watching_ = watch.ok();
+    // A watch without a first revision must report at least what is applied after its creation.
+    if (first_revision_ == 0) first_revision_ = client_.cluster.applied_revision + 1;
     if (watch.ok()) TakeEvents(*watch);
   };
   client_.caller().Spawn<WatchStream>(kv::KeyRange::Prefix(PrefixOf(client_.cluster)),

@@ -99,6 +99,9 @@ void ZooKeeperClients::Parts::Start() {
   context_.before_apply = [this](uint32_t server, std::span<const runtime::Command> commands) {
     BeforeApply(fleet_[server], commands);
   };
+  context_.while_applying = [this] {
+    for (zk::RandomClient& client : clients_) client.ReadSoon();
+  };
   uint32_t number = 0;
   for (int64_t count = world_.choices.Between(1, 4); count > 0; --count)
     clients_.emplace_back(zk_, ++number, generator_);

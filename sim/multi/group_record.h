@@ -29,8 +29,8 @@ struct ReplicaRecord {
   bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
   bool is_removed = false;   // The replica's process has reported that its removal is durable.
   bool is_lost = false;      // The replica's data is gone or unusable, and an operator must replace it.
-  // The replica has started on a snapshot that an operator has copied from a peer without its chunks.
-  bool has_foreign_snapshot = false;
+  // The replica has started on a snapshot with this index, which an operator has copied without its chunks.
+  Index copied_snapshot = 0;
   bool is_damaged = false;  // A bit has been flipped in one of the replica's files.
   bool has_thrown = false;  // The replica's state machine has thrown an injected exception.
   // To install the snapshot at this index on a full disk, the replica may drop the chunks that this snapshot lacks.

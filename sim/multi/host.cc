@@ -229,11 +229,13 @@ runtime::GroupSetHooks Host::MakeHooks() {
     GroupRecord& group = *context_.FindRecord(id, number_);
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
-    events.started = [this, &group, replica] {
+    events.started = [this, &group, replica](const State& state) {
       const std::string snapshots = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group.id, replica);
-      group.replicas[replica].has_foreign_snapshot |= damage_.has_value() && !damage_->misplaced().empty() &&
-                                                      damage_->fault() != Fault::kTruncatedFile &&
-                                                      Overlap(damage_->path(), snapshots);
+      if (damage_.has_value() && !damage_->misplaced().empty() && damage_->fault() != Fault::kTruncatedFile &&
+          Overlap(damage_->path(), snapshots)) {
+        Index& copied = group.replicas[replica].copied_snapshot;
+        copied = std::max(copied, state.snapshot.last_included.index);
+      }
       for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
         if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
       }

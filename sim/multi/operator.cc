@@ -101,7 +101,10 @@ bool Operator::CreateGroup() {
   // After a client's call, these calls must find the same founders.
   for (const NodeId process : processes) {
     procedure.RetryOn(process.number, "create the group of " + group.kind,
-                      [&group](Host& host, runtime::Completion done) {
+                      [this, &group](Host& host, runtime::Completion done) {
+                        // An impatient operator repeats the call, and relies on the second answer.
+                        if (world_.choices.Below(4) == 3)
+                          host.groups()->CreateGroup(group.id, group.kind, group.founders, [](const auto&) {});
                         host.groups()->CreateGroup(group.id, group.kind, group.founders, StatusOfReplica(done));
                       });
   }

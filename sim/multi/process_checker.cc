@@ -172,11 +172,12 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
 void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
                                  const runtime::objects::ObjectReplica& objects) {
   const ReplicaRecord& record = group.replicas.at(state.id);
-  const bool may_lack = record.is_damaged || record.has_foreign_snapshot ||
-                        state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
+  const bool may_lack =
+      record.is_damaged || state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
   if (may_lack || state.halted || Has(context_.damaged, process_.server())) return;
   const runtime::PackStore& packs = *objects.packs();
   const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {
+    if (entry.position.index <= record.copied_snapshot) return;  // Recovery requires their repair.
     context_.Fail("ChunksHeld", group, state.id,
                   absl::StrCat("the packs lack the data of entry ", entry.position.index, ", which ", user, " needs"));
   };

@@ -33,6 +33,20 @@ bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) 
   return false;
 }
 
+std::string FindMissingChunk(const Context& context, Host& host) {
+  for (const auto& [id, group] : context.groups) {
+    const runtime::Group* const replica = group.stores_objects() ? host.FindWorking(id) : nullptr;
+    if (replica == nullptr || !group.voters.contains(replica->state().id)) continue;
+    const runtime::objects::ObjectReplica& objects = *FindObjects(*host.groups(), id);
+    for (uint32_t key = 0; key < context.world.scenario.keys; ++key) {
+      for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+        if (!objects.packs()->Contains(entry)) return absl::StrCat("group ", id, " lacks a chunk of ", KeyName(key));
+      }
+    }
+  }
+  return "";
+}
+
 }  // namespace
 
 Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload)
@@ -276,6 +290,8 @@ void Recovery::ReadLocally(Host& host, const GroupRecord& group, uint32_t key, r
 }
 
 bool Recovery::ReadObjectsOnAllReplicas() {
+  AwaitOnAllHosts("fetches the chunks that it lacks", FindMissingChunk);
+  if (!Finish("ChunksHeld")) return false;
   for (const GroupRecord* group : context_.OpenGroups()) {
     if (!group->stores_objects()) continue;
     for (const NodeId voter : group->voters) {

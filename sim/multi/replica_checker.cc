@@ -17,7 +17,7 @@ ReplicaChecker::ReplicaChecker(Context& context, const Process& process, GroupRe
 }
 
 void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
-  if (is_checking()) events_.started();
+  if (is_checking()) events_.started(state);
   if (is_checking() && !group_.first_last_index.has_value()) {
     group_.first_snapshot_index = state.snapshot.last_included.index;
     group_.first_last_index = state.log.last_index();

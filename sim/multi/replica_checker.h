@@ -15,7 +15,7 @@ class ReplicaChecker final : public StepChecker {
  public:
   // These callbacks notify the Host when the replica starts, takes a step or stops.
   struct Events {
-    std::function<void()> started;
+    std::function<void(const State&)> started;
     std::function<void(const Input&, const EffectSink&)> stepped;
     std::function<void(const absl::Status&)> stopped;
   };

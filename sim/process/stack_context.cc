@@ -38,17 +38,20 @@ void StackContext::RunNextTask() {
   const auto stream = next == nullptr ? world.DrawAs(StreamKind::kClient, kOtherClients)
                                       : world.DrawAs(StreamKind::kServer, next->number());
   next == nullptr ? outside->RunNext() : next->RunNextTask();
-  if (next == nullptr && outside != &tasks) MaybePauseClient(*outside);
+  if (next == nullptr && outside != &tasks) MaybePause(*outside, 0);
+  if (next != nullptr && next->can_be_stopped() && next->process()->meets_faults())
+    MaybePause(next->process()->tasks(), next->number());
   for (Supervisor* supervisor : supervisors) supervisor->Reap();
 }
 
 // A pause at a random time seldom falls between a request and its response.
-void StackContext::MaybePauseClient(TaskList& client) {
-  constexpr uint32_t kPausePpm = 20'000;
-  const bool is_waiting = client.next_due() > world.now && !client.is_paused();
-  if (!is_waiting || !world.faults_on || !has_fault(Fault::kPause) || !world.Strikes(Fault::kPause, kPausePpm)) return;
-  world.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
-  client.PauseUntil(world.now + world.choices.Between(1, 2 * election_micros()));
+void StackContext::MaybePause(TaskList& paused, uint32_t server) {
+  if (!world.faults_on || !has_fault(Fault::kPause) || paused.is_paused()) return;
+  if (server == 0 && paused.next_due() <= world.now) return;
+  // A server runs far more tasks than a client.
+  if (!world.Strikes(Fault::kPause, server == 0 ? 20'000 : 500)) return;
+  world.Inject(Fault::kPause, FaultPhase::kOnce, {server, 0});
+  paused.PauseUntil(world.now + world.choices.Between(1, 2 * election_micros()));
 }
 
 void StackContext::RunFaultPhase() {

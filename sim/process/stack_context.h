@@ -51,7 +51,8 @@ class StackContext {
   uint64_t processes_started = 0;
 
  private:
-  void MaybePauseClient(TaskList& client);
+  // `server` is 0 for a client.
+  void MaybePause(TaskList& paused, uint32_t server);
 
   int64_t fault_phase_end_ = world.scenario.safety_micros;
   uint64_t tasks_at_this_time_ = 0;

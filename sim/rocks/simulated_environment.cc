@@ -93,7 +93,8 @@ class SimulatedEnv final : public rocksdb::EnvWrapper {
 class SimulatedEnvironment final : public runtime::StorageEnvironment {
  public:
   explicit SimulatedEnvironment(const ServerDisk& disk)
-      : threads_(std::make_shared<SimulatedThreads>(disk)),
+      : open_files_max_(disk.process_id % 8 == 3 ? 20 : 1000),
+        threads_(std::make_shared<SimulatedThreads>(disk)),
         clock_(std::make_shared<SimulatedClock>(threads_)),
         env_(MakeSimulatedFileSystem(threads_), threads_, clock_) {}
 
@@ -101,8 +102,7 @@ class SimulatedEnvironment final : public runtime::StorageEnvironment {
   std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) override {
     return std::make_unique<SimulatedEnv>(files, threads_, clock_);
   }
-  // This is the lowest limit on open files that RocksDB accepts. It forces RocksDB to close and reopen table files.
-  int open_files_max() const override { return 20; }
+  int open_files_max() const override { return open_files_max_; }
   void LowerCompactionPriority() override {}
 
   std::jthread StartThread(std::function<void()> work) override {
@@ -116,6 +116,8 @@ class SimulatedEnvironment final : public runtime::StorageEnvironment {
   void NotifyAll() override { threads_->NotifyAll(); }
 
  private:
+  // Some processes get the lowest limit that RocksDB accepts, which makes it close and reopen table files.
+  const int open_files_max_;
   const std::shared_ptr<SimulatedThreads> threads_;
   const std::shared_ptr<SimulatedClock> clock_;
   SimulatedEnv env_;

@@ -224,7 +224,12 @@ uint32_t ClientCalls::ChooseServer() {
   }
   // Half of the requests go to a leader, even a deposed one. In the liveness phase, after the faults, most do.
   const bool leader = world_.choices.Below(16) < (write_to_ != 0 ? 14 : 8);
-  return count != 0 && leader ? leaders[world_.choices.Below(count)] : AnyServer();
+  if (count != 0 && leader) return leaders[world_.choices.Below(count)];
+  // A call to a server that is down or no member only keeps its client waiting.
+  const auto serves = [this](uint32_t n) { return servers_[n - 1].up() && servers_[n - 1].state().leader != kNoNode; };
+  uint32_t server = AnyServer();
+  for (int draws = 0; draws < 2 && !serves(server); ++draws) server = AnyServer();
+  return server;
 }
 
 uint32_t ClientCalls::ServerAfter(uint32_t server) const {

@@ -165,6 +165,15 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
       branch->erase(std::remove_if(branch->begin(), branch->end(), writes), branch->end());
     }
   }
+  if (world_.choices.Below(6) == 5) {
+    // Few would read at several revisions that still exist, and so take long enough to meet a compaction.
+    txn.clear_success();
+    txn.clear_failure();
+    for (int64_t ranges = world_.choices.Between(2, 8); ranges > 0; --ranges) {
+      api::RangeRequest& range = *txn.add_success()->mutable_request_range() = Draw<api::RangeRequest>(number);
+      range.set_revision(world_.choices.Between(judge_.ledger().compact_revision(), judge_.ledger().revision()));
+    }
+  }
   if (!kvsm::IsReadOnly(txn)) {
     judge_.Expect(txn);
     return Write<api::TxnResponse>(number, is_guest, "/etcdserverpb.KV/Txn", CommandKind::kTxn, txn);

@@ -18,7 +18,7 @@ constexpr int64_t kSecondMicros = 1'000'000;
 void LineClients::Lock(uint32_t number) {
   v3lockpb::LockRequest request;
   request.set_name(absl::StrCat("lock", world_.choices.Below(2)));
-  request.set_lease(leases_.AnyLease(number));
+  request.set_lease(world_.choices.Below(3) == 2 ? BorrowLease() : leases_.AnyLease(number));
   // Without a lease the server takes one that lasts: only now and then.
   if (request.lease() == 0 && world_.choices.Below(4) != 0) return leases_.Grant(number);
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("lock ", request.name(), " under lease ", request.lease()));
@@ -56,6 +56,30 @@ void LineClients::Unlock(uint32_t number, const Held& held) {
                 }
                 calls_.Close(number, outcome, server);
               });
+}
+
+int64_t LineClients::BorrowLease() {
+  // The first clients lend most often, so that several calls meet on one key.
+  const uint64_t lenders = 1 + world_.choices.Below(world_.scenario.clients);
+  return leases_.AnyLease(static_cast<uint32_t>(world_.choices.Below(lenders)));
+}
+
+void LineClients::UnlockAnother(uint32_t number) {
+  const uint64_t lock = world_.choices.Below(2);
+  const int64_t lease = BorrowLease();
+  v3lockpb::UnlockRequest unlock;
+  unlock.set_key(absl::StrCat("lock", lock, "/", absl::Hex(lease)));
+  calls_.Open(number, OperationKind::kWrite, "unlock " + unlock.key());
+  const uint32_t server = calls_.ChooseServer();
+  calls_.Call(number, server, "/v3lockpb.Lock/Unlock", unlock.SerializeAsString(), calls_.TimeoutMicros(),
+              [=, this](const CallOutcome& outcome) { calls_.Close(number, outcome, server); });
+  if (lease == 0 || world_.choices.Below(2) == 0) return;
+  // Some clients lock again without waiting, and leave the key to its owner.
+  v3lockpb::LockRequest again;
+  again.set_name(absl::StrCat("lock", lock));
+  again.set_lease(lease);
+  calls_.Call(number, server, "/v3lockpb.Lock/Lock", again.SerializeAsString(), calls_.TimeoutMicros(),
+              [](const CallOutcome&) {});
 }
 
 void LineClients::Campaign(uint32_t number) {

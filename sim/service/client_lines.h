@@ -28,12 +28,16 @@ class LineClients {
 
   void Lock(uint32_t number);
   void Campaign(uint32_t number);
+  // Unlocks the key of any client, which may hold its lock, wait for it, or neither.
+  void UnlockAnother(uint32_t number);
   void Leader(uint32_t number);
   void Observe(uint32_t number);
   // Stops the client's observation of an election.
   void Stop(uint32_t number);
 
  private:
+  // Returns the lease of any client, or 0.
+  int64_t BorrowLease();
   void Unlock(uint32_t number, const Held& held);
   void Lead(uint32_t number, const std::string& name, const Held& held, int turns);
 

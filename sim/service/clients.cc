@@ -4,8 +4,16 @@
 
 namespace lockstep::sim {
 
+namespace {
+
+// The acts of one subject interfere with each other. A set of subjects is a bit mask.
+enum Subject : uint8_t { kReads = 1, kWatches = 2, kLeases = 4, kLocks = 8 };
+
+}  // namespace
+
 struct ServiceClients::Act {
   uint32_t usual;  // Its weight in a run that has all of them; 0: only where the run's habits have it.
+  uint32_t subjects;
   void (*begin)(ServiceClients& clients, uint32_t number);
   // The least weight, and the one that it has where the habits want it.
   uint32_t least = 0;
@@ -16,41 +24,43 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
   using C = ServiceClients;
   // A new one goes to the end, so that seeds go on meaning what they do.
   static const std::vector<Act> acts = {
-      {12, [](C& c, uint32_t n) { c.keys_.Put(n, false); }, 1},
-      {10, [](C& c, uint32_t n) { c.keys_.Get(n, c.calls_.ChooseServer(), false); }},
-      {6, [](C& c, uint32_t n) { c.keys_.Get(n, c.calls_.ChooseServer(), true); }},
-      {5, [](C& c, uint32_t n) { c.keys_.Delete(n); }},
-      {8, [](C& c, uint32_t n) { c.keys_.Txn(n); }},
-      {8, [](C& c, uint32_t n) { c.keys_.MixedTxn(n); }},
-      {2, [](C& c, uint32_t n) { c.keys_.ReadTxn(n); }},
-      {3, [](C& c, uint32_t n) { c.keys_.Compact(n); }},
-      {6, [](C& c, uint32_t n) { c.keys_.Put(n, true); }},
-      {4, [](C& c, uint32_t n) { c.leases_.Grant(n); }, 1},  // What leases are for comes with leases.
-      {1, [](C& c, uint32_t n) { c.leases_.Revoke(n); }},
-      {2, [](C& c, uint32_t n) { c.leases_.TimeToLive(n); }},
-      {1, [](C& c, uint32_t n) { c.leases_.List(n); }},
-      {4, [](C& c, uint32_t n) { c.watches_.WatchOrCancel(n); }},
-      {5, [](C& c, uint32_t n) { c.lines_.Lock(n); }},
-      {5, [](C& c, uint32_t n) { c.lines_.Campaign(n); }},
-      {1, [](C& c, uint32_t n) { c.lines_.Leader(n); }},
-      {1, [](C& c, uint32_t n) { c.lines_.Observe(n); }},
-      {0, [](C& c, uint32_t n) { c.members_.ChangeMembers(n); }, 0,
+      {12, kReads | kWatches, [](C& c, uint32_t n) { c.keys_.Put(n, false); }, 1},
+      {10, kReads, [](C& c, uint32_t n) { c.keys_.Get(n, c.calls_.ChooseServer(), false); }},
+      {6, kReads, [](C& c, uint32_t n) { c.keys_.Get(n, c.calls_.ChooseServer(), true); }},
+      {5, kReads | kWatches, [](C& c, uint32_t n) { c.keys_.Delete(n); }},
+      {8, 0, [](C& c, uint32_t n) { c.keys_.Txn(n); }},
+      {8, kReads | kWatches | kLeases, [](C& c, uint32_t n) { c.keys_.MixedTxn(n); }},
+      {2, kReads, [](C& c, uint32_t n) { c.keys_.ReadTxn(n); }},
+      {3, kReads | kWatches | kLocks, [](C& c, uint32_t n) { c.keys_.Compact(n); }},
+      {6, kWatches | kLeases, [](C& c, uint32_t n) { c.keys_.Put(n, true); }},
+      {4, kLeases | kLocks, [](C& c, uint32_t n) { c.leases_.Grant(n); }, 1},  // What leases are for comes with leases.
+      {1, kLeases | kLocks, [](C& c, uint32_t n) { c.leases_.Revoke(n); }},
+      {2, kLeases, [](C& c, uint32_t n) { c.leases_.TimeToLive(n); }},
+      {1, kLeases, [](C& c, uint32_t n) { c.leases_.List(n); }},
+      {4, kWatches, [](C& c, uint32_t n) { c.watches_.WatchOrCancel(n); }},
+      {5, kLocks, [](C& c, uint32_t n) { c.lines_.Lock(n); }},
+      {5, kLocks, [](C& c, uint32_t n) { c.lines_.Campaign(n); }},
+      {1, kLocks, [](C& c, uint32_t n) { c.lines_.Leader(n); }},
+      {1, kLocks, [](C& c, uint32_t n) { c.lines_.Observe(n); }},
+      {0, 0, [](C& c, uint32_t n) { c.members_.ChangeMembers(n); }, 0,
        [](const Habits& habits) { return habits.changes_members ? 20U : 0U; }},
-      {0, [](C& c, uint32_t n) { c.users_.ChangeUsers(n); }, 0,
+      {0, 0, [](C& c, uint32_t n) { c.users_.ChangeUsers(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 15U : 0U; }},
-      {0, [](C& c, uint32_t n) { c.users_.VisitAsGuest(n); }, 0,
+      {0, 0, [](C& c, uint32_t n) { c.users_.VisitAsGuest(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
-      {0, [](C& c, uint32_t n) { c.users_.WriteAsGuest(n); }, 0,
+      {0, 0, [](C& c, uint32_t n) { c.users_.WriteAsGuest(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
-      {20, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/false); }},
-      {0, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/true); }, 0,
+      {20, kReads, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/false); }},
+      {0, 0, [](C& c, uint32_t n) { c.generated_.Act(n, /*is_guest=*/true); }, 0,
        [](const Habits& habits) { return habits.has_users ? 60U : 0U; }},
-      {0, [](C& c, uint32_t n) { c.generated_.ChangePermission(n); }, 0,
+      {0, 0, [](C& c, uint32_t n) { c.generated_.ChangePermission(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
-      {0, [](C& c, uint32_t n) { c.generated_.ChangeRoles(n); }, 0,
+      {0, 0, [](C& c, uint32_t n) { c.generated_.ChangeRoles(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
-      {8, [](C& c, uint32_t n) { c.generated_.UseStream(n, /*may_be_guest=*/c.habits_.has_users); }},
-      {4, [](C& c, uint32_t n) { c.generated_.ReuseLease(n); }},
+      {8, kWatches | kLeases,
+       [](C& c, uint32_t n) { c.generated_.UseStream(n, /*may_be_guest=*/c.habits_.has_users); }},
+      {4, kLeases, [](C& c, uint32_t n) { c.generated_.ReuseLease(n); }},
+      {3, kLocks, [](C& c, uint32_t n) { c.lines_.UnlockAnother(n); }},
   };
   return acts;
 }
@@ -83,11 +93,20 @@ void ServiceClients::Begin() {
     uint32_t& weight = weights_[world_.choices.Below(weights_.size())];
     if (weight != 0) weight += 60;
   }
+  if (habits_.is_crowded) Concentrate();
   for (uint32_t i = 0; i < world_.scenario.clients; ++i) {
     QueuedEvent event;
     event.kind = EventKind::kInvoke;
     event.detail = static_cast<uint16_t>(i);
     world_.After(calls_.ThinkTime(), event);
+  }
+}
+
+// Makes nearly all acts belong to one subject, so that clients that hardly pause race with each other.
+void ServiceClients::Concentrate() {
+  const uint32_t subject = 1U << world_.choices.Below(4);
+  for (size_t act = 0; act < weights_.size(); ++act) {
+    if ((Acts()[act].subjects & subject) != 0) weights_[act] = 100 * (Acts()[act].usual + 2) << world_.choices.Below(3);
   }
 }
 

@@ -57,6 +57,7 @@ class ServiceClients final : public Workload {
  private:
   struct Act;  // Something that a client may do (clients.cc).
   static const std::vector<Act>& Acts();
+  void Concentrate();
 
   World& world_;
   const Habits habits_;

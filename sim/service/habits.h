@@ -25,6 +25,7 @@ struct Habits {
   uint32_t old_version = 0;           // If not 0, server 1 supports only this cluster version until it restarts.
   int64_t state_check_elections = 0;  // The interval of the corruption check in election timeouts; 0 is the default.
   bool starves = false;               // At times, each turn of the services takes long (starving_scheduler.h).
+  bool is_crowded = false;            // Many clients work on one subject, and hardly pause.
 };
 
 // The quietest answers give the default.
@@ -53,6 +54,13 @@ inline Habits DrawHabits(const Scenario& scenario, Choices& choices) {
   habits.old_version = kOldVersions[choices.Below(6)];
   habits.state_check_elections = 5 * static_cast<int64_t>(choices.Below(2));
   habits.starves = choices.Below(2) == 1;
+  habits.is_crowded = scenario.think_time_max_micros == scenario.network_delay_max_micros;
+  if (!habits.is_crowded) return habits;
+  // A crowd would fill the quota at once. Its calls interleave only if they take several turns.
+  habits.quota_bytes = 0;
+  habits.changes_members = false;
+  habits.slice = kSlices[1 + choices.Below(2)];
+  habits.starves = true;
   return habits;
 }
 

@@ -84,7 +84,7 @@ bool Judge::Place(const Asked& asked, int64_t revision, const char* what) {
   if (ledger_.LastAt(revision) < asked.told) {
     Fail("LogOrderProp",
          absl::StrCat(what, " shows revision ", revision, ", which ended at position ", ledger_.LastAt(revision),
-                      "; when it was asked, an answer from position ", asked.told, " had been given"));
+                      "; when it was asked, position ", asked.told, " had been applied"));
     return false;
   }
   told_ = std::max({told_, asked.told, ledger_.FirstAt(revision)});
@@ -116,18 +116,15 @@ void Judge::WriteFailed(const Asked& asked, CommandKind kind, Error error) {
                     "', and no such command with that reply lies in the log behind position ", asked.told));
 }
 
-void Judge::IsHalfway(uint32_t server) { halfway_[server] = world_.now; }
-
 void Judge::NoRoom(const Asked& asked, CommandKind kind) {
   const Ledger::Entry* const entry = Claim(asked, kind, [&](const Ledger::Entry& candidate) {
     return candidate.error == Error::kNoSpace && candidate.body == asked.request;
   });
   if (entry != nullptr) return Reached(ServiceGoal::kNoSpaceByLog);
   Reached(ServiceGoal::kNoSpace);
-  // No state holds more than what was ever put. What a server has of a command that it has half applied is in no state.
+  // No state holds more than what was ever put.
   const int64_t most = ledger_.bytes_put() + static_cast<int64_t>(asked.request.size()) + OverheadOf(kind, asked);
-  const bool was_halfway = halfway_[asked.server] >= asked.at;
-  if (quota_bytes_ == 0 || (most <= quota_bytes_ && !was_halfway)) {
+  if (quota_bytes_ == 0 || most <= quota_bytes_) {
     Fail("LimitProp", absl::StrCat("a write was refused for want of space; with it all that was ever put is at most ",
                                    most, " bytes, the quota is ", quota_bytes_));
   }

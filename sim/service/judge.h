@@ -84,7 +84,6 @@ class Judge {
   explicit Judge(World& world, int64_t quota_bytes = 0, uint64_t response_bytes_max = 0)
       : world_(world), quota_bytes_(quota_bytes), response_bytes_max_(response_bytes_max) {
     world.counters.service.resize(kServiceGoalCount);
-    halfway_.fill(-1);
   }
 
   // A node has applied this.
@@ -107,6 +106,8 @@ class Judge {
   void Reached(ServiceGoal goal) { ++world_.counters.service[static_cast<size_t>(goal)]; }
   // `own`: no other request has these bytes, so that the command is recognised in the log.
   Asked Ask(uint32_t server, std::string request, bool own = false);
+  // Makes later requests follow all that has been applied, because a client could have seen it.
+  void RevealLog() { told_ = ledger_.size(); }
 
   // ---- Keys. Each judges an answer; `response` is as it came.
   // A write whose request is the command; `Response` is its kind.
@@ -126,8 +127,6 @@ class Judge {
   // Checks the error of a write that was applied without a response.
   void WroteWithoutResponse(const Asked& asked, kvsm::CommandKind kind, const std::string& error);
   void Expect(const etcdserverpb::TxnRequest& request) { ledger_.Expect(request); }
-  // A turn of this server ends with a command that is applied in part.
-  void IsHalfway(uint32_t server);
   // A request of its own certainly was not done; may have been done.
   void Refused(const Asked& asked);
   void Unknown(const Asked& asked);
@@ -208,7 +207,6 @@ class Judge {
   Ledger ledger_;
   size_t told_ = 0;                               // Everything answered lies at this position or before.
   std::array<int64_t, kServersMax + 1> shown_{};  // By server, to reads.
-  std::array<int64_t, kServersMax + 1> halfway_;  // When it last had applied a command in part.
   enum class Fate : uint8_t { kOpen, kRefused, kUnknown, kDone };
   std::map<std::string, Fate, std::less<>> own_;  // Requests of their own.
   // Until when a lease will be there, in true time, by clocks that do not jump.

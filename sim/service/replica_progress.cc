@@ -17,7 +17,7 @@ void ServiceReplica::CheckProgress() {
   const int64_t interval = world_.scenario.election_timeout_micros;
   check_timer_.Set(interval, [this] { CheckProgress(); });
   const bool starves = may_starve_ && world_.faults_on && world_.choices.Below(2) == 1;
-  scheduler_->SetTurnMicros(starves ? interval >> world_.choices.Between(4, 8) : 0);
+  scheduler_->SetTurnMicros(starves ? interval >> world_.choices.Between(4, 10) : 0);
   if (!world_.checks.liveness || host_.ended() || !scheduler_->is_idle() || machine_.state()->is_applying()) return;
   const runtime::ServiceFigures figures = services_.figures();
   const bool awaits_cluster = !services_.is_open() || figures.proposals_open != 0 || figures.reads_waiting != 0;

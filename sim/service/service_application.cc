@@ -38,7 +38,7 @@ class ServiceApplication final : public Application {
   Workload* MakeWorkload(Servers& servers) override {
     clients_ = std::make_unique<ServiceClients>(world_, habits_, servers, connections_, judge_, [this] {
       constexpr size_t kGeneratedCommands = 400;
-      if (world_.choices.Below(2) == 1)
+      if (!habits_.is_crowded && world_.choices.Below(2) == 1)
         CheckReloads(world_, judge_.ledger().commands(), kGeneratedCommands, open_storage_);
     });
     if (habits_.changes_members) servers.SetPlans(&clients_->member_plans());

@@ -140,6 +140,7 @@ std::pair<uint64_t, bool> ServiceReplica::AuthPosition() const {
 
 uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_view reply) {
   judge_.OnApplied(host_.node, command, reply);
+  judge_.RevealLog();
   CheckVersion(command);
   if (awaits_command_) Release(world_.choices.Below(4));
   if (!has_proposed_) judge_.OnUnawaited(host_.node, command, reply);
@@ -311,7 +312,6 @@ void ServiceReplica::Flush() {
     has_passed_check_ = true;
     judge_.Reached(ServiceGoal::kStateCheckPassed);
   }
-  if (machine_.state()->is_applying()) judge_.IsHalfway(host_.node.number);
   while (!touched_.empty()) {
     for (const CallName& name : std::exchange(touched_, {})) {
       const auto at = calls_.find(name);

@@ -33,6 +33,11 @@ void RandomClient::Rush(uint64_t kind, int requests) {
   rush_timer_.Set(world.NetworkDelay(), [=, this] { Rush(kind, requests - 1); });
 }
 
+void RandomClient::ReadSoon() {
+  constexpr uint64_t kRead = 0;
+  rush_timer_.Set(0, [this] { Rush(kRead, 4); });
+}
+
 void RandomClient::Think() {
   // Some bursts of requests follow each other closely, so that several batches of one session's writes are in flight.
   const bool hurries = burst_max_ == 1 ? !context_.OneIn(6) : context_.OneIn(3);
@@ -47,7 +52,7 @@ void RandomClient::Think() {
 // connection, so only the session's epoch tells the server which of the two connections a write came from.
 void RandomClient::OnConnected() {
   if (!session_.is_connected() || !context_.OneIn(4)) return;
-  SendBurst();
+  if (context_.OneIn(2)) SendBurst();
   LeaveSoon();
 }
 
@@ -61,12 +66,15 @@ void RandomClient::LeaveSoon() {
   timer_.Set(context_.world.choices.Between(1, 4) * context_.world.NetworkDelay(), [this] {
     Think();
     if (context_.OneIn(4)) session_.FallSilent(2 * session_.timeout_micros());
-    context_.OneIn(3) ? session_.ReconnectCarelessly() : session_.Reconnect();
+    if (!session_.is_connected() || context_.OneIn(2)) return session_.Reconnect();
+    session_.ReconnectCarelessly([this, ledger = session_.ledger()] { return generator_.Draw(ledger->tree()); });
   });
 }
 
 void RandomClient::Act() {
+  const bool stays = session_.is_patient() && session_.open_requests() != 0;
   SendBurst();
+  if (stays) return;
   // The probability is scaled to how often Act runs, so that each call site of is_due below fires about once in
   // four seconds of simulated time.
   const auto is_due = [&] { return context_.OneIn(static_cast<uint64_t>(12'000'000 / think_micros_max_)); };
@@ -86,6 +94,7 @@ void RandomClient::Act() {
 void RandomClient::Stop() {
   timer_.Stop();
   rush_timer_.Stop();
+  if (session_.is_connected() && session_.open_requests() != 0) return session_.Drain();
   if (session_.is_connected() && context_.OneIn(2)) session_.Close();
   session_.Stop();
 }

@@ -19,6 +19,8 @@ class RandomClient {
 
   // Stops the client, which either closes its session or leaves it to expire.
   void Stop();
+  // Sends a few reads in a later task. Requires: Stop has not been called.
+  void ReadSoon();
 
   const Session& session() const { return session_; }
 

@@ -34,6 +34,7 @@ void Session::Forget() {
   // sooner, which leaves abandoned connect requests behind. Others wait much longer, and so stay with a member that
   // has lost its lease.
   silence_micros_ = timeout_micros_ * context_.Pick({8, 8, 8, 3, 36, 36}) / 12;
+  is_patient_ = silence_micros_ < timeout_micros_ && context_.OneIn(3);
   ledger_ = nullptr;
   safe_until_micros_ = 0;
   watches_ = {};
@@ -45,8 +46,9 @@ void Session::Tick() {
   if (world_.now < silent_until_micros_) return;
   if (abandoned_ != nullptr && abandoned_->is_established())
     abandoned_->Send({{.op = znodes::OpCode::kExists, .path = "/"}}, nullptr);
-  if (connection_ == nullptr || !connection_->is_open()) return Connect();
-  if (world_.now - connection_->heard_micros() > silence_micros_) return Reconnect();
+  if (connection_ == nullptr || !connection_->is_open()) return is_draining_ ? Stop() : Connect();
+  const bool waits = is_draining_ || (is_patient_ && is_connected());
+  if (!waits && world_.now - connection_->heard_micros() > silence_micros_) return Reconnect();
   if (is_connected() && world_.now - sent_micros_ > silence_micros_ / 3) Send({{.op = znodes::OpCode::kPing}}, nullptr);
 }
 
@@ -106,11 +108,15 @@ void Session::Reconnect() {
   timer_.Set(0, [this] { Tick(); });
 }
 
-void Session::ReconnectCarelessly() {
+void Session::ReconnectCarelessly(std::function<znodes::Request()> draw) {
   if (is_connected()) {
     RememberProgress();
     abandoned_ = std::move(connection_);
     abandoned_->Abandon();
+    const int64_t delays = world_.choices.Between(0, 6);
+    late_timer_.Set(delays * world_.NetworkDelay(), [this, draw = std::move(draw)] {
+      if (abandoned_ != nullptr && abandoned_->is_established()) abandoned_->Send(draw(), nullptr);
+    });
   }
   Reconnect();
 }
@@ -120,6 +126,11 @@ void Session::FallSilent(int64_t micros) { silent_until_micros_ = std::max(silen
 void Session::Send(const znodes::Request& request, Connection::Done done) {
   sent_micros_ = world_.now;
   connection_->Send(request, std::move(done));
+}
+
+void Session::Drain() {
+  is_draining_ = true;
+  Send({{.op = znodes::OpCode::kExists, .path = "/"}}, [this](const Response&) { Stop(); });
 }
 
 void Session::HalfClose() {

@@ -38,12 +38,17 @@ class Session {
   void HalfClose();
   // Drops the connection, and resumes the session on a random member.
   void Reconnect();
-  // Reconnects without closing the old connection. It must not be called from a callback.
-  void ReconnectCarelessly();
+  // Reconnects without closing the old connection, which sends `draw()` meanwhile. It must not be called from a
+  // callback.
+  void ReconnectCarelessly(std::function<znodes::Request()> draw);
   // Sends nothing for the given time, as a client does during a long pause.
   void FallSilent(int64_t micros);
   // Stops sending permanently. The connection stays open.
   void Stop() { silent_until_micros_ = INT64_MAX; }
+  // Stops once the open requests are answered or the connection ends. Requires: is_connected().
+  void Drain();
+  // Returns true if the client never gives up on an established connection.
+  bool is_patient() const { return is_patient_; }
 
   // Returns true if requests can be sent.
   bool is_connected() const;
@@ -80,14 +85,17 @@ class Session {
   uint32_t server_ = 0;
   int64_t timeout_micros_ = 0;
   int64_t silence_micros_ = 0;  // The client gives up on a server that has been silent for this long.
+  bool is_patient_ = false;
   int64_t safe_until_micros_ = 0;
   WatchTable watches_;
 
   // These fields describe the connection. The next Connect destroys a closed connection.
   std::unique_ptr<Connection> connection_;
   std::unique_ptr<Connection> abandoned_;  // A forgotten thread still reads through this earlier connection.
+  runtime::Timer late_timer_{context_.tasks};
   bool has_restored_watches_ = false;
   bool is_closing_ = false;
+  bool is_draining_ = false;
   int64_t sent_micros_ = 0;
 };
 
