@@ -26,6 +26,18 @@ absl::StatusOr<Expectation> ParseExpectation(const std::string& text) {
   return expectation;
 }
 
+// The last row that matches a patched file names the layer that runs it.
+constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Layer::kSimulation},
+                                                                  {"kvsm/", Layer::kService},
+                                                                  {"kvsm/znodes/", Layer::kMember},
+                                                                  {"server/", Layer::kMember},
+                                                                  {"server/common/", Layer::kService},
+                                                                  {"server/etcd/service/", Layer::kService},
+                                                                  {"runtime/multi/", Layer::kMulti},
+                                                                  {"runtime/objects/", Layer::kMulti},
+                                                                  {"runtime/storage/packs/", Layer::kMulti},
+                                                                  {"runtime/storage/shared_log/", Layer::kMulti}};
+
 absl::Status ParseLine(absl::string_view line, Header& header) {
   if (absl::ConsumePrefix(&line, "id: ")) {
     header.id = std::string(line);
@@ -53,9 +65,8 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   bool in_head = true;
   for (absl::string_view line : absl::StrSplit(patch, '\n')) {
     if (absl::StartsWith(line, "--- ")) in_head = false;
-    if (absl::StartsWith(line, "+++ b/core/")) header.runs = Layer::kSimulation;
-    if (absl::StartsWith(line, "+++ b/kvsm/") || absl::StartsWith(line, "+++ b/server/etcd/service/")) {
-      header.runs = Layer::kService;
+    for (const auto& [directory, layer] : kLayersOfDirectories) {
+      if (absl::StartsWith(line, absl::StrCat("+++ b/", directory))) header.runs = layer;
     }
     if (absl::StartsWith(line, "+++ b/kvsm/disk/")) header.disk_engine = true;
     if (!in_head) continue;

@@ -34,8 +34,8 @@ struct Header {
   std::vector<Expectation> expectations;
   std::string missed;                  // Why no layer catches it; empty if one does.
   std::vector<std::string> scenarios;  // That must fail.
-  // The layer that runs all of what it changes: kSimulation if core/ is among that, kService for the services and
-  // their state machine, else kFullStack. A patch that expects another stack to catch it runs there.
+  // The layer that runs all of what it changes: by the directory of its files, and kFullStack by default.
+  // A patch that expects another stack to catch it runs there.
   Layer runs = Layer::kFullStack;
   bool disk_engine = false;  // It changes the engine on disk, which the services run on then.
 };
