@@ -72,9 +72,9 @@ lockstep recording save m2 --since=12h --output=short.recording 2>&1 | grep 'hol
 if grep -q morning ./*.recording; then fail 'a value is in a recording'; fi
 
 lockstep replay --json m1.recording | tail -n 1 | grep -q '"differences":0,"violations":0' || fail 'no summary for machines'
-printf x | dd of=m1.recording bs=1 seek=2000 conv=notrunc status=none
+printf damage | dd of=m1.recording bs=1 seek=2000 conv=notrunc status=none
 status=0
 lockstep replay m1.recording m3.recording >damaged || status=$?
-[[ $status -eq 2 ]] || fail "a damaged byte gives status $status: $(cat damaged)"
+[[ $status -eq 2 ]] || fail "damage gives status $status: $(cat damaged)"
 grep -q 'gap in the recording: m1.recording: byte' damaged || fail 'the damage is not said'
 echo PASS

@@ -39,6 +39,7 @@ class QuotaTest : public testing::Test {
 
 TEST_F(QuotaTest, RaisesNoAlarmWhileACompactionMakesRoom) {
   cluster_.options.slice = 4;
+  cluster_.options.threshold_divisor = 64;
   Start(2 * kMebibyte);
   etcdserverpb::PutRequest small = put_;
   small.mutable_value()->resize(kMebibyte / 100);

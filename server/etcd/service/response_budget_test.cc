@@ -221,9 +221,11 @@ TEST_F(ResponseBudgetTest, CoversAServiceThatKnowsNothingOfIt) {
   Start();
   const auto add_roles = [&](std::string_view letters) {
     for (const char letter : letters) {
-      etcdserverpb::AuthRoleAddRequest role;
-      role.set_name(std::string(1'000'000, letter));
-      ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Auth/RoleAdd", role, &txn_response).ok());
+      for (int i = 0; i < 40; ++i) {
+        etcdserverpb::AuthRoleAddRequest role;
+        role.set_name(std::string(25'000, letter) + std::to_string(i));
+        ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Auth/RoleAdd", role, &txn_response).ok());
+      }
     }
   };
   add_roles("ab");
