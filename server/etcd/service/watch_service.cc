@@ -328,6 +328,7 @@ void WatchService::Session::EndFragments() {
 
 void WatchService::Session::OnCompacted(Watch& watch, kvsm::Revision compact_revision) {
   const int64_t id = watch.wish().id;
+  watches_.at(id).progress_notify = false;
   WatchResponse response;
   response.set_watch_id(id);
   response.set_canceled(true);

@@ -329,6 +329,21 @@ TEST_F(WatchServiceTest, WhatIsCompactedCannotBeWatched) {
   EXPECT_EQ(Events(*edge, 7), "7:a-") << "the deletion at the compacted revision is still told";
 }
 
+TEST_F(WatchServiceTest, ACompactedWatchReportsNoProgress) {
+  Begin(1, [](ServiceOptions& options) { options.progress_notify_micros = 0; });
+  for (int i = 0; i < 5; ++i) Put("a", "v");
+  Compact(6);
+  const auto stream = Stream(leader);
+  WatchCreateRequest create = All(2);
+  create.set_progress_notify(true);
+  Write(*stream, create);
+  int tasks = 0;
+  cluster->clock().RunUntil([&] { return ++tasks > 50; }, 1'000'000);
+  WatchResponse last;
+  while (const auto bytes = stream->Take()) ASSERT_TRUE(last.ParseFromString(*bytes));
+  EXPECT_EQ(last.compact_revision(), 6);
+}
+
 TEST_F(WatchServiceTest, LargeAnswersAreCutWhereTheClientAllowsIt) {
   Begin();
   etcdserverpb::TxnRequest txn;
