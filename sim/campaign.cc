@@ -115,7 +115,7 @@ class Campaign {
   bool Repeat(CampaignFailure& run) const {
     if (run.result.violation.has_value() || swarm_.faults.has_value()) return true;
     const std::vector<Scenario> repetitions = RepetitionsOf(run.scenario, run.result);
-    if (!IsRepeated(run.seed, repetitions.size())) return true;
+    if (!IsRepeated(run.seed, repetitions.size(), run.result.steps)) return true;
     for (const Scenario& scenario : repetitions) {
       if (stop_.load(std::memory_order_relaxed)) return false;
       if (IsLate()) break;
@@ -158,7 +158,7 @@ class Campaign {
   std::condition_variable finished_;
   std::condition_variable counted_;
   std::map<uint64_t, CampaignFailure> uncounted_;  // These runs have ended before one with an earlier seed.
-  bool is_ending_ = false;                   // A run has failed, and the campaign does not keep going.
+  bool is_ending_ = false;                         // A run has failed, and the campaign does not keep going.
   uint64_t handed_out_ = 0;
   uint32_t working_ = 0;
   CampaignResult result_;

@@ -1,5 +1,6 @@
 #include "sim/rare_moments.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <iterator>
 
@@ -20,10 +21,12 @@ std::vector<Scenario> RepetitionsOf(const Scenario& scenario, const RunResult& r
   return repetitions;
 }
 
-bool IsRepeated(uint64_t seed, uint64_t count) {
+bool IsRepeated(uint64_t seed, uint64_t count, uint64_t steps) {
   // The offset keeps this draw independent of the run's own first draw.
   constexpr uint64_t kSeedOffset = uint64_t{1} << 62;
-  return count != 0 && Choices::Seeded(seed + kSeedOffset).Below(4 * count) == 0;
+  constexpr uint64_t kMeanStepsMax = 1000;
+  const uint64_t odds = count * std::max<uint64_t>(4, steps / kMeanStepsMax);
+  return odds != 0 && Choices::Seeded(seed + kSeedOffset).Below(odds) == 0;
 }
 
 }  // namespace lockstep::sim

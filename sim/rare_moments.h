@@ -20,8 +20,9 @@ inline constexpr uint32_t kRareFaults = 3;
 std::vector<Scenario> RepetitionsOf(const Scenario& scenario, const RunResult& result);
 
 // Returns true if a campaign makes the `count` repetitions of `seed`. The more there are, the fewer seeds are chosen,
-// so that a run with a rare procedure costs a quarter of a repetition on average.
-bool IsRepeated(uint64_t seed, uint64_t count);
+// so that a run with a rare procedure costs at most a quarter of a repetition on average. A run of many `steps` is
+// chosen less often still, because a short one reaches the same procedures.
+bool IsRepeated(uint64_t seed, uint64_t count, uint64_t steps);
 
 }  // namespace lockstep::sim
 

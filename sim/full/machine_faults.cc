@@ -58,7 +58,10 @@ absl::Status MachineFaults::OnWrite(const std::string& path, uint64_t, size_t) {
   if (OfSnapshots(path) && world_.Strikes(Fault::kSnapshotFailure)) {
     return Struck(Fault::kSnapshotFailure, absl::DataLossError(absl::StrCat(path, ": a write failed")));
   }
-  if (world_.Strikes(Fault::kWriteFailure)) {
+  const uint32_t ppm = world_.faults_on ? world_.scenario.fault_ppm[Fault::kWriteFailure] : 0;
+  const bool is_likely = in_background_ && std::exchange(is_recovering_, false) && ppm != 0;
+  if (world_.Strikes(Fault::kWriteFailure, is_likely ? std::max(ppm, 250'000u) : ppm)) {
+    is_recovering_ = true;
     return Struck(Fault::kWriteFailure, absl::DataLossError(absl::StrCat(path, ": a write failed")));
   }
   return absl::OkStatus();

@@ -35,6 +35,7 @@ class MachineFaults final : public runtime::DiskFaults {
   void Begin() {
     dying_ = false;
     struck_ = false;
+    is_recovering_ = true;
   }
   // It ends here.
   void End() { dying_ = true; }
@@ -47,8 +48,8 @@ class MachineFaults final : public runtime::DiskFaults {
   // Operations of the disk's own lane do not block the thread.
   void SetInBackground(bool in_background) { in_background_ = in_background; }
 
-  // Whether a vote and entries are being written together. That is rare, and a moment at which a process must be able to
-  // end: so it ends there more often than elsewhere.
+  // Whether a vote and entries are being written together. That is rare, and a moment at which a process must be able
+  // to end: so it ends there more often than elsewhere.
   void SetVoteWithEntries(bool vote_with_entries) { vote_with_entries_ = vote_with_entries; }
 
   // ---- Conditions that last ----
@@ -85,6 +86,8 @@ class MachineFaults final : public runtime::DiskFaults {
   bool dying_ = false;
   bool struck_ = false;
   bool in_background_ = false;
+  // The first write after a start or a failed write carries the repairs, so it fails more often than others.
+  bool is_recovering_ = false;
   bool awaited_ = true;
   bool vote_with_entries_ = false;
   int64_t blocked_until_ = 0;

@@ -39,9 +39,10 @@ struct ClusterRecord {
   std::shared_ptr<const znodes::model::Model> imported_znodes;
 
   History history{0};
-  int64_t newest_revision = 0;   // Holds the highest revision that a client has seen.
-  int64_t applied_revision = 0;  // Holds the highest revision that a member has applied.
-  int64_t newest_zxid = 0;       // Holds the highest zxid that a member has applied.
+  int64_t newest_revision = 0;                // Holds the highest revision that a client has seen.
+  int64_t applied_revision = 0;               // Holds the highest revision that a member has applied.
+  int64_t newest_zxid = 0;                    // Holds the highest zxid that a member has applied.
+  std::map<int64_t, int64_t> applied_micros;  // Maps each value of `applied_revision` to when it was reached.
   // Holds the values that clients have seen, by key and by the revision that wrote them.
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/state.h"
+#include "nlohmann/json.hpp"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/process.h"
@@ -24,13 +25,14 @@ constexpr int kStartsWithDamage = 2;
 
 // Program holds the objects that live in one process.
 struct Host::Program {
-  Program(Context& context, uint32_t number, runtime::Settings given)
+  Program(Context& context, Host& host, runtime::Settings given)
       : settings(std::move(given)),
         log(context.world.observer != nullptr || context.tuning.logs_everything ? runtime::LogLevel::kInfo
                                                                                 : runtime::LogLevel::kError,
-            [this, &context, number](std::string_view line) {
+            [this, &context, &host](std::string_view line) {
               if (line.starts_with(R"({"level":"error")")) last_error = MessageOf(line);
-              context.Log(number, MessageOf(line));
+              context.Log(host.number(), MessageOf(line));
+              if (context.tuning.logs_everything) host.CheckRetention(line);
             }) {}
 
   const runtime::Settings settings;
@@ -133,7 +135,7 @@ void Host::Start() {
   }
   restore_.DrawRepetition(*disk_);
   process_ = std::make_unique<Process>(context_, number_, disk_);
-  program_ = std::make_unique<Program>(context_, number_, SettingsOf(context_, number_, *cluster_, line_));
+  program_ = std::make_unique<Program>(context_, *this, SettingsOf(context_, number_, *cluster_, line_));
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
   const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
   if (!damage_.has_value()) process()->DrawStartupFaults(rewrites_directory);
@@ -267,6 +269,7 @@ void Host::Observe() {
   const kvsm::Machine& keys = *program_->server->daemon()->machine().state();
   if (keys.is_applying()) MaybeLinger();
   cluster_->applied_revision = std::max(cluster_->applied_revision, keys.revision());
+  cluster_->applied_micros.try_emplace(cluster_->applied_revision, world_.now);
   stable_index_ = std::max(stable_index_, std::min(now.commit_index, now.storage.durable_index));
   if (now.commit_index <= stable_index_) {
     stable_revision_ = std::max(stable_revision_, keys.revision());
@@ -275,6 +278,23 @@ void Host::Observe() {
   if (keys.HasAlarm(etcdserverpb::CORRUPT) && !context_.clients_raise_alarms) {
     Fail("StatesAgree", "the members have raised the alarm CORRUPT");
   }
+}
+
+// Checks the automatic compaction, if any, that `log_line` announces. Its command looks like a client's.
+void Host::CheckRetention(std::string_view log_line) {
+  if (log_line.find(R"("msg":"compacting")") == std::string_view::npos || process_->is_dead() || state() == nullptr)
+    return;
+  const int64_t revision = std::stoll(nlohmann::json::parse(log_line).at("revision").get<std::string>());
+  const runtime::Settings& settings = program_->settings;
+  const auto applied = cluster_->applied_micros.lower_bound(revision);
+  const int64_t age = applied == cluster_->applied_micros.end() ? 0 : world_.now - applied->second;
+  // A member's clock runs up to 5 % fast.
+  const bool is_old = age >= settings.compaction_micros * 94 / 100;
+  if (is_old && store()->revision() - revision >=
+                    std::min(settings.compaction_revisions, settings.compaction_revisions_near_quota))
+    return;
+  Fail("HistoryRetained", absl::StrCat("the member compacts at revision ", revision, " of ", store()->revision(),
+                                       ", which is ", age, " us old"));
 }
 
 // Checks that the cluster version is one that every member supports, including members that are not running.

@@ -137,6 +137,7 @@ class Host final : public Supervisor {
   void CheckIdentity(uint64_t cluster_id);
   void MaybeLinger();
   void Observe();
+  void CheckRetention(std::string_view log_line);
   void CheckVersion();
   void Fail(std::string property, std::string evidence);
 

@@ -86,7 +86,7 @@ void TypedRegisters::StartWatch() {
   is_watching_ = true;
   events_.clear();
   first_revision_ =
-      std::max<int64_t>(1, client_.cluster.newest_revision + client_.context.Pick<int64_t>({1, -10, -19, -50}));
+      std::max<int64_t>(1, client_.cluster.newest_revision + client_.context.Pick<int64_t>({1, 5, -10, -19, -50}));
   if (client_.choices().Below(2) == 1) first_revision_ = 0;
   watched_revision_ = first_revision_ - 1;
   const int64_t deadline = client_.DrawDeadline();

@@ -39,9 +39,7 @@ class ReloadCheck {
       Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
     }
     for (; generated > 0 && !world_.failed(); --generated) {
-      std::vector<uint8_t> bytes(256);
-      for (uint8_t& byte : bytes) byte = static_cast<uint8_t>(choices_.Below(256));
-      kvsm::model::Tape tape(std::move(bytes));
+      kvsm::model::Tape tape = DrawTape(256);
       const std::string command = tape.Command(model.revision(), model.log_millis());
       Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
       const etcdserverpb::RangeRequest range = tape.Range(model.revision());
@@ -98,12 +96,13 @@ class ReloadCheck {
   std::string Apply(const std::string& command) {
     ++applied_;
     std::string expected, reply;
-    reference_->Apply(command, expected);
-    Require(reference_->EndTurn());
     store_->work().SetThresholdDivisor(threshold_divisor_);
     store_->work().SetSlice(1 + choices_.Below(20));
     while (store_->ApplySome(command, kvsm::Slice(store_->work()), reply)) {
+      if (choices_.Below(2) == 0) ReadBetweenSlices();
     }
+    reference_->Apply(command, expected);
+    Require(reference_->EndTurn());
     Expect(reply == expected, "the reply differs");
     if (choices_.Below(3) == 0) store_->Collect(choices_.Below(20));
     if (choices_.Below(2) == 0) Commit();
@@ -116,6 +115,23 @@ class ReloadCheck {
     Expect(store_->bytes() == reference_->bytes() && store_->key_count() == reference_->key_count(),
            "the size differs");
     return reply;
+  }
+
+  kvsm::model::Tape DrawTape(size_t size) {
+    std::vector<uint8_t> bytes(size);
+    for (uint8_t& byte : bytes) byte = static_cast<uint8_t>(choices_.Below(256));
+    return kvsm::model::Tape(std::move(bytes));
+  }
+
+  // An expiry takes one revision for each lease, so readers may see a later revision than the one before the command.
+  void ReadBetweenSlices() {
+    if (store_->revision() != reference_->revision() || store_->compact_revision() != reference_->compact_revision())
+      return;
+    const etcdserverpb::RangeRequest range = DrawTape(32).Range(reference_->revision());
+    etcdserverpb::RangeResponse expected, found;
+    const kvsm::Error error = reference_->Range(range, expected);
+    Expect(store_->Range(range, found) == error && found.SerializeAsString() == expected.SerializeAsString(),
+           "a range sees a part of a command");
   }
 
   // Reads an image in many steps, while later commands and the garbage collection change the store.

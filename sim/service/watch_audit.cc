@@ -69,10 +69,12 @@ class WatchAudit final : public CallAudit {
     bool is_cancelled = false;
   };
 
+  static bool IsCreation(const Request& request) { return request.message.has_create_request(); }
+
   // Follows the requests up to the next creation, whose effect depends on its response.
   void TakeRequests() {
     DropProgressBeforeFutureWatch();
-    for (; !requests_.empty() && !requests_.front().message.has_create_request(); requests_.pop_front()) {
+    for (; !requests_.empty() && !IsCreation(requests_.front()); requests_.pop_front()) {
       const auto& [message, revision] = requests_.front();
       const auto watch = watches_.find(message.cancel_request().watch_id());
       if (message.has_cancel_request() && watch != watches_.end()) watch->second.is_cancelled = true;
@@ -103,7 +105,8 @@ class WatchAudit final : public CallAudit {
                     .next = asked.start_revision()};
     const bool is_empty = watched.range_end > zero && watched.range_end <= watched.key;
     const int64_t id = asked.watch_id() != 0 ? asked.watch_id() : response.watch_id();
-    const bool is_valid = !is_empty && asked.start_revision() >= 0 && !watches_.contains(id);
+    const bool is_valid =
+        !is_empty && asked.start_revision() >= 0 && !watches_.contains(id) && creations_ > overtaken_[id];
     if (response.canceled()) {
       if (is_valid && !is_guest_ && !compacted_.contains(id)) Fail("refuses " + asked.ShortDebugString(), response);
     } else {
@@ -114,11 +117,23 @@ class WatchAudit final : public CallAudit {
     TakeRequests();
   }
 
+  // Returns true if a request behind an unanswered creation cancels the watch `id`, and removes it. Between a watch's
+  // fragments, its cancellation overtakes the other responses.
+  bool TakeLaterCancellation(int64_t id) {
+    const auto found = std::ranges::find_if(requests_, [id](const Request& request) {
+      return request.message.has_cancel_request() && request.message.cancel_request().watch_id() == id;
+    });
+    if (found == requests_.end()) return false;
+    overtaken_[id] = creations_ + std::count_if(requests_.begin(), found, IsCreation);
+    requests_.erase(found);
+    return true;
+  }
+
   void OnCancelled(Entry& watch, const etcdserverpb::WatchResponse& response) {
     if (response.compact_revision() != 0) {
       judge_.WatchCompacted(watch.watched, response.compact_revision());
       compacted_.insert(response.watch_id());
-    } else if (!watch.is_cancelled && !is_guest_) {
+    } else if (!watch.is_cancelled && !TakeLaterCancellation(response.watch_id()) && !is_guest_) {
       Fail("ends a watch without a reason", response);
     }
     watches_.erase(response.watch_id());
@@ -143,6 +158,7 @@ class WatchAudit final : public CallAudit {
   std::set<int64_t> compacted_;    // The member frees these ids only after it has reported the compaction.
   int64_t progress_asked_at_ = 0;  // Holds the revision at the last unanswered progress request, or 0.
   uint64_t creations_ = 0;
+  std::map<int64_t, uint64_t> overtaken_;  // A cancelled watch's id was still in use for this many creations.
   uint64_t notifications_ = 0;
 };
 

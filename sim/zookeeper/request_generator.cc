@@ -81,10 +81,17 @@ znodes::Request RequestGenerator::DrawMulti(OpCode op) {
       // Most steps suit the tree, because a multi ends at its first error.
       Operation step = DrawWrite();
       const auto suits = [&] {
-        const bool is_touched = std::ranges::count(multi.steps, step.path, &Operation::path) != 0;
-        return is_touched || tree_->nodes().contains(std::string(step.path)) == step.acl.empty();
+        const auto is_touched = [&](std::string_view path) {
+          return std::ranges::count(multi.steps, path, &Operation::path) != 0;
+        };
+        const auto exists = [&](std::string_view path) {
+          return path.empty() || tree_->nodes().contains(std::string(path));
+        };
+        const std::string_view parent = step.path.substr(0, step.path.rfind('/'));
+        if (is_touched(step.path)) return true;
+        return step.acl.empty() ? exists(step.path) : !exists(step.path) && (exists(parent) || is_touched(parent));
       };
-      for (int attempt = 0; attempt < 3 && !suits(); ++attempt) step = DrawWrite();
+      for (int attempt = 0; attempt < 5 && !suits(); ++attempt) step = DrawWrite();
       multi.steps.push_back(std::move(step));
     }
   }
@@ -147,7 +154,7 @@ std::string_view RequestGenerator::DrawPath() {
   if (relation < 2) {
     last_path_ = DrawAnyPath();
   } else if (relation == 3) {
-    last_path_ = slash == 0 ? last_path_ + "/x" : last_path_.substr(0, slash);
+    last_path_ = slash == 0 || context_.OneIn(2) ? last_path_ + "/x" : last_path_.substr(0, slash);
   }
   return Keep(last_path_);
 }
