@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "runtime/group/bootstrap/roster.h"
+#include "runtime/multi/restart_fence.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -57,8 +58,7 @@ absl::Status ReplicaRecords::CheckNotRefused() const {
 void ReplicaRecords::SaveRestored(Completion done) { Save({{kRestoringKey, ""}}, std::move(done)); }
 
 void ReplicaRecords::SaveForced(uint64_t random, Completion done) {
-  // Snapshots are not tied to an identity with this bit, so those of the former group stay valid.
-  const uint64_t identity = random | roster::kChosenByLeader;
+  const uint64_t identity = ForcedIdentityOf(roster::Decode(LoadPositions()).value_or(roster::Roster()).group, random);
   Save({{kSupersededKey, ""},
         {kForcedKey, std::to_string(identity)},
         {kPositionsKey, roster::Encode({.group = identity})}},

@@ -6,8 +6,15 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr std::string_view kSupersededNote = "\1superseded";
+constexpr uint64_t kLineageBits = UINT32_MAX;
 
 }  // namespace
+
+uint64_t ForcedIdentityOf(uint64_t former, uint64_t random) {
+  // Snapshots are not tied to an identity with the bit kChosenByLeader, so those of the former group stay valid.
+  const uint64_t identity = former == 0 ? random : former ^ ((random & ~kLineageBits) | (kLineageBits + 1));
+  return identity | roster::kChosenByLeader;
+}
 
 void RestartFence::SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) {
   if (receive != nullptr && topic == Topic::kAcknowledgedPositions) {
@@ -25,8 +32,8 @@ bool RestartFence::Passes(uint64_t group, NodeId source, std::string_view note) 
   // The handshake of an earlier release names no identity, so its sender may be a former member.
   if (!theirs.ok() || theirs->Find(source).identity.value == 0) return false;
   if (theirs->group == forced_identity_ || theirs->group == 0) return true;
-  // Another group that merely has the same id does not know this replica, and must go on.
-  if (theirs->Find(self_).identity.value == disk_) {
+  // Another group that merely has the same id must go on.
+  if (((theirs->group ^ forced_identity_) & kLineageBits) == 0 || theirs->Find(self_).identity.value == disk_) {
     inner_->SendNote(group, Topic::kAcknowledgedPositions, source, kSupersededNote);
   }
   return false;

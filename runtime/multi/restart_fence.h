@@ -17,6 +17,10 @@
 
 namespace lockstep::runtime {
 
+// Returns the identity that a forced restart gives to the group with the identity `former`, which is 0 if unknown. The
+// low half stays, so that the survivor recognizes even the former members that have never heard of it.
+uint64_t ForcedIdentityOf(uint64_t former, uint64_t random);
+
 class RestartFence final : public ForwardingTransport {
  public:
   // `forced_identity` is the group's new identity if this replica is the survivor, and otherwise 0. `superseded`

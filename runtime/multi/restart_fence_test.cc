@@ -1,0 +1,42 @@
+#include "runtime/multi/restart_fence.h"
+
+#include <memory>
+#include <utility>
+
+#include "gtest/gtest.h"
+#include "runtime/group/bootstrap/roster.h"
+
+namespace lockstep::runtime {
+namespace {
+
+class NoteCounter final : public ForwardingTransport {
+ public:
+  NoteCounter() : ForwardingTransport(nullptr) {}
+  void SetNoteReceiver(uint64_t, Topic, ReceiveNote receive) override { deliver = std::move(receive); }
+  void SendNote(uint64_t, Topic, NodeId, std::string_view) override { ++sent; }
+
+  ReceiveNote deliver;
+  int sent = 0;
+};
+
+TEST(RestartFenceTest, StopsAFormerMemberThatHasNeverHeardOfTheSurvivor) {
+  constexpr uint64_t kFormer = 0x1234'5678'9abc'def0;
+  constexpr NodeId kPeer{2, 0};
+  const uint64_t forced = ForcedIdentityOf(kFormer, /*random=*/0);
+  const uint64_t forced_again = ForcedIdentityOf(forced, /*random=*/0x77'0000'0077);
+  RestartFence fence(std::make_unique<NoteCounter>(), {1, 0}, /*disk=*/11, forced_again, nullptr);
+  auto& notes = static_cast<NoteCounter&>(fence.inner());
+  int admitted = 0;
+  fence.SetNoteReceiver(7, Topic::kAcknowledgedPositions, [&](NodeId, std::string_view) { ++admitted; });
+  const auto greet = [&](uint64_t group) {
+    notes.deliver(kPeer, "\1" + roster::Encode({.group = group, .members = {{kPeer, {.identity = {22}}}}}));
+    return std::pair(std::exchange(admitted, 0), std::exchange(notes.sent, 0));
+  };
+  EXPECT_EQ(greet(kFormer), std::pair(0, 1));
+  EXPECT_EQ(greet(forced), std::pair(0, 1));
+  EXPECT_EQ(greet(kFormer + 1), std::pair(0, 0));
+  EXPECT_EQ(greet(forced_again), std::pair(1, 0));
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
