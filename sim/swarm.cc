@@ -293,7 +293,7 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   scenario.safety_micros = choices.Between(2'000'000, 6'000'000);
   scenario.liveness_bound_micros = 60'000'000;
   scenario.fault_interval_micros = choices.Between(150'000, 600'000);
-  scenario.fault_duration_max_micros = choices.Between(100'000, 1'500'000);
+  scenario.fault_duration_max_micros = choices.Between(100'000, 2'500'000);
   scenario.request_timeout_micros = choices.Between(500'000, 1'500'000);
   scenario.think_time_max_micros = choices.Between(30'000, 150'000) * scenario.clients;
   scenario.keys = std::max(scenario.keys, scenario.clients);
