@@ -82,6 +82,8 @@ class Watch {
  public:
   const WatchWish& wish() const { return wish_; }
   bool is_behind() const { return behind_; }
+  // Returns a number that, unlike the id and the address, no later watch has.
+  uint64_t number() const { return number_; }
   WatchSink& sink() const { return sink_; }
 
  private:

@@ -83,7 +83,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   void SendEvents(int64_t id, Watching& watching, kvsm::Revision revision, bool is_fragment);
   // Why its client may not be told of these keys, by the state that there is.
   kvsm::Error Judge(Watching& watching);
-  void EndRefused(int64_t id, const Watch* ended);
+  void EndRefused(int64_t id, uint64_t ended);
   // Returns true if this stream may have another watch that takes `bytes`.
   bool HasRoomFor(uint64_t bytes) const;
   void Remove(int64_t id);
@@ -187,20 +187,20 @@ kvsm::Error WatchService::Session::Judge(Watching& watching) {
 
 void WatchService::Session::Recheck(int64_t first) {
   uint64_t left = context_.options.Threshold(kWatchesAtOnce);
-  std::vector<std::pair<int64_t, const Watch*>> refused;
+  std::vector<std::pair<int64_t, uint64_t>> refused;
   for (auto at = watches_.lower_bound(first); at != watches_.end(); ++at) {
     if (left-- == 0) {
       context_.scheduler.RunAfter(0, [self = shared_from_this(), next = at->first] { self->Recheck(next); });
       break;
     }
-    if (Judge(at->second) != kvsm::Error::kNone) refused.emplace_back(at->first, at->second.watch);
+    if (Judge(at->second) != kvsm::Error::kNone) refused.emplace_back(at->first, at->second.watch->number());
   }
   for (const auto& [id, watch] : refused) EndRefused(id, watch);
 }
 
-void WatchService::Session::EndRefused(int64_t id, const Watch* ended) {
+void WatchService::Session::EndRefused(int64_t id, uint64_t ended) {
   const auto at = watches_.find(id);
-  if (at == watches_.end() || at->second.watch != ended) return;
+  if (at == watches_.end() || at->second.watch->number() != ended) return;
   WatchResponse response;
   response.set_watch_id(id);
   response.set_canceled(true);
@@ -262,7 +262,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   if (Judge(watching) != kvsm::Error::kNone) {
     watching.events = {};
     ++ending_;
-    context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = &watch] {
+    context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = watch.number()] {
       --self->ending_;
       self->EndRefused(id, ended);
     });
@@ -334,9 +334,9 @@ void WatchService::Session::OnCompacted(Watch& watch, kvsm::Revision compact_rev
   response.set_canceled(true);
   response.set_compact_revision(compact_revision);
   Send(0, response);  // As etcd's, it tells of no revision.
-  context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = &watch] {
+  context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = watch.number()] {
     const auto at = self->watches_.find(id);
-    if (at != self->watches_.end() && at->second.watch == ended) self->Remove(id);
+    if (at != self->watches_.end() && at->second.watch->number() == ended) self->Remove(id);
   });
 }
 

@@ -344,6 +344,30 @@ TEST_F(WatchServiceTest, ACompactedWatchReportsNoProgress) {
   EXPECT_EQ(last.compact_revision(), 6);
 }
 
+TEST_F(WatchServiceTest, ANewWatchMayTakeTheIdOfACompactedOneAtOnce) {
+  Begin();
+  for (int i = 0; i < 5; ++i) Put("a", "v");
+  Compact(6);
+  const auto stream = Stream(leader);
+  WatchCreateRequest create = All(2);
+  create.set_watch_id(9);
+  Write(*stream, create);
+  int responses = 0;
+  ASSERT_TRUE(cluster->clock().RunUntil([&] {
+    while (stream->Take().has_value()) ++responses;
+    return responses == 2;
+  }));
+  etcdserverpb::WatchRequest cancel;
+  cancel.mutable_cancel_request()->set_watch_id(9);
+  stream->Write(cancel.SerializeAsString());
+  create.set_start_revision(7);
+  Write(*stream, create);
+  Put("b", "new");
+  int events = 0;
+  for (WatchResponse response; cluster->Next(*stream, &response, 1'000'000);) events += response.events_size();
+  EXPECT_EQ(events, 1);
+}
+
 TEST_F(WatchServiceTest, LargeAnswersAreCutWhereTheClientAllowsIt) {
   Begin();
   etcdserverpb::TxnRequest txn;
