@@ -87,7 +87,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
     own = {std::max<DiskId>(1, guarded.entropy.Draw()), true};
     unsaved_ = true;
   }
-  roster_.members[state.id] = {own, {}, {}};
+  roster::Adopt(roster_, state.id, own);
   for (const auto& [founder, disk] : founding.disks) {
     roster::Identity& known = roster_.members[founder].identity;
     if (known.value == 0) known = {disk, false};

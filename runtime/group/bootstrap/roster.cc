@@ -105,6 +105,14 @@ AcknowledgedPosition PositionOf(const State& state) {
           std::min(state.commit_index, storage.durable_index)};
 }
 
+void Adopt(Roster& roster, NodeId self, Identity identity) {
+  // A stored roster with runs has its owner's identity, and never its position.
+  const Entry stored = std::exchange(roster.members[self], {identity, {}, {}});
+  if (roster.runs.empty() || (stored.identity.value != 0 && stored.heard == AcknowledgedPosition())) return;
+  roster.runs.clear();
+  for (auto& [node, entry] : roster.members) entry.seen = {};
+}
+
 void BeginRun(Roster& roster, uint64_t series, Extent at_start) {
   std::vector<Run>& runs = roster.runs;
   if (!runs.empty() && runs.back().id.nonce == 0) return;

@@ -98,6 +98,10 @@ uint64_t GroupIdentityOf(const std::map<NodeId, DiskId>& replicas);
 // Returns the position that `state` has made durable.
 AcknowledgedPosition PositionOf(const State& state);
 
+// Makes `self`, which has `identity`, the owner of a stored roster. If an operator has copied the roster from another
+// member, what that member saw becomes hearsay: it may be of a run that has not admitted `self` yet.
+void Adopt(Roster& roster, NodeId self, Identity identity);
+
 // Appends a run without a nonce to `roster`. If the last run has met no peer, it goes on instead, so that no number of
 // lonely starts displaces a run that a peer knows. `series` must be random.
 void BeginRun(Roster& roster, uint64_t series, Extent at_start);

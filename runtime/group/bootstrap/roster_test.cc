@@ -164,5 +164,22 @@ TEST_F(RosterSearch, AKnownLossStopsItsServerAndNoOtherServerStops) {
   RecordProperty("states", static_cast<int>(seen_.size()));
 }
 
+TEST(AdoptTest, AnotherMembersRosterStopsNoHealthyPeer) {
+  constexpr NodeId kOwner{1, 0}, kCopier{2, 0}, kHealthy{3, 0};
+  Roster stored;
+  Adopt(stored, kOwner, {11});
+  BeginRun(stored, /*series=*/7, {});
+  Record(stored, kCopier, {22}, {1, 10, 10});
+  Record(stored, kHealthy, {33}, {1, 20, 20});
+  Roster own = stored;
+  Adopt(own, kOwner, {11});
+  EXPECT_EQ(own, stored);
+
+  Adopt(stored, kCopier, {22});
+  const Roster healthy{.members = {{kHealthy, {{33}}}}};
+  EXPECT_EQ(Compare(kHealthy, healthy, /*before=*/{1, 10}, /*now=*/{1, 20}, kCopier, stored), absl::OkStatus());
+  EXPECT_TRUE(absl::IsDataLoss(Compare(kHealthy, healthy, {1, 10}, {1, 15}, kCopier, stored)));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime::roster
