@@ -35,7 +35,8 @@ std::string In(std::string_view directory, std::string_view name) {
   return absl::StrCat(std::string(directory), "/", std::string(name));
 }
 
-// Removes the files in a directory, if it exists. Does not sync the directory.
+// Durably removes the files in a directory, if it exists. It syncs an empty one too, which a crashed process may have
+// emptied: a marker that a power loss brought back would declare the next, half-written conversion complete.
 absl::Status Empty(Files& files, const std::string& directory) {
   const auto names = files.List(directory);
   if (absl::IsNotFound(names.status())) return absl::OkStatus();
@@ -43,7 +44,7 @@ absl::Status Empty(Files& files, const std::string& directory) {
   for (const std::string& name : *names) {
     if (absl::Status status = files.Remove(In(directory, name)); !status.ok()) return status;
   }
-  return absl::OkStatus();
+  return files.SyncDirectory(directory);
 }
 
 absl::Status Move(Files& files, const std::string& from, const std::string& to) {
@@ -286,9 +287,7 @@ absl::Status FinishNewCluster(Files& files) {
   }
   if (has(kCompleteMarker)) {
     for (const char* directory : kStagedSubdirectories) {
-      status = Empty(files, directory);
-      if (status.ok()) status = files.SyncDirectory(directory);
-      if (!status.ok()) return status;
+      if (status = Empty(files, directory); !status.ok()) return status;
     }
     for (const char* name : kFormerMemberFiles) {
       if (status = files.Remove(name); !status.ok() && !absl::IsNotFound(status)) return status;

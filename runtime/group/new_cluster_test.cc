@@ -69,6 +69,12 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   ExpectKeys(left, 55);
 }
 
+TEST_F(NewClusterTest, APowerLossBringsBackNoMarkerOfAFinishedConversion) {
+  const uint32_t left = Lose(5, false);
+  ASSERT_TRUE(TakeOver(left).ok());
+  EXPECT_FALSE(cluster.content(left).Durable().Exists("new-cluster/moving"));
+}
+
 // The survivor must keep entries that it does not know to be committed, because the lost leader may have acknowledged
 // them to a client.
 TEST_F(NewClusterTest, EntriesThatNobodyKnowsToBeCommittedAreTaken) {
