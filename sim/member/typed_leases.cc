@@ -107,7 +107,9 @@ void TakeTurns(const TypedContext& client, int rounds, const std::function<void(
   };
   const auto locked = [=, &client](const Result<Ownership>& ownership) {
     client.Require(!absl::IsDeadlineExceeded(ownership.status()) || !client.context.world.checks.liveness,
-                   "OutcomeKnown", "without faults, a lock that every holder releases is not granted");
+                   "OutcomeKnown",
+                   absl::StrCat("without faults, the lock ", client.Key("turns"), " is not granted in ",
+                                kPatienceMicros / 1000, " ms, although every holder releases it"));
     if (!ownership.ok()) return done();
     soon([=, &client, weak = ownership->contender] {
       const auto contender = weak.lock();

@@ -106,7 +106,8 @@ void ProcessChecker::CheckStoredLogs(runtime::GroupSet& groups) {
     if (!opened.ok()) return fail(opened.status().ToString());
     const auto& stored = opened->stored;
     if (stored.term != state.current_term || stored.voted_for != state.voted_for)
-      return fail("the disk has another term or vote");
+      return fail(absl::StrCat("the disk has term ", stored.term, " and the vote ", ToString(stored.voted_for),
+                               ", not term ", state.current_term, " and the vote ", ToString(state.voted_for)));
     if (stored.log.last_index() != state.log.last_index() || stored.log.last_term() != state.log.last_term() ||
         stored.log.configuration() != state.log.configuration()) {
       return fail(absl::StrCat("the disk has another log, which ends at ", stored.log.last_index()));

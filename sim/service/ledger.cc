@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/command.pb.h"
@@ -13,6 +14,12 @@
 
 namespace lockstep::sim {
 namespace {
+
+std::string Excerpt(std::string_view bytes) {
+  constexpr size_t kBytesMax = 120;
+  return absl::StrCat("\"", absl::CHexEscape(std::string(bytes.substr(0, kBytesMax))),
+                      bytes.size() > kBytesMax ? "...\"" : "\"");
+}
 
 using kvsm::CommandKind;
 using kvsm::Error;
@@ -63,7 +70,8 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
         ": by the model error ", static_cast<int>(ours->error), " at revision ", ours->revision, ", by the machine ",
         theirs.has_value() ? absl::StrCat("error ", static_cast<int>(theirs->error), " at revision ", theirs->revision)
                            : std::string("no reply"),
-        expected.size() == reply.size() ? ", and the replies differ" : ", of other sizes");
+        "; the command is ", Excerpt(command), ", the model's reply ", Excerpt(expected), ", the machine's ",
+        Excerpt(reply));
   }
   Entry entry;
   entry.index = index;
