@@ -157,6 +157,20 @@ absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& en
   return std::optional<MemberRecord>();
 }
 
+absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& record) {
+  if (settings.name == record.name || settings.forces_new_cluster) return absl::OkStatus();
+  bool is_another = settings.names_cluster && settings.initial_cluster.contains(record.name);
+  for (const auto& [id, address] : record.addresses) {
+    if (!settings.names_peer_urls || std::ranges::count(settings.peer_urls, PeerUrl(settings, address)) == 0) continue;
+    if (id == record.self) return absl::OkStatus();
+    is_another = true;
+  }
+  if (!is_another || !settings.initial_cluster.contains(settings.name)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      settings.data_dir, " belongs to the member ", record.name, ", but the flags describe another member, ",
+      settings.name, ". Give each member its own data directory; a new member starts with an empty one"));
+}
+
 Settings WithRecord(Settings settings, const MemberRecord& record) {
   const auto known = record.addresses.find(record.self);
   if (!settings.names_peer_urls && known != record.addresses.end()) {

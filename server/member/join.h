@@ -42,6 +42,10 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
 // record is returned. Errors: those of the files.
 absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings);
 
+// Returns FailedPrecondition if `settings` describe another member than `record`, as after a directory has been copied
+// or swapped. A member may change its name and its address, but not take those of a peer.
+absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& record);
+
 // The settings of a member that has a record: where its flags do not say at which URL the others reach it, its files
 // do.
 Settings WithRecord(Settings settings, const MemberRecord& record);

@@ -104,6 +104,7 @@ absl::Status MemberData::LoadIdentity() {
   record_ = **remembered;
   has_identity_ = true;
   if (absl::Status status = CheckNotRemoved(env_, settings_.data_dir, record_); !status.ok()) return status;
+  if (absl::Status status = CheckOwnDirectory(settings_, record_); !status.ok()) return status;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
     log_.Info(

@@ -42,10 +42,12 @@ absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir) {
     if (!ties.ok()) return ties.status();
     const auto own = ListTies(**files, "member");
     if (!own.ok()) return own.status();
-    if (ties->empty() || std::ranges::find_first_of(*ties, *own) != ties->end()) continue;
+    const auto foreign =
+        std::ranges::find_if(*ties, [&own](const std::string& tie) { return std::ranges::count(*own, tie) == 0; });
+    if (foreign == ties->end()) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         data_dir, "/", part, " was last used with another copy of member/, or in another cluster, because member/",
-        ties->front(),
+        *foreign,
         " is missing. No file has been changed. Put back all directories of one copy, or replace this member as if it "
         "had lost its disk. ",
         part == "keys" ? "If member/ is right, you can also move keys/ away: the start then rebuilds it if the log "

@@ -108,6 +108,30 @@ class IdentityTest(MemberTest):
             own.rename(member.directory / part)
         self.assertEqual(member.start().count(), 610)
 
+    def test_a_directory_that_is_copied_over_another_is_refused(self):
+        member = self.member('memory').start()
+        member.stop()
+        foreign = member.directory.rename(self.scratch / 'foreign')
+        member.start().stop()
+        shutil.copytree(foreign / 'member/log', member.directory / 'member/log', dirs_exist_ok=True)
+        self.assertFalse(member.try_start())
+        self.assertIn('member/log was last used with another copy', member.log())
+
+    def test_a_new_member_does_not_start_on_a_copy_of_a_peer(self):
+        first = self.member('memory').start()
+        first.stop()
+        second = self.member('memory', 2, [1, 2], ['--initial-cluster-state=existing'])
+        shutil.copytree(first.directory, second.directory)
+        self.assertFalse(second.try_start())
+        self.assertIn('belongs to the member m1', second.log())
+        second.cluster, second.flags = [2], []
+        self.assertTrue(second.try_start(), 'a member may move to a new name and address')
+
+    def test_a_member_stops_when_its_directory_is_deleted(self):
+        member = self.member('memory').start()
+        wait_for(lambda: shutil.rmtree(member.directory, ignore_errors=True) or not member.is_running(), 'the exit')
+        self.assertIn('has been deleted while in use', member.log())
+
     def check_migration(self, name, number, engine, keys):
         with tarfile.open(TESTDATA / f'{name}.tar.xz') as archive:
             archive.extractall(self.scratch)

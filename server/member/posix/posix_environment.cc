@@ -1,6 +1,7 @@
 #include "server/member/posix/posix_environment.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -44,12 +45,29 @@ class ThreadExecutor final : public Executor {
   Worker worker_;
 };
 
+// Open files accept writes even after they have been deleted, so this lock reports the deletion of its directory.
 class DescriptorLock final : public DirectoryLock {
  public:
-  explicit DescriptorLock(std::unique_ptr<Descriptor> descriptor) : descriptor_(std::move(descriptor)) {}
+  DescriptorLock(EventLoop& loop, std::unique_ptr<Descriptor> descriptor, std::function<void()> deleted)
+      : descriptor_(std::move(descriptor)), deleted_(std::move(deleted)), timer_(loop) {
+    // Some file systems count no links.
+    if (!HasNoLinks()) Poll();
+  }
 
  private:
+  bool HasNoLinks() const {
+    struct stat info = {};
+    return fstat(descriptor_->fd(), &info) == 0 && info.st_nlink == 0;
+  }
+
+  void Poll() {
+    constexpr int64_t kPollMicros = 500'000;
+    timer_.Set(kPollMicros, [this] { HasNoLinks() ? deleted_() : Poll(); });
+  }
+
   const std::unique_ptr<Descriptor> descriptor_;
+  const std::function<void()> deleted_;
+  Timer timer_;
 };
 
 class PosixNode final : public RunningNode {
@@ -93,7 +111,11 @@ absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std
 absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(const std::string& path) {
   auto lock = LockFolder(path, loop_.calls());
   if (!lock.ok()) return lock.status();
-  return std::make_unique<DescriptorLock>(*std::move(lock));
+  return std::make_unique<DescriptorLock>(loop_, *std::move(lock), [this, path] {
+    log_.Error("the data directory has been deleted while in use: replace this member as if it had lost its disk",
+               {{"data-dir", path}});
+    Exit();
+  });
 }
 
 absl::Status PosixEnvironment::MakePrivate(const std::string& path) { return KeepPrivate(loop_.calls(), path); }
