@@ -153,6 +153,28 @@ TEST_F(StorageFaultsTest, OpeningDamagedFilesChangesNothing) {
   DamageEveryFile();
 }
 
+TEST_F(StorageFaultsTest, ATornManifestOpensWithThePreviousState) {
+  ASSERT_TRUE(AddRow().ok());
+  const auto before = ReadFiles();
+  // The MANIFEST names each table's last key, so this record spans two blocks.
+  tables_->Put(0, std::string(34'000, 'z'), "value");
+  ASSERT_TRUE(AddRow().ok());
+  tables_.reset();
+  int gaps = 0;
+  for (const auto& [path, content] : ReadFiles()) {
+    if (!path.filename().string().starts_with("MANIFEST-")) continue;
+    for (size_t at = before.at(path).size(); at < content.size(); at += 512 - at % 512, ++gaps) {
+      const size_t lost = std::min(512 - at % 512, content.size() - at);
+      std::ofstream(path, std::ios::binary) << std::string(content).replace(at, lost, lost, '\0');
+      ASSERT_EQ(Open(), absl::OkStatus()) << at;
+      EXPECT_EQ(CountRows(), 1U) << at;
+    }
+    std::ofstream(path, std::ios::binary) << std::string(content).replace(content.find("zzzz"), 1, "y");
+    EXPECT_FALSE(Open().ok()) << "other damage is refused";
+  }
+  EXPECT_GT(gaps, 64);
+}
+
 TEST_F(StorageFaultsTest, DamagedTablePropertiesAreRefused) {
   ASSERT_TRUE(AddRow().ok());
   tables_.reset();

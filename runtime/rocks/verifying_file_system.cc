@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "runtime/rocks/manifest_tail.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/state_folders.h"
 
@@ -127,6 +128,13 @@ class VerifyingFileSystem final : public rocksdb::FileSystemWrapper {
       : FileSystemWrapper(base), environment_(environment) {}
 
   const char* Name() const override { return "lockstep.VerifyingFileSystem"; }
+  IOStatus NewSequentialFile(const std::string& path, const FileOptions& options,
+                             std::unique_ptr<rocksdb::FSSequentialFile>* file, IODebugContext* debug) override {
+    IOStatus status = target()->NewSequentialFile(path, options, file, debug);
+    if (status.ok() && path.substr(path.rfind('/') + 1).starts_with("MANIFEST-"))
+      *file = HideTornTail(std::move(*file));
+    return status;
+  }
   IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
                                std::unique_ptr<FSRandomAccessFile>* file, IODebugContext* debug) override {
     if (IsUnfinishedPath(path)) return OpenVerified(path, options, file);
