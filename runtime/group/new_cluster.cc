@@ -322,7 +322,10 @@ absl::StatusOr<ClusterId> FindCluster(Files& files) {
                             return name == kCompleteMarker || name == kMoving;
                           });
   absl::StatusOr<std::string> text = absl::NotFoundError("");
-  if (is_decided) text = ReadWholeFile(files, In(kStagingDirectory, "identity"), kIdentityBytesMax);
+  if (is_decided) {
+    if (absl::Status status = files.SyncDirectory(kStagingDirectory); !status.ok()) return status;
+    text = ReadWholeFile(files, In(kStagingDirectory, "identity"), kIdentityBytesMax);
+  }
   if (absl::IsNotFound(text.status())) text = ReadWholeFile(files, "identity", kIdentityBytesMax);
   if (!text.ok()) return text.status();
   constexpr std::string_view kLine = "\ncluster ";

@@ -38,7 +38,8 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
 absl::Status FinishNewCluster(Files& files);
 
 // Returns the id of the cluster that the files belong to. If a conversion to a new cluster was interrupted, this is the
-// id that they will have once they are opened. Changes nothing. Errors: NotFound if there are no such files.
+// id that they will have once they are opened, also after a power loss. Changes nothing. Errors: NotFound if there are
+// no such files.
 absl::StatusOr<ClusterId> FindCluster(Files& files);
 
 }  // namespace lockstep::runtime

@@ -261,6 +261,7 @@ TEST_F(NewClusterTest, CrashAtAnyPointLosesNothing) {
       MemoryFiles files(disk, clock, none);
       const auto cluster_id = FindCluster(files);
       ASSERT_TRUE(cluster_id.ok()) << cluster_id.status() << " after " << operations << ", " << again;
+      if (again == 1) disk.Crash([] { return false; });
       const auto as_found = OpenDataDirectory(files, entropy, *cluster_id == kNew ? next : former);
       ASSERT_TRUE(as_found.ok()) << as_found.status() << " after " << operations << ", " << again;
       EXPECT_FALSE(as_found->is_taken_over);
