@@ -453,7 +453,11 @@ TEST_F(DurableTest, InMemoryMachineStartsFromASavedState) {
   const auto map = probes[1]->map.map();
   cluster->Stop(1);
   MemoryDisk& disk = cluster->content(1);
-  for (int times = 0; times < 2; ++times) {
+  for (int times = 0; times < 3; ++times) {
+    for (const std::string& path : disk.Paths()) {
+      const std::string content = disk.Content(path);
+      if (times == 2 && path.starts_with("snapshots/")) disk.SetContent(path, content.substr(0, content.size() - 1));
+    }
     ClusterDisk faults;
     MemoryFiles files(disk, cluster->clock(), faults);
     MemoryEntropy entropy(1);

@@ -53,7 +53,9 @@ absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOpt
     snapshot = *current;
   } else {
     const bool is_saved = current.has_value() && current->last_included == *state && !is_checkpoint;
-    if (!*goes_on || is_saved || state->index == 0) return VerifyCurrent(*data->snapshots);
+    if (!*goes_on || state->index == 0) return VerifyCurrent(*data->snapshots);
+    // A damaged snapshot of this state is written again.
+    if (is_saved && VerifyCurrent(*data->snapshots).ok()) return absl::OkStatus();
     snapshot = {*state, data->stored.log.ConfigurationAt(state->index), 0};
   }
   absl::Status result = absl::InternalError("the snapshot has not been taken");
