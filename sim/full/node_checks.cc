@@ -262,7 +262,7 @@ void StackNode::CheckState(Index index, const char* how) {
   const uint64_t hash = replica_->Hash();
   if (muted() || application_.Agrees(index, hash)) return;
   world_.Fail("StatesAgreeProp", id_,
-              "has another state at " + std::to_string(index) + how + " than another node had there" +
+              "has a different state at " + std::to_string(index) + how + " than another node had there" +
                   application_.DescribeDisagreement(index, hash));
 }
 

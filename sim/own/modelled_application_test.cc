@@ -133,7 +133,7 @@ TEST(ModelledApplicationTest, EachMistakeIsFoundAndNamed) {
       {Mistake::kLooksUpLate, "Linearizability: client "},
       {Mistake::kTwoReplies, "OneReplyEachProp: Apply added "},
       {Mistake::kThrows, "UncaughtException: 20 is the limit"},
-      {Mistake::kCountsByNode, "StatesAgreeProp: has another state "},
+      {Mistake::kCountsByNode, "StatesAgreeProp: has a different state "},
   };
   for (const auto& [mistake, found] : mistakes) {
     const std::string failure = FirstFailure(RunnerOf(CounterApplication(mistake)));
