@@ -78,6 +78,9 @@ class DamagedFilesTest(StartTest):
                         self.assert_start_is_harmless(member, expected)
                         self.assert_start_is_harmless(member, expected)
                         saved.replace(path)
+                        if path.name.startswith('tie-') and not (member.directory / 'member' / path.name).exists():
+                            self.assertFalse(member.try_start(), 'a tie of an earlier start marks an older copy')
+                            path.unlink()
                         self.assert_serves(member, expected)
                     except AssertionError as error:
                         raise AssertionError(f'after "{name}" of {path}') from error
