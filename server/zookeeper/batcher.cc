@@ -79,7 +79,8 @@ void Batcher::SuspectAll() {
 void Batcher::Suspect(int64_t sequence, int64_t delay_micros) {
   if (sequence <= last_suspected_) return;
   last_suspected_ = sequence;
-  if (!report_.is_set()) report_.Set(delay_micros, [this] { on_lost_(last_suspected_); });
+  // The report includes the batches that have overtaken this one, because their writes were dropped as out of order.
+  if (!report_.is_set()) report_.Set(delay_micros, [this] { on_lost_(std::max(last_suspected_, last_applied_)); });
 }
 
 bool Batcher::has_lease() const { return lease_.sequence != 0 && IsWithinLease(lease_.time, Now()); }

@@ -172,6 +172,25 @@ TEST(ZooKeeperServerTest, PipelinedRequestsKeepTheirOrderOnAnUnreliableLog) {
   }
 }
 
+TEST(ZooKeeperServerTest, AWriteThatHasOvertakenItsPredecessorIsSentAgain) {
+  TestServer test;
+  const auto client = test.Open();
+  test.is_cut_off = true;
+  for (const char* path : {"/a", "/b", "/c"}) {
+    client->Send(Make(OpCode::kCreate, path));
+    test.Run();
+  }
+  const auto batches = std::exchange(test.submitted, {});
+  ASSERT_EQ(batches.size(), 3u);
+  // No task of the server runs between the batches.
+  for (const size_t i : {1, 2, 0}) {
+    ASSERT_FALSE(test.tree.ApplySome(batches[i].batch, 0, false, kvsm::Slice(test.work), &test.server.observer()));
+  }
+  test.is_cut_off = false;
+  test.Run(10);
+  EXPECT_EQ(client->TakeResponses().size(), 3u);
+}
+
 TEST(ZooKeeperServerTest, WritesOfOneIterationShareALogEntryAndPingsNeedNone) {
   TestServer test;
   const auto first = test.Open(), second = test.Open();
