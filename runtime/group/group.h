@@ -145,6 +145,8 @@ class Group final : public Consensus {
   // all that the node has stored: its state, and the later log entries, committed or not. Otherwise it includes
   // everything committed before the call. The answer has the log index of the saved state.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
+  // Is like Backup, but the caller saves the data that snapshots only list. The backup records `group_kind`.
+  void BackupState(Files& destination, ReadLevel level, const std::string& group_kind, const AnswerDone& done);
   // Makes all members compare their states (state_comparison.h). Only the leader accepts the request. The answer is OK
   // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
   void CompareStates(AnswerDone done);
@@ -228,7 +230,6 @@ class Group final : public Consensus {
   void StopMachineParts();
   void StopAsOlderCopy(const absl::Status& why);
   absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done);
-  void ExportBackup(Files& destination, const AnswerDone& done);
   // Rejects a request that arrives before the node is ready. `done` gets the error later, from a scheduled task.
   absl::StatusOr<RequestId> Refuse(uint64_t bytes, AnswerDone done);
   void AnswerRefused();

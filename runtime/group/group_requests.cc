@@ -145,27 +145,25 @@ void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
                                                      "it: call GroupSet::Backup instead"),
                        std::move(done));
   }
-  if (level == ReadLevel::kStale && state().log.last_index() != 0) {
-    const auto sink = MakeBackupSinkWithLog(destination, options_, MachineKindOf(parts_->machine));
-    if (const auto id = driver_->ExportState(0, sink, done); !id.ok()) AnswerLater(id.status(), std::move(done));
-    return;
-  }
-  if (level == ReadLevel::kStale) return ExportBackup(destination, done);
-  // If the answer is OK, the driver still exists, so ExportBackup may use it.
-  const auto id = driver_->AwaitCurrentState([this, &destination, done](const Answer& answer) {
-    if (!answer.status.ok()) return done(answer);
-    ExportBackup(destination, done);
-  });
-  if (!id.ok()) AnswerLater(id.status(), std::move(done));
+  BackupState(destination, level, "", done);
 }
 
-void Group::ExportBackup(Files& destination, const AnswerDone& done) {
-  if (state().applied_index == 0) {
-    return AnswerLater(absl::UnavailableError("this node has applied nothing yet, so it has no state to back up"),
-                       done);
-  }
-  const auto id = driver_->ExportState(0, MakeBackupSink(destination, options_, MachineKindOf(parts_->machine)), done);
-  if (!id.ok()) AnswerLater(id.status(), done);
+void Group::BackupState(Files& destination, ReadLevel level, const std::string& group_kind, const AnswerDone& done) {
+  if (RefusesWithoutDriver(done)) return;
+  const bool is_stale = level == ReadLevel::kStale;
+  // If the answer is OK, the driver still exists.
+  const auto write = [=, this, &destination](const Answer& current) {
+    if (!current.status.ok()) return done(current);
+    if ((is_stale ? state().log.last_index() : state().applied_index) == 0) {
+      return AnswerLater(absl::UnavailableError("this node has applied nothing yet, so it has no state to back up"),
+                         done);
+    }
+    const auto make_sink = is_stale ? MakeBackupSinkWithLog : MakeBackupSink;
+    const auto sink = make_sink(destination, options_, MachineKindOf(parts_->machine), group_kind);
+    if (const auto id = driver_->ExportState(0, sink, done); !id.ok()) AnswerLater(id.status(), done);
+  };
+  if (is_stale) return write({});
+  if (const auto id = driver_->AwaitCurrentState(write); !id.ok()) AnswerLater(id.status(), done);
 }
 
 void Group::CompareStates(AnswerDone done) {

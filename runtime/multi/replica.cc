@@ -139,10 +139,6 @@ absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage stor
   transport_ = std::make_unique<KindGuard>(std::move(transport_), context_.kind, machine);
   transport_ = std::make_unique<RestartFence>(std::move(transport_), id_, context_.stored.identity, forced_identity_,
                                               [this](NodeId survivor) { OnSuperseded(survivor); });
-  hooks.driver_started = [this, next = std::move(hooks.driver_started)](Driver& driver) {
-    driver_ = &driver;
-    if (next != nullptr) next(driver);
-  };
   relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
   absl::Status status = (*group)->Start(
       {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});

@@ -85,7 +85,6 @@ class Replica {
   SnapshotStoreOptions snapshot_options() const;
   void BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done);
   void CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done);
-  void ExportState(Files& destination, ReadLevel level, const AnswerDone& done);
   absl::Status AppendSoleVoter();
   void OnSuperseded(NodeId survivor);
   absl::Status CheckDescriptor(const ReplicaDescriptor& descriptor);
@@ -110,7 +109,6 @@ class Replica {
   std::unique_ptr<NodeObserver> observer_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Group> group_;
-  Driver* driver_ = nullptr;  // The pointer is valid while `group_` has a driver.
   uint64_t forced_identity_ = 0;
   bool has_started_ = false;  // The flag is true between the ReplicaMachine's OnStarted and OnStopping.
   int undrained_views_ = 0;

@@ -53,40 +53,16 @@ void Replica::Backup(Files& destination, ReadLevel level, AnswerDone done) {
   // The Group says why a backup is impossible.
   if (!group_->has_driver() || (bulk == nullptr && !machine_->machine().snapshots_are_complete()))
     return group_->Backup(destination, level, std::move(done));
-  if (bulk == nullptr) {
-    // A refusal must not be reported within this call.
-    const auto has_returned = std::make_shared<bool>(false);
-    ExportState(destination, level,
-                [&scheduler = host_.environment.scheduler, has_returned, done](const Answer& answer) {
-                  if (*has_returned) return done(answer);
-                  scheduler.RunAfter(0, [done, answer] { done(answer); });
-                });
-    *has_returned = true;
-    return;
-  }
+  if (bulk == nullptr) return group_->BackupState(destination, level, context_.kind, done);
   const auto answer = std::make_shared<Answer>();
   const auto save_state = [this, &destination, level, answer](const Completion& saved) {
-    ExportState(destination, level, [answer, saved](const Answer& exported) { saved((*answer = exported).status); });
+    group_->BackupState(destination, level, context_.kind,
+                        [answer, saved](const Answer& exported) { saved((*answer = exported).status); });
   };
   bulk->Save(destination, save_state, [answer, done = std::move(done)](const absl::Status& status) {
     answer->status = status;
     done(*answer);
   });
-}
-
-void Replica::ExportState(Files& destination, ReadLevel level, const AnswerDone& done) {
-  if (!group_->has_driver() || group_->state().log.last_index() == 0) {
-    return done({.status = absl::UnavailableError("this replica has no state to back up")});
-  }
-  const auto write = [this, &destination, level, done](const Answer& current) {
-    if (!current.status.ok()) return done(current);
-    const auto make_sink = level == ReadLevel::kStale ? MakeBackupSinkWithLog : MakeBackupSink;
-    const auto id =
-        driver_->ExportState(0, make_sink(destination, group_->options(), machine_kind(), context_.kind), done);
-    if (!id.ok()) done({.status = id.status()});
-  };
-  if (level == ReadLevel::kStale) return write({});
-  if (const auto id = group_->AwaitCurrentState(write); !id.ok()) done({.status = id.status()});
 }
 
 // ---- Restoring a backup --------------------------------------------------------------------------------
