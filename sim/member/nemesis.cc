@@ -102,7 +102,7 @@ void Nemesis::InjectDirectoryFaults() {
   if (foreign_disk_.has_value()) {
     const auto mix_in = [this](MemoryDisk& disk) {
       const std::string part = kDataDirectory + context_.Pick<std::string>({"/member.json", "/member", "/keys"});
-      return Damage(Fault::kForeignCopy, part, disk, *foreign_disk_);
+      return Damage::CopyFrom(context_, Fault::kForeignCopy, part, disk, *foreign_disk_);
     };
     damage(Fault::kForeignCopy, mix_in, /*must_be_refused=*/true);
   }
@@ -111,8 +111,14 @@ void Nemesis::InjectDirectoryFaults() {
     if (peer == nullptr) return std::nullopt;
     const std::string path = draw_path(peer->disk());
     if (IsUnusedSegment(peer->disk(), path)) return std::nullopt;
-    return Damage(Fault::kForeignCopy, path, disk, peer->disk());
+    return Damage::CopyFrom(context_, Fault::kForeignCopy, path, disk, peer->disk());
   });
+  const auto clone_peer = [this](MemoryDisk& disk) -> std::optional<Damage> {
+    const Host* const peer = fleet_.PickListeningMember();
+    if (peer == nullptr) return std::nullopt;
+    return Damage::CopyFrom(context_, Fault::kForeignCopy, kDataDirectory, disk, peer->disk());
+  };
+  damage(Fault::kForeignCopy, clone_peer, /*must_be_refused=*/true);
   if (world_.Strikes(Fault::kOlderCopy)) operator_.CopyDirectory();
   if (world_.Strikes(Fault::kOlderCopy)) operator_.RollBackPart();
 }

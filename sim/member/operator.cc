@@ -362,8 +362,8 @@ void Operator::RollBackPart() {
   for (const char* promises : {"/member/log", "/member/testimonies"}) {
     if (Overlap(path, absl::StrCat(kDataDirectory, promises))) return;
   }
-  const auto roll_back = [path, older = copy_.disk](runtime::MemoryDisk& disk) {
-    return Damage(Fault::kOlderCopy, path, disk, *older);
+  const auto roll_back = [this, path, older = copy_.disk](runtime::MemoryDisk& disk) {
+    return Damage::CopyFrom(context_, Fault::kOlderCopy, path, disk, *older);
   };
   host->DamageNextStart(roll_back, /*must_be_refused=*/false);
   host->Stop();

@@ -32,7 +32,9 @@ struct TypedContext {
   Choices& choices() const { return context.world.choices; }
   // Returns a key that no other kind of client uses.
   std::string Key(const std::string& name) const { return "t/" + std::to_string(cluster.number) + "/" + name; }
-  int64_t DrawDeadline() const { return caller().now() + context.Pick<int64_t>({2'000'000, 300'000, 5'000}); }
+  int64_t DrawDeadline() const {
+    return caller().now() + context.Pick<int64_t>({2'000'000, 6'000'000, 300'000, 5'000});
+  }
   // Returns true if the client's process has died. A dead process still finishes its current scheduler task, but the
   // results that it sees are not checked.
   bool is_dead() const { return process != nullptr && process->is_dead(); }

@@ -50,6 +50,7 @@ class ZooKeeperClients::Parts {
   void Stop();
   void StartStalledClient(const Host& host);
   void PlanRecovery(Procedure& recovery);
+  void PlanLoad(Procedure& recovery);
   void CheckFinalState();
 
   static bool HasPort(const Host& host) {
@@ -246,8 +247,9 @@ void ZooKeeperClients::Parts::Stop() {
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
-    recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
-                   [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), std::move(done)); });
+    recovery.Retry(
+        absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
+        [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done)); });
   }
   const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
   const auto silent = std::make_shared<std::set<znodes::SessionId>>();
@@ -262,6 +264,19 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   });
   recovery.Await("all ZooKeeper sessions have expired", [&ledger] { return ledger.tree().sessions().empty(); });
   recovery.Await("all emptied containers and TTL nodes are gone", [&ledger] { return !ledger.HasRemovableNode(); });
+}
+
+void ZooKeeperClients::Parts::PlanLoad(Procedure& recovery) {
+  const auto open = std::make_shared<int>(0);
+  recovery.Do([this, open] {
+    for (const Host* host : fleet_.Members()) {
+      for (int sessions = HasPort(*host) ? 3 : 0; sessions > 0; --sessions) {
+        ++*open;
+        visitors_.Probe(TargetOf(*host), /*is_calm=*/true, [open](bool) { --*open; });
+      }
+    }
+  });
+  recovery.Await("all ZooKeeper ports serve under load", [open] { return *open == 0; });
 }
 
 void ZooKeeperClients::Parts::CheckFinalState() {
@@ -287,6 +302,8 @@ void ZooKeeperClients::StartStalledClient(const Host& host) { parts_->StartStall
 void ZooKeeperClients::PlanRecovery(Procedure& recovery) {
   if (parts_->is_enabled()) parts_->PlanRecovery(recovery);
 }
+
+void ZooKeeperClients::PlanLoad(Procedure& recovery) { parts_->PlanLoad(recovery); }
 
 void ZooKeeperClients::CheckFinalState() {
   if (parts_->is_enabled()) parts_->CheckFinalState();

@@ -28,6 +28,8 @@ class ZooKeeperClients {
   // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
   // emptied container nodes and TTL nodes are eventually removed.
   void PlanRecovery(Procedure& recovery);
+  // Appends steps that load all ports at once, and require a response to every request.
+  void PlanLoad(Procedure& recovery);
   // Checks that all members have the model's znodes. Requires: the members have applied the whole log.
   void CheckFinalState();
 

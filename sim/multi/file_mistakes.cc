@@ -35,7 +35,7 @@ std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, cons
   const bool adds = !source->Paths().empty() && context.world.choices.Below(2) != 0;
   const std::string path = DrawPath(context, (adds ? *source : disk).Paths(), context.tuning.has_data_disk ? 0 : 1);
   if (Overlap(path, kSharedLogPath) && !IsLogDamageVisible(host, *source, path)) return std::nullopt;
-  return Damage(fault, path, disk, *source);
+  return Damage::CopyFrom(context, fault, path, disk, *source);
 }
 
 }  // namespace lockstep::sim::multi

@@ -280,11 +280,15 @@ bool Operator::BackUpAndRestore() {
   };
   const auto backup = std::make_shared<Backup>();
   const ReadLevel level = context_.Pick<ReadLevel>({ReadLevel::kLinearizable, ReadLevel::kStale});
-  const auto take = [&origin, backup, level](Host& host, const runtime::Completion& done) {
+  // A stale backup is the recovery from a lost majority, so it is often taken of a replica that cannot apply its log.
+  const bool awaits_trouble = level == ReadLevel::kStale && world_.choices.Below(3) != 0;
+  const auto take = [=, this, &origin](Host& host, const runtime::Completion& done) {
     runtime::Group* const replica = host.FindWorking(origin.id);
     if (replica == nullptr) return done(absl::UnavailableError("the replica does not work"));
     const State& state = replica->state();
     const Index stored = state.storage.durable_index;
+    if (awaits_trouble && world_.faults_on && stored <= state.commit_index)
+      return done(absl::UnavailableError("the replica has no trouble"));
     const bool is_stale = level == ReadLevel::kStale;
     *backup = {std::make_shared<runtime::MemoryDisk>(),
                is_stale ? state.applied_index : origin.monitor.committed_index()};
@@ -300,7 +304,7 @@ bool Operator::BackUpAndRestore() {
     *backup = {nullptr, is_stale ? 0 : origin.monitor.committed_index(), absl::StrCat(world_.now)};
     return client::PlanBackup(backup->name, 0, is_stale);
   };
-  if (DrawRemote()) {
+  if (!awaits_trouble && DrawRemote()) {
     source->Administer("take a backup", plan);
   } else if (level == ReadLevel::kStale) {
     source->RetryOnVoter("take a stale backup", take);

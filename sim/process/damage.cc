@@ -49,6 +49,16 @@ Damage::Damage(Fault fault, std::string path, runtime::MemoryDisk& disk, const r
   Copy(source, disk, path_);
 }
 
+Damage Damage::CopyFrom(StackContext& context, Fault fault, const std::string& path, runtime::MemoryDisk& disk,
+                        const runtime::MemoryDisk& source) {
+  Damage damage(fault, path, disk, source);
+  if (!damage.misplaced_.empty() && context.world.choices.Below(3) == 2) {
+    Copy(damage.original_, disk, path);
+    Copy(source, disk, path);
+  }
+  return damage;
+}
+
 Damage Damage::Truncate(StackContext& context, const std::string& path, runtime::MemoryDisk& disk) {
   Choices& choices = context.world.choices;
   std::string content = disk.Content(path);

@@ -25,6 +25,9 @@ class Damage {
  public:
   // Replaces what `disk` has at `path` with what `source` has there, which may be nothing.
   Damage(Fault fault, std::string path, runtime::MemoryDisk& disk, const runtime::MemoryDisk& source);
+  // Copies `path` from `source`. Sometimes the files that only `disk` has there stay, as after `cp -r`.
+  static Damage CopyFrom(StackContext& context, Fault fault, const std::string& path, runtime::MemoryDisk& disk,
+                         const runtime::MemoryDisk& source);
   // Cuts the file `path` at a random length.
   static Damage Truncate(StackContext& context, const std::string& path, runtime::MemoryDisk& disk);
 

@@ -49,6 +49,11 @@ void SimulatedProcess::Kill() {
   if (!std::exchange(is_dead_, true)) disk_at_death_ = std::make_shared<runtime::MemoryDisk>(disk_->Clone());
 }
 
+void SimulatedProcess::CutPower() {
+  loses_power_ = true;
+  Kill();
+}
+
 void SimulatedProcess::ExitAtOnce() {
   has_exited_ = has_exited_ || !is_dead_;
   Kill();
@@ -87,8 +92,7 @@ bool SimulatedProcess::MeetRareFault(const std::string& path) {
   switch (static_cast<RareFault>(scenario.rare_fault)) {
     case RareFault::kPowerLoss:
       world_.Inject(Fault::kCrashAtFile, FaultPhase::kOnce, {server_, 0});
-      loses_power_ = true;
-      Kill();
+      CutPower();
       break;
     case RareFault::kIoError:
       return true;

@@ -60,6 +60,7 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   bool has_exited() const { return has_exited_; }
   // Returns true if the process has died of a power loss, whatever the scenario's faults.
   bool loses_power() const { return loses_power_; }
+  void CutPower();
   bool has_had_io_error() const { return has_had_failed_write_ || has_had_damaged_read_; }
   // Returns true if `status` reports a kind of I/O error that this process has met.
   bool IsInjectedIoError(const absl::Status& status) const;

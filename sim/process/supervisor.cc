@@ -1,5 +1,6 @@
 #include "sim/process/supervisor.h"
 
+#include <utility>
 #include <vector>
 
 namespace lockstep::sim {
@@ -23,7 +24,15 @@ void Supervisor::Stop() {
 void Supervisor::StartSoon(int64_t delay_micros) {
   start_timer_.Set(delay_micros, [this] {
     const auto stream = world_.DrawAs(StreamKind::kServer, number_);
-    is_held_down_ ? StartSoon(stack_.election_micros() / 2) : Start();
+    if (is_held_down_) return StartSoon(stack_.election_micros() / 2);
+    Start();
+    if (std::exchange(is_power_loss_due_, false)) CutPowerSoon();
+  });
+}
+
+void Supervisor::CutPowerSoon() {
+  power_timer_.Set(world_.choices.Between(1, stack_.election_micros()), [this] {
+    if (world_.faults_on && can_be_stopped() && process_->meets_faults()) process_->CutPower();
   });
 }
 
@@ -46,6 +55,9 @@ void Supervisor::EndProcess() {
 void Supervisor::MaybeLosePower() {
   stack_.Log(number_, "the process has crashed");
   if (!process_->loses_power() && !world_.Strikes(Fault::kLoseUnsynced)) return;
+  // The power may instead fail after the next process has built on what this one has left unsynced.
+  is_power_loss_due_ = !process_->loses_power() && world_.choices.Below(3) == 2;
+  if (is_power_loss_due_) return;
   world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
   // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
   const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;

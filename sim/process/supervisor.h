@@ -77,10 +77,13 @@ class Supervisor {
  private:
   void EndProcess();
   void MaybeLosePower();
+  void CutPowerSoon();
 
   StackContext& stack_;
   bool is_held_down_ = false;
+  bool is_power_loss_due_ = false;
   runtime::Timer start_timer_;
+  runtime::Timer power_timer_{stack_.tasks};
 };
 
 }  // namespace lockstep::sim

@@ -32,8 +32,9 @@ class Visitors {
   // Tries to resume a session that the target's cluster has inherited from `parent`, with the password that it had
   // there.
   void ResumeInherited(const Target& target, const Ledger& parent);
-  // Opens a session, writes, syncs, reads and closes it. Calls `done` once, with true if all of that was answered.
-  void Probe(const Target& target, std::function<void(bool)> done);
+  // Opens a session, writes, syncs, reads and closes it. Calls `done` once, with true if all of that was answered. If
+  // `is_calm`, no fault is in effect: the session then sends generated requests too, and all must be answered.
+  void Probe(const Target& target, bool is_calm, std::function<void(bool)> done);
 
  private:
   Connection& Connect(const Target& target, const Handshake& request, std::function<void(Connection&)> established,
