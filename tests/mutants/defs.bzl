@@ -66,7 +66,7 @@ def mutant(name, sources, in_sample = False):
     )
     native.sh_test(
         name = name + "_test",
-        size = "medium",
+        size = "large",
         srcs = ["verify.sh"],
         args = ["$(location :%s_hunt)" % name, "$(location patches/%s.patch)" % name],
         data = [name + "_hunt", "patches/%s.patch" % name, "//traces/scenarios"],

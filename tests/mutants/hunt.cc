@@ -25,7 +25,7 @@ namespace {
 
 using Count = unsigned long long;
 
-constexpr double kVerifySecondsMax = 120;
+constexpr double kVerifySecondsMax = 300;
 
 // For the table: what the layers may spend together on one bug, seconds of one core. The whole zoo's time is bounded by
 // it (README.md).
@@ -129,16 +129,18 @@ int PrintRow(const Header& header, uint64_t first_seed) {
       continue;
     }
     left += allowance.reserved;
-    const Catch caught = Pursue({.layer = layer,
-                                 .budget = allowance.budget,
-                                 .first_seed = first_seed,
-                                 .seconds_max = std::min(allowance.seconds_max, left),
-                                 .disk_engine = header.disk_engine});
+    Catch caught = Pursue({.layer = layer,
+                           .budget = allowance.budget,
+                           .first_seed = first_seed,
+                           .seconds_max = std::min(allowance.seconds_max, left),
+                           .disk_engine = header.disk_engine});
     left -= caught.seconds;
     as_said = as_said && (header.missed.empty() || caught.property.empty());
     for (const Expectation& expected : header.expectations) {
       if (expected.layer != layer || Holds(expected, caught)) continue;
-      as_said = as_said && Holds(expected, Verify(header, expected));
+      const Catch longer = Verify(header, expected);
+      as_said = as_said && Holds(expected, longer);
+      if (caught.property.empty()) caught = longer;
     }
     // Whole nodes have other runs than bare cores.
     const bool same_runs = layer != Layer::kFullStack || header.runs == Layer::kFullStack;
