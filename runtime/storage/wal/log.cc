@@ -144,7 +144,8 @@ void WriteAheadLog::Write() {
   if (end_.address.offset == kSegmentHeaderBytes) {
     // The first batch of a segment is acknowledged only once the loss of that segment would be noticed.
     done = lifetime_.Guard([this, written = std::move(done)](const absl::Status& status) {
-      status.ok() ? UpdateNewestSegment(files_, options_.directory, end_.address.segment, written) : written(status);
+      status.ok() ? UpdateNewestSegment(files_, options_.directory, salt_, end_.address.segment, written)
+                  : written(status);
     });
   }
   file.WriteAndSync(batch.offset, std::move(batch.parts), std::move(done));

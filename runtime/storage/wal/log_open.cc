@@ -74,6 +74,7 @@ absl::Status WriteAheadLog::Create(Files& files, Entropy& entropy, const WriteAh
   if (std::find(names->begin(), names->end(), name) != names->end()) {
     return absl::AlreadyExistsError(absl::StrCat(options.directory, " holds a log already"));
   }
+  if (absl::Status status = ForgetNewestSegment(files, options.directory); !status.ok()) return status;
   const SegmentHeader header{static_cast<uint32_t>(entropy.Draw()), 1, options.identity};
   Record begin;
   begin.type = RecordType::kBegin;
@@ -89,7 +90,7 @@ absl::Status WriteAheadLog::Create(Files& files, Entropy& entropy, const WriteAh
 absl::StatusOr<WriteAheadLog::Opened> WriteAheadLog::Open(Files& files, const WriteAheadLogOptions& options) {
   auto replayed = ReplayLog(files, options.directory, options.identity);
   if (!replayed.ok()) return replayed.status();
-  const auto newest = ReadNewestSegment(files, options.directory);
+  const auto newest = ReadNewestSegment(files, options.directory, replayed->salt);
   if (!newest.ok()) return newest.status();
   if (absl::Status status = CheckHasSegment(options.directory, *replayed, *newest); !status.ok()) return status;
   Opened opened;
@@ -98,7 +99,7 @@ absl::StatusOr<WriteAheadLog::Opened> WriteAheadLog::Open(Files& files, const Wr
   opened.log = std::unique_ptr<WriteAheadLog>(new WriteAheadLog(files, options, *replayed));
   if (absl::Status status = opened.log->OpenSegments(*replayed); !status.ok()) return status;
   // The last process may not have synced this file. A full disk must not prevent a start, however.
-  const absl::Status saved = SaveNewestSegment(files, options.directory, replayed->end.segment);
+  const absl::Status saved = SaveNewestSegment(files, options.directory, replayed->salt, replayed->end.segment);
   if (!saved.ok() && !absl::IsResourceExhausted(saved)) return saved;
   opened.log->Rest();
   if (!opened.log->pool_->HasNext()) opened.log->PrepareNext(options.segment_bytes);

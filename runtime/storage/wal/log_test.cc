@@ -341,6 +341,18 @@ TEST_F(LogTest, TheLossOfTheNewestSegmentIsNoticedWithoutAPreallocatedOne) {
   EXPECT_NE(refusal.message().find(SegmentName(2) + " is missing"), std::string::npos) << refusal;
 }
 
+TEST_F(LogTest, AnotherLogsSegmentIsRefusedEvenIfItIsTheOnlyOne) {
+  const std::string path = "log/log-0000000000000001";
+  const std::string foreign = disk.Content(path);
+  log.reset();
+  disk.Remove(path);
+  ASSERT_TRUE(WriteAheadLog::Create(*files, entropy, options, {0, Members(3)}).ok());
+  ASSERT_EQ(TryOpen(), absl::OkStatus());
+  Close();
+  disk.SetContent(path, foreign);
+  EXPECT_NE(TryOpen().message().find("belong to different logs"), std::string::npos);
+}
+
 TEST_F(LogTest, TheNewestSegmentIsRecordedAgainAtAStart) {
   Append(1, 1, {std::string(3000, 'a')});
   ASSERT_TRUE(Commit().ok());

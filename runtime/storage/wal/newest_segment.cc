@@ -11,15 +11,16 @@ namespace {
 
 constexpr const char* kName = "newest";
 constexpr std::string_view kMagic = "LKSTPNEW";
-constexpr uint32_t kVersion = 1;
+constexpr uint32_t kVersion = 2;
 constexpr size_t kSegmentOffset = kMagic.size() + sizeof(kVersion);
 // The file is one whole block, as direct writes require.
 constexpr size_t kFileBytes = 4096;
 
-std::string Encode(uint32_t segment) {
+std::string Encode(uint32_t salt, uint32_t segment, uint32_t version = kVersion) {
   std::string content(kMagic);
-  AppendLittle(content, kVersion);
+  AppendLittle(content, version);
   AppendLittle(content, segment);
+  if (version > 1) AppendLittle(content, salt);
   AppendLittle(content, Crc32c(content));
   content.resize(kFileBytes, '\0');
   return content;
@@ -27,23 +28,34 @@ std::string Encode(uint32_t segment) {
 
 }  // namespace
 
-absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory) {
+absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory, uint32_t salt) {
   const auto content = ReadWholeFile(files, absl::StrCat(directory, "/", kName), kFileBytes);
   if (absl::IsNotFound(content.status())) return 0;
   if (!content.ok()) return content.status();
   if (content->size() != kFileBytes) return 0;
   const auto segment = LoadLittle<uint32_t>(content->data() + kSegmentOffset);
-  return *content == Encode(segment) ? segment : 0;
+  if (*content == Encode(salt, segment) || *content == Encode(salt, segment, /*version=*/1)) return segment;
+  if (*content != Encode(LoadLittle<uint32_t>(content->data() + kSegmentOffset + sizeof(segment)), segment)) return 0;
+  return absl::FailedPreconditionError(absl::StrCat("the segments in ", directory, " and the file ", directory, "/",
+                                                    kName,
+                                                    " belong to different logs. No file has been changed. Put this "
+                                                    "node's own files back, or replace it as if it had lost its disk"));
 }
 
-absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t segment) {
-  return ReplaceFile(files, directory, kName, Encode(segment));
+absl::Status ForgetNewestSegment(Files& files, const std::string& directory) {
+  const absl::Status status = files.Remove(absl::StrCat(directory, "/", kName));
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;
 }
 
-void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t segment, const Completion& done) {
+absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment) {
+  return ReplaceFile(files, directory, kName, Encode(salt, segment));
+}
+
+void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment,
+                         const Completion& done) {
   const auto file = files.Open(absl::StrCat(directory, "/", kName), OpenMode::kReadWrite);
   if (!file.ok()) return done(absl::IsNotFound(file.status()) ? absl::OkStatus() : file.status());
-  (*file)->WriteAndSync(0, {SharedBytes(Encode(segment))}, done);
+  (*file)->WriteAndSync(0, {SharedBytes(Encode(salt, segment))}, done);
 }
 
 }  // namespace lockstep::runtime

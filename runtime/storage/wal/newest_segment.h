@@ -2,7 +2,7 @@
 //
 // Nothing in a segment says that a later one exists. If segment N is the newest and is lost, a preallocated
 // segment N+1 reveals the gap in the numbering. But N+1 may not exist yet, and without this file the log would
-// then look complete.
+// then look complete. The file also has the log's salt, which reveals segments that were copied from another log.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
 #define LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
 
@@ -16,16 +16,20 @@
 namespace lockstep::runtime {
 
 // Returns the segment number recorded in the file `newest`. It is 0 if the file is missing, as in the logs of
-// earlier releases, or if its write was torn. Errors: those of the disk.
-absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory);
+// earlier releases, or if its write was torn. Errors: FailedPrecondition if it has another salt; those of the disk.
+absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory, uint32_t salt);
+
+// Removes the file, if it exists, and does not sync the directory. Errors: those of the disk.
+absl::Status ForgetNewestSegment(Files& files, const std::string& directory);
 
 // Creates or replaces the file `newest` so that it names `segment`, and blocks until it is durable. Errors:
 // those of the disk.
-absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t segment);
+absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment);
 
 // Overwrites the file in place, which needs no free space. `done` runs once that is durable, or within this call if
 // the file cannot be opened. A missing file is not an error.
-void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t segment, const Completion& done);
+void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment,
+                         const Completion& done);
 
 }  // namespace lockstep::runtime
 
