@@ -1,5 +1,6 @@
 #include "sim/member/nemesis.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/storage/wal/record.h"
@@ -115,7 +116,9 @@ void Nemesis::InjectDirectoryFaults() {
   });
   const auto clone_peer = [this](MemoryDisk& disk) -> std::optional<Damage> {
     const Host* const peer = fleet_.PickListeningMember();
-    if (peer == nullptr) return std::nullopt;
+    const auto owns_disk = [&disk](const Host* member) { return &member->disk() == &disk; };
+    // With the flags of a stranger, the copy looks like a member that has moved (docs/limits.md).
+    if (peer == nullptr || std::ranges::none_of(fleet_.Members(), owns_disk)) return std::nullopt;
     return Damage::CopyFrom(context_, Fault::kForeignCopy, kDataDirectory, disk, peer->disk());
   };
   damage(Fault::kForeignCopy, clone_peer, /*must_be_refused=*/true);

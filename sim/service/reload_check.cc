@@ -1,9 +1,11 @@
 #include "sim/service/reload_check.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
@@ -36,18 +38,13 @@ class ReloadCheck {
       Apply(command);
     }
     for (const std::string& command : generated != 0 ? DrawBulkCommands() : std::vector<std::string>()) {
-      Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
+      Expect("the reply, by the model,", Apply(command), model.Apply(command));
     }
     for (; generated > 0 && !world_.failed(); --generated) {
       kvsm::model::Tape tape = DrawTape(256);
       const std::string command = tape.Command(model.revision(), model.log_millis());
-      Expect(Apply(command) == model.Apply(command), "the reply differs from the model's");
-      const etcdserverpb::RangeRequest range = tape.Range(model.revision());
-      etcdserverpb::RangeResponse expected, found;
-      const kvsm::Error error = model.Range(range, expected);
-      Expect(store_->Range(range, found) == error &&
-                 (error != kvsm::Error::kNone || found.SerializeAsString() == expected.SerializeAsString()),
-             "a range differs from the model's");
+      Expect("the reply, by the model,", Apply(command), model.Apply(command));
+      ExpectRange("", tape.Range(model.revision()), model);
     }
   }
 
@@ -62,10 +59,32 @@ class ReloadCheck {
     if (!status.ok()) throw ProcessExit{status};
   }
 
-  void Expect(bool holds, const char* problem) {
-    if (!holds)
-      world_.Fail("ReloadProp", kNoNode,
-                  absl::StrCat("after ", applied_, " commands on a store that is often reloaded, ", problem));
+  void Expect(const std::string& what, std::string_view found, std::string_view expected) {
+    if (found == expected) return;
+    constexpr size_t kShownBytes = 120;
+    const auto same = static_cast<size_t>(std::ranges::mismatch(found, expected).in1 - found.begin());
+    const size_t from = same - std::min(same, kShownBytes / 2);
+    const auto show = [](std::string_view bytes) {
+      return absl::CHexEscape(std::string(bytes.substr(0, kShownBytes)));
+    };
+    world_.Fail(
+        "ReloadProp", kNoNode,
+        absl::StrCat("at command ", applied_, " ('", show(command_), "') of a separate store that is often reloaded, ",
+                     what, " should be '", show(expected.substr(from)), "' from byte ", from, ", but is '",
+                     show(found.substr(from)), "'"));
+  }
+
+  template <typename Reference>
+  void ExpectRange(const char* when, const etcdserverpb::RangeRequest& range, Reference& reference) {
+    etcdserverpb::RangeResponse expected, found;
+    const kvsm::Error error = reference.Range(range, expected), found_error = store_->Range(range, found);
+    if (found_error == error && found.SerializeAsString() == expected.SerializeAsString()) return;
+    const auto describe = [](kvsm::Error failure, const etcdserverpb::RangeResponse& response) {
+      return failure == kvsm::Error::kNone ? response.ShortDebugString()
+                                           : absl::StrCat("error ", static_cast<int>(failure));
+    };
+    Expect(absl::StrCat(when, "the range {", range.ShortDebugString(), "}"), describe(found_error, found),
+           describe(error, expected));
   }
 
   // Returns commands that put many adjacent keys, most of them with one lease, and then revoke that lease.
@@ -95,6 +114,7 @@ class ReloadCheck {
 
   std::string Apply(const std::string& command) {
     ++applied_;
+    command_ = command;
     std::string expected, reply;
     store_->work().SetThresholdDivisor(threshold_divisor_);
     store_->work().SetSlice(1 + choices_.Below(20));
@@ -103,17 +123,19 @@ class ReloadCheck {
     }
     reference_->Apply(command, expected);
     Require(reference_->EndTurn());
-    Expect(reply == expected, "the reply differs");
+    Expect("the reply", reply, expected);
     if (choices_.Below(3) == 0) store_->Collect(choices_.Below(20));
     if (choices_.Below(2) == 0) Commit();
     ReadSlowly();
     if (choices_.Below(reload_odds_) == 0) {
       slow_image_.reset();
       open_storage_ != nullptr&& choices_.Below(4) != 0 ? Reopen() : Restore();
-      Expect(ImageOf(store_) == ImageOf(reference_), "the state differs");
+      Expect("the reloaded image", ImageOf(store_), ImageOf(reference_));
     }
-    Expect(store_->bytes() == reference_->bytes() && store_->key_count() == reference_->key_count(),
-           "the size differs");
+    const auto size = [](kvsm::Machine& store) {
+      return absl::StrCat(store.key_count(), " keys, ", store.bytes(), " bytes");
+    };
+    Expect("the size", size(*store_), size(*reference_));
     return reply;
   }
 
@@ -127,11 +149,7 @@ class ReloadCheck {
   void ReadBetweenSlices() {
     if (store_->revision() != reference_->revision() || store_->compact_revision() != reference_->compact_revision())
       return;
-    const etcdserverpb::RangeRequest range = DrawTape(32).Range(reference_->revision());
-    etcdserverpb::RangeResponse expected, found;
-    const kvsm::Error error = reference_->Range(range, expected);
-    Expect(store_->Range(range, found) == error && found.SerializeAsString() == expected.SerializeAsString(),
-           "a range sees a part of a command");
+    ExpectRange("between its slices, ", DrawTape(32).Range(reference_->revision()), *reference_);
   }
 
   // Reads an image in many steps, while later commands and the garbage collection change the store.
@@ -141,7 +159,7 @@ class ReloadCheck {
       unread_ = ImageOf(reference_);
     }
     const std::string piece = slow_image_->Read(1 + unread_.size() / 8);
-    Expect(piece.empty() ? unread_.empty() : unread_.starts_with(piece), "a slow reader sees a later change");
+    Expect("the next piece of an earlier image", piece, piece.empty() ? unread_ : unread_.substr(0, piece.size()));
     unread_.erase(0, piece.size());
     if (piece.empty()) slow_image_.reset();
   }
@@ -192,6 +210,7 @@ class ReloadCheck {
   const uint64_t threshold_divisor_ = kThresholdDivisors[choices_.Below(std::size(kThresholdDivisors))];
   uint64_t reload_odds_ = 1;
   size_t applied_ = 0;
+  std::string command_;
   uint64_t process_ = 0;  // Incrementing this id kills the process that has the storage open.
   runtime::MemoryDisk disk_;
   runtime::MemoryClock clock_;

@@ -365,9 +365,11 @@ Outcome Judge::ExecuteMultiRead(const znodes::Request& request, const Model& tre
 
 void Judge::Compare(const Pending& request, const Response& response, Error error, std::string_view body) {
   if (response.error == error && response.body == body) return;
+  const auto same = std::ranges::mismatch(response.body, body).in2 - body.begin();
   Fail("ResponsesMatchModel",
        absl::StrCat("at zxid ", response.zxid, ", ", Describe(request.op, request.body), " returns ",
-                    Describe(response.error, response.body), ", but the model returns ", Describe(error, body)));
+                    Describe(response.error, response.body), ", but the model returns ", Describe(error, body),
+                    response.error == error ? absl::StrCat("; they first differ at byte ", same) : ""));
 }
 
 }  // namespace lockstep::sim::zk
