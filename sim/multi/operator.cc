@@ -135,7 +135,11 @@ bool Operator::DestroyGroup() {
   const uint64_t first = world_.choices.Below(hosts_.size());
   for (size_t i = 0; i < hosts_.size(); ++i) {
     const uint32_t server = hosts_[(first + i) % hosts_.size()].number();
-    procedure->RetryOn(server, "destroy the group", [&group](Host& host, runtime::Completion done) {
+    procedure->RetryOn(server, "destroy the group", [this, &group](Host& host, runtime::Completion done) {
+      // An impatient operator does not wait for its previous call.
+      const uint64_t previous = world_.choices.Below(4);
+      if (previous == 2) host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, [](const auto&) {});
+      if (previous == 3) host.groups()->DestroyGroup(group.id, [](const auto&) {});
       host.groups()->DestroyGroup(group.id, std::move(done));
     });
     procedure->Do([this, &group, server] {

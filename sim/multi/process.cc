@@ -54,15 +54,7 @@ class Process::ViewFaults final : public runtime::DiskFaults {
     return process_.full_disk_.value_or(disk_) == disk_ ? process_.capacity_bytes() : UINT64_MAX;
   }
   int64_t DelayMicros() override {
-    World& world = process_.world_;
-    const auto stream = world.DrawAs(StreamKind::kDisk, process_.server());
-    int64_t delay = process_.DelayMicros();
-    // One thread may be held up while the others go on, and overtake its work.
-    if (world.faults_on && !process_.is_dead() && process_.context_.has_fault(Fault::kSlowDisk) &&
-        world.choices.Below(64) == 63) {
-      delay += world.choices.Between(0, 3 * world.scenario.election_timeout_micros);
-    }
-    return std::max(delay, process_.replicas_stalled_until_[group_] - world.now);
+    return std::max(process_.DelayMicros(), process_.replicas_stalled_until_[group_] - process_.world_.now);
   }
 
  private:

@@ -111,6 +111,7 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   bool is_dead_ = false;
   bool has_exited_ = false;
   bool loses_power_ = false;
+  const int64_t started_micros_ = world_.now;
   bool has_had_failed_write_ = false;
   bool has_had_damaged_read_ = false;
   bool has_had_full_disk_ = false;

@@ -112,6 +112,57 @@ void GeneratedClients::CheckReads(const Asked& asked, bool is_guest, int64_t rev
   }
 }
 
+// Returns an operation with few options. Most such operations succeed, and overlap.
+etcdserverpb::RequestOp GeneratedClients::DrawPlainOperation(uint32_t number) {
+  const auto drawn = Draw<etcdserverpb::DeleteRangeRequest>(number);
+  etcdserverpb::RequestOp operation;
+  const uint64_t kind = world_.choices.Below(3);
+  if (kind == 0) operation.mutable_request_put()->set_key(drawn.key());
+  if (kind == 1) *operation.mutable_request_delete_range() = drawn;
+  if (kind == 2) {
+    operation.mutable_request_range()->set_key(drawn.key());
+    operation.mutable_request_range()->set_range_end(drawn.range_end().empty() ? "y" : drawn.range_end());
+  }
+  return operation;
+}
+
+etcdserverpb::TxnRequest GeneratedClients::DrawTxn(uint32_t number) {
+  namespace api = etcdserverpb;
+  // Most long transactions write some key twice, and would never get past the validation.
+  auto txn = Draw<api::TxnRequest>(number);
+  const bool is_plain = world_.choices.Below(3) == 2;
+  if (is_plain) txn = ReadMessage<api::TxnRequest>(calls_.Marked(api::TxnRequest()));
+  for (uint64_t more = is_plain ? 8 : world_.choices.Below(2) * 8; more > 0; --more) {
+    api::TxnRequest longer = txn;
+    *longer.add_success() = is_plain ? DrawPlainOperation(number) : Draw<api::RequestOp>(number);
+    if (IsWellFormed(longer)) txn = std::move(longer);
+  }
+  if (world_.choices.Below(4) == 3) {
+    // Few transactions would be read-only by chance.
+    for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
+      const auto writes = [](const api::RequestOp& operation) { return !operation.has_request_range(); };
+      branch->erase(std::remove_if(branch->begin(), branch->end(), writes), branch->end());
+    }
+  }
+  if (world_.choices.Below(6) == 5) {
+    // Few would read at several revisions that still exist, and so take long enough to meet a compaction.
+    txn.clear_success();
+    txn.clear_failure();
+    for (int64_t ranges = world_.choices.Between(2, 8); ranges > 0; --ranges) {
+      api::RangeRequest& range = *txn.add_success()->mutable_request_range() = Draw<api::RangeRequest>(number);
+      range.set_revision(world_.choices.Between(judge_.ledger().compact_revision(), judge_.ledger().revision()));
+    }
+  }
+  if (world_.choices.Below(3) == 2) {
+    // The same operations run in the other branch.
+    txn.mutable_success()->Swap(txn.mutable_failure());
+    api::Compare& never = *txn.add_compare();
+    never.set_key("x1");
+    never.set_version(-1);
+  }
+  return txn;
+}
+
 void GeneratedClients::Act(uint32_t number, bool is_guest) {
   namespace api = etcdserverpb;
   using kvsm::CommandKind;
@@ -151,29 +202,7 @@ void GeneratedClients::Act(uint32_t number, bool is_guest) {
     return Send<api::LeaseTimeToLiveResponse>(number, is_guest, kRead, "/etcdserverpb.Lease/LeaseTimeToLive",
                                               Draw<api::LeaseTimeToLiveRequest>(number), check);
   }
-  // Most long transactions write some key twice, and would never get past the validation.
-  auto txn = Draw<api::TxnRequest>(number);
-  for (uint64_t more = world_.choices.Below(2) * 8; more > 0; --more) {
-    api::TxnRequest longer = txn;
-    *longer.add_success() = Draw<api::RequestOp>(number);
-    if (IsWellFormed(longer)) txn = std::move(longer);
-  }
-  if (world_.choices.Below(4) == 3) {
-    // Few transactions would be read-only by chance.
-    for (auto* const branch : {txn.mutable_success(), txn.mutable_failure()}) {
-      const auto writes = [](const api::RequestOp& operation) { return !operation.has_request_range(); };
-      branch->erase(std::remove_if(branch->begin(), branch->end(), writes), branch->end());
-    }
-  }
-  if (world_.choices.Below(6) == 5) {
-    // Few would read at several revisions that still exist, and so take long enough to meet a compaction.
-    txn.clear_success();
-    txn.clear_failure();
-    for (int64_t ranges = world_.choices.Between(2, 8); ranges > 0; --ranges) {
-      api::RangeRequest& range = *txn.add_success()->mutable_request_range() = Draw<api::RangeRequest>(number);
-      range.set_revision(world_.choices.Between(judge_.ledger().compact_revision(), judge_.ledger().revision()));
-    }
-  }
+  const api::TxnRequest txn = DrawTxn(number);
   if (!kvsm::IsReadOnly(txn)) {
     judge_.Expect(txn);
     return Write<api::TxnResponse>(number, is_guest, "/etcdserverpb.KV/Txn", CommandKind::kTxn, txn);

@@ -32,6 +32,8 @@ class GeneratedClients {
  private:
   template <typename Request>
   Request Draw(uint32_t number);
+  etcdserverpb::RequestOp DrawPlainOperation(uint32_t number);
+  etcdserverpb::TxnRequest DrawTxn(uint32_t number);
   // Calls `method`, and passes a successful call's response to `check`.
   template <typename Response, typename Request>
   void Send(uint32_t number, bool is_guest, OperationKind kind, const char* method, const Request& request,

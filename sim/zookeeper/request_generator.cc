@@ -71,6 +71,15 @@ znodes::Request RequestGenerator::Draw(const znodes::model::Model& tree, uint64_
 
 znodes::Request RequestGenerator::DrawMulti(OpCode op) {
   znodes::Request multi{{.op = op}};
+  if (op == OpCode::kMulti && context_.OneIn(6)) {
+    // Clients delete a subtree in one multi, with the children first.
+    const std::string_view root = DrawPath();
+    for (const auto& [path, node] : tree_->nodes()) {
+      if (path.starts_with(root) && multi.steps.size() < 12)
+        multi.steps.insert(multi.steps.begin(),
+                           {.op = OpCode::kDelete, .path = strings_.emplace_back(path), .version = -1});
+    }
+  }
   for (uint64_t count = choices_.Below(5); count > 0; --count) {
     if (op == OpCode::kMultiRead) {
       const OpCode read = context_.Pick({OpCode::kGetData, OpCode::kGetChildren});
