@@ -66,7 +66,7 @@ def build(folders: list[str]) -> tuple[pathlib.Path, list[pathlib.Path]]:
     execution_root = pathlib.Path(bazel("info", "execution_root").strip())
     bazel("shutdown")
     stems = re.findall(r"Outputs: .*?(bazel-out\S+)\.o\b", actions)
-    return execution_root, [execution_root / f"{stem}.gcno" for stem in stems]
+    return execution_root, [execution_root / f"{stem}.gcno" for stem in stems if not stem.endswith(".pb")]
 
 
 def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) -> bool:
