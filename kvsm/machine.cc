@@ -127,6 +127,7 @@ class Machine::LeasesRest final : public Rest {
   bool Step(Machine& machine, const Slice& slice) override {
     for (; next_ < ids_.size(); ++next_) {
       if (!lease_.has_value()) {
+        if (next_ > 0 && slice.is_over()) return true;
         lease_.emplace(machine.store_, machine.leases_, ids_[next_], machine.cluster_version() >= kClusterVersionSasl);
       }
       if (lease_->Step(slice)) return true;

@@ -326,6 +326,16 @@ TEST_P(MachineTest, ManyLeasesExpireInBatches) {
   EXPECT_EQ(machine->key_count(), 0);
 }
 
+TEST_P(MachineTest, LeasesWithoutKeysExpireInSlices) {
+  for (LeaseId id = 1; id <= 100; ++id) Grant(id, 5);
+  machine->work().SetSlice(10);
+  const std::string expiry = EncodeCommand(CommandKind::kExpireLeases, 5000, "");
+  int slices = 1;
+  for (std::string reply; machine->ApplySome(expiry, Slice(machine->work()), reply);) ++slices;
+  EXPECT_GE(slices, 10);
+  EXPECT_TRUE(machine->leases().all().empty());
+}
+
 TEST_P(MachineTest, LeasesAreGrantedUnderTheIdAskedForOrOneOfItsOwn) {
   const struct {
     LeaseId id;
