@@ -106,6 +106,10 @@ class Caller {
 
   // ---- Streams.
 
+  // A watch stops reading while this many bytes of its events wait for their consumer. The simulator lowers the limit.
+  size_t watch_queue_bytes() const { return watch_queue_bytes_; }
+  void set_watch_queue_bytes(size_t bytes) { watch_queue_bytes_ = bytes; }
+
   // Opens an RPC on the current endpoint, with the current auth token.
   std::unique_ptr<runtime::OpenRpc> Open(runtime::RpcRequest request, Attempts& attempts, runtime::RpcHandler& handler);
   // Handles a failed attempt. Returns false if a retry cannot succeed. Otherwise it returns true, and calls `retry`
@@ -175,6 +179,7 @@ class Caller {
   Credentials credentials_;
   std::deque<std::string> other_passwords_;  // A refused login is repeated with each of these.
   std::function<int64_t()> draw_delay_;
+  size_t watch_queue_bytes_ = 1 << 20;
   std::string token_;
   uint64_t token_generation_ = 0;
   std::vector<Retry> awaiting_login_;

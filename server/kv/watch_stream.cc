@@ -10,8 +10,6 @@
 namespace lockstep::kv::internal {
 namespace {
 
-// The stream is paused while this many bytes of events are queued for the consumer.
-constexpr size_t kQueuedBytesMax = 1 << 20;
 constexpr int64_t kProgressMicros = 1'000'000;
 // A watch that requires a leader has this long to resume, which lets it outlast an ordinary election.
 constexpr int64_t kResumeMicros = 3'000'000;
@@ -48,7 +46,7 @@ void WatchStream::Connect() {
   rpc_ = caller_.Open(
       {.method = "/etcdserverpb.Watch/Watch", .message = bytes, .is_last = false, .has_leader = needs_leader},
       attempts_, *this);
-  rpc_->SetPaused(event_bytes_ >= kQueuedBytesMax);
+  rpc_->SetPaused(event_bytes_ >= caller_.watch_queue_bytes());
   progress_timer_.Set(kProgressMicros, [this] { RequestProgress(); });
 }
 
@@ -59,7 +57,7 @@ void WatchStream::RequestProgress() {
     return OnEnded({runtime::RpcCode::kUnavailable, "the server does not respond"});
   }
   progress_timer_.Set(kProgressMicros, [this] { RequestProgress(); });
-  if (!caller_.endpoints().reports_progress(attempts_.endpoint) || event_bytes_ >= kQueuedBytesMax) return;
+  if (!caller_.endpoints().reports_progress(attempts_.endpoint) || event_bytes_ >= caller_.watch_queue_bytes()) return;
   etcdserverpb::WatchRequest request;
   request.mutable_progress_request();
   rpc_->Send(request.SerializeAsString());
@@ -87,7 +85,7 @@ void WatchStream::OnMessage(std::string_view message) {
   next = response.events().rbegin()->kv().mod_revision() + 1;
   for (mvccpb::Event& event : *response.mutable_events()) events_.push_back(Decode(event));
   event_bytes_ += message.size() + static_cast<size_t>(response.events_size()) * sizeof(Event);
-  rpc_->SetPaused(event_bytes_ >= kQueuedBytesMax);
+  rpc_->SetPaused(event_bytes_ >= caller_.watch_queue_bytes());
   Deliver();
 }
 

@@ -1,11 +1,13 @@
 #include "sim/member/lock_clients.h"
 
+#include <memory>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/election.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/lock.pb.h"
+#include "kvsm/machine.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -16,6 +18,8 @@ constexpr int64_t kLockPauseMicros = 100'000;
 // A restored cluster inherits the keys of its parent, so it gets a name of its own.
 std::string LockNameOf(const ClusterRecord& cluster) { return absl::StrCat("lock", cluster.number); }
 
+Method LockWithin(int64_t micros) { return {"/v3lockpb.Lock/Lock", "/v3/lock/lock", Method::Kind::kUnary, micros}; }
+
 }  // namespace
 
 void LockClients::Start() {
@@ -24,6 +28,34 @@ void LockClients::Start() {
     ++running_;
     ActAfter(client, kLockPauseMicros);
   }
+}
+
+void LockClients::PlanAbandonment(Procedure& steps) {
+  constexpr int64_t kHolder = 0xab01, kWaiter = 0xab02;
+  for (const int64_t lease : {kHolder, kWaiter}) {
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(lease);
+    grant.set_ttl(kLockLeaseSeconds);
+    steps.Send<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant, kvsm::Error::kLeaseExist);
+  }
+  v3lockpb::LockRequest request;
+  request.set_name("abandoned");
+  request.set_lease(kHolder);
+  steps.Send<v3lockpb::LockResponse>(LockWithin(1'000'000), request, kvsm::Error::kNone);
+  request.set_lease(kWaiter);
+  const Host* const host = context_.Pick(fleet_.Members());
+  const auto open = std::make_shared<int64_t>(context_.world.choices.Between(1, 6));
+  steps.Do([=, this] {
+    for (int64_t calls = *open; calls > 0; --calls) {
+      api_.Call<v3lockpb::LockResponse>(*host, kRoot, LockWithin(context_.world.choices.Between(1, 200'000)), request,
+                                        [open](const auto&, const auto&) { --*open; });
+    }
+  });
+  steps.Await("the key of a waiter that has given up is deleted", [host, open] {
+    kvsm::VersionView found;
+    return *open == 0 && host->store() != nullptr &&
+           !host->store()->Find(absl::StrCat("abandoned/", absl::Hex(kWaiter)), kvsm::kNewest, found);
+  });
 }
 
 void LockClients::ActAfter(Client& client, int64_t micros_max) {
@@ -75,8 +107,7 @@ void LockClients::Acquire(Client& client, const Host& host) {
     return request;
   };
   if (client.lease % 2 == 0) {
-    const Method lock{"/v3lockpb.Lock/Lock", "/v3/lock/lock", Method::Kind::kUnary, patience};
-    return api_.Call<v3lockpb::LockResponse>(host, kRoot, lock, fill(v3lockpb::LockRequest()), done);
+    return api_.Call<v3lockpb::LockResponse>(host, kRoot, LockWithin(patience), fill(v3lockpb::LockRequest()), done);
   }
   const Method campaign{"/v3electionpb.Election/Campaign", "/v3/election/campaign", Method::Kind::kUnary, patience};
   api_.Call<v3electionpb::CampaignResponse>(host, kRoot, campaign, fill(v3electionpb::CampaignRequest()), done);

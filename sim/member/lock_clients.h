@@ -12,6 +12,7 @@
 #include "sim/member/api.h"
 #include "sim/member/context.h"
 #include "sim/member/fleet.h"
+#include "sim/member/procedure.h"
 
 namespace lockstep::sim::member {
 
@@ -25,6 +26,8 @@ class LockClients {
   // Lets each client stop after it has got the name and released it.
   void Finish() { is_finishing_ = true; }
   bool is_finished() const { return running_ == 0; }
+  // Appends steps in which all calls of one waiter give up, so that its key must go. Requires: no fault is in effect.
+  void PlanAbandonment(Procedure& steps);
 
  private:
   enum class Stage : uint8_t { kGranting, kAcquiring, kHolding, kReleasing };

@@ -185,6 +185,7 @@ class Simulation {
       workload_.RunWithoutFaults(done);
     });
     recovery_.Retry("typed clients take turns", [this](const Workload::Done& done) { typed_.RunWithoutFaults(done); });
+    locks_.PlanAbandonment(recovery_);
     zookeeper_.PlanLoad(recovery_);
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
   }

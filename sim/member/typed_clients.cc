@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/kv/local_client.h"
+#include "sim/member/typed_backlog.h"
 #include "sim/member/typed_errands.h"
 #include "sim/member/typed_leases.h"
 #include "sim/member/typed_registers.h"
@@ -17,6 +18,7 @@ class TypedClients::Client final : public Host::Guest {
       : owner_(owner),
         client_{owner.context_, cluster, owner.ledgers_[cluster.number], process, std::move(core)},
         registers_(client_, owner.workload_) {
+    if (client_.choices().Below(2) == 1) client_.caller().set_watch_queue_bytes(1);
     Think();
   }
 
@@ -97,17 +99,29 @@ void TypedClients::ManageClients() {
   }
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.server() != nullptr; });
   if (host == nullptr || host->has_guest() || host->process()->tasks().is_paused() || choices.Below(2) == 0) return;
-  auto core = kv::internal::MakeLocalClient(*host->process(), *host->server(), DrawCredentials());
-  host->SetGuest(std::make_unique<Client>(*this, *host->cluster(), host->process(), std::move(core)));
+  ConnectLocal(*host);
+}
+
+TypedClients::Client& TypedClients::ConnectLocal(Host& host) {
+  auto core = kv::internal::MakeLocalClient(*host.process(), *host.server(), DrawCredentials());
+  auto client = std::make_unique<Client>(*this, *host.cluster(), host.process(), std::move(core));
+  Client& guest = *client;
+  host.SetGuest(std::move(client));
+  return guest;
 }
 
 void TypedClients::RunWithoutFaults(const Workload::Done& done) {
   constexpr int kContenders = 2;
   ConnectRemote();
-  const auto join = [running = std::make_shared<int>(kContenders), done] {
+  const auto join = [running = std::make_shared<int>(kContenders + 1), done] {
     if (--*running == 0) done(true);
   };
   for (int i = 0; i < kContenders; ++i) TakeTurns(remote_->context(), /*rounds=*/3, join);
+  // HTTP/2's window hides a short backlog, so a client inside a member reads it if possible.
+  Host* const host =
+      fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready() && !any.has_guest(); });
+  const TypedContext& reader = (host != nullptr ? ConnectLocal(*host) : *remote_).context();
+  reader.RunAfter(0, [&reader, join] { ReadBacklog(reader, join); });
 }
 
 void TypedClients::ConnectRemote() {

@@ -33,6 +33,7 @@ class TypedClients {
 
   void ManageClients();
   void ConnectRemote();
+  Client& ConnectLocal(Host& host);
   kv::Credentials DrawCredentials();
 
   Context& context_;

@@ -4,6 +4,7 @@ namespace lockstep::sim::zk {
 namespace {
 
 constexpr size_t kOpenRequestsMax = 48;
+constexpr uint64_t kWriteKind = 1;
 constexpr int64_t kRushPeriodMicros = 500'000;
 
 }  // namespace
@@ -25,11 +26,14 @@ void RandomClient::Rush(uint64_t kind, int requests) {
   if (requests == 0) {
     return rush_timer_.Set(kRushPeriodMicros - world.now % kRushPeriodMicros, [this] {
       const int count = context_.Pick({1, 12});
+      writes_between_ = context_.OneIn(3);
       Rush(generator_.DrawKindForRush(), count);
     });
   }
-  if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax)
+  if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax) {
     session_.Send(generator_.Draw(session_.ledger()->tree(), kind), nullptr);
+    if (writes_between_) session_.Send(generator_.Draw(session_.ledger()->tree(), kWriteKind), nullptr);
+  }
   rush_timer_.Set(world.NetworkDelay(), [=, this] { Rush(kind, requests - 1); });
 }
 

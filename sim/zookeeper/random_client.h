@@ -41,6 +41,7 @@ class RandomClient {
   Session session_;
   runtime::Timer timer_;
   runtime::Timer rush_timer_;
+  bool writes_between_ = false;  // A write follows each request of the current rush.
 };
 
 }  // namespace lockstep::sim::zk
