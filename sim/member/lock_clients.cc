@@ -47,7 +47,7 @@ void LockClients::PlanAbandonment(Procedure& steps) {
   const auto open = std::make_shared<int64_t>(context_.world.choices.Between(1, 6));
   steps.Do([=, this] {
     for (int64_t calls = *open; calls > 0; --calls) {
-      api_.Call<v3lockpb::LockResponse>(*host, kRoot, LockWithin(context_.world.choices.Between(1, 200'000)), request,
+      api_.Call<v3lockpb::LockResponse>(*host, kRoot, LockWithin(context_.world.choices.Between(1, 1'000'000)), request,
                                         [open](const auto&, const auto&) { --*open; });
     }
   });
