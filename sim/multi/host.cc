@@ -150,6 +150,9 @@ void Host::ChangeFiles() {
     // Putting back a part of a log that has been written since would be a rollback.
     if (!has_opened_damaged_ || !Overlap(damage_->path(), kSharedLogPath)) {
       context_.Log(number_, "the original files are put back");
+      for (const std::string& file : own_files_) {
+        if (Overlap(file, damage_->path())) put_back_.insert(file);
+      }
       damage_->Undo(*disk_);
       ExcuseSnapshots();
     }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "runtime/memory/memory_files.h"
 #include "runtime/multi/group_set.h"
@@ -48,6 +49,8 @@ class Host final : public Supervisor {
   // Requires: !is_damaged().
   void Mishandle(std::function<std::optional<Damage>()> make);
   bool is_damaged() const { return next_damage_ != nullptr || damage_.has_value(); }
+  // Returns the files that an operator has ever put back.
+  const std::set<std::string>& put_back() const { return put_back_; }
   // Returns true if an earlier process on this host has met an I/O error.
   bool has_had_io_error() const { return has_had_io_error_; }
   // Ends the process, and never starts another.
@@ -82,6 +85,7 @@ class Host final : public Supervisor {
   std::function<std::optional<Damage>()> next_damage_;
   std::optional<Damage> damage_;
   std::vector<std::string> own_files_;  // The disk had these files before `damage_`.
+  std::set<std::string> put_back_;
   bool has_had_io_error_ = false;
   bool has_removed_ = false;  // A process on this host has begun to remove a replica.
   bool has_opened_damaged_ = false;

@@ -70,7 +70,14 @@ std::string FindUnreturnedPacks(const Context& context, Host& host) {
     const runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), id);
     if (objects == nullptr) continue;
     const NodeId replica = host.groups()->Find(id)->state().id;
-    const uint64_t bytes = BytesAt(host, DirectoryOfReplica(context.tuning, DiskRole::kData, id, replica));
+    uint64_t bytes = 0;
+    for (const std::string& file :
+         FilesAt(host.disk(), DirectoryOfReplica(context.tuning, DiskRole::kData, id, replica))) {
+      // A store must not delete an index that an operator has brought without its pack.
+      const bool is_stray = host.put_back().contains(file) && file.ends_with(".index") &&
+                            !host.disk().Exists(file.substr(0, file.rfind('.')) + ".pack");
+      if (!is_stray) bytes += BytesAt(host, file);
+    }
     const runtime::objects::ObjectStatus status = objects->status();
     if (bytes < context.tuning.objects.packs.pack_bytes / 4 && status.uploads == 0) continue;
     return absl::StrCat("group ", id, " has no objects and ", status.uploads, " uploads, but takes ", bytes,
