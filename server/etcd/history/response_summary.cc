@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <map>
 #include <set>
 #include <string>
 
@@ -77,10 +78,20 @@ class FactCollector {
   }
 
   void Collect(const PutRequest& request, int64_t revision) {
+    if (summary_.facts_size() < kFactsMax) puts_[request.key()] = summary_.facts_size();
     Change(request.key(), revision, request.ignore_value() ? 0 : hash_.OfValue(request.value()));
   }
 
   void Collect(const DeleteRangeRequest& request, const DeleteRangeResponse& response) {
+    // As in etcd, some transactions may delete a key that they have put.
+    const std::string end = request.range_end().empty() ? request.key() + '\0' : request.range_end();
+    for (const auto& [key, index] : puts_) {
+      if (key < request.key() || (key >= end && end != std::string(1, '\0'))) continue;
+      KeyFact& fact = *summary_.mutable_facts(index);
+      fact.clear_mod_revision();
+      fact.clear_value();
+      fact.clear_prefixes();
+    }
     if (!request.range_end().empty()) {
       if (response.deleted() == 0) return;
       summary_.set_changes(true);
@@ -155,6 +166,7 @@ class FactCollector {
   const SaltedHash& hash_;
   Told& summary_;
   std::set<int> absent_before_;  // Holds the indexes in `summary_.facts()` of keys that were absent before the request.
+  std::map<std::string, int> puts_;  // Maps each key that the request has put to its index there.
 };
 
 bool IsSerializable(const TxnRequest& request) {

@@ -116,6 +116,21 @@ TEST(ResponseSummaryTest, PutsAndDeletions) {
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_DELETE, request, response, 9), "9 changes more");
 }
 
+TEST(ResponseSummaryTest, AKeyThatATransactionPutsAndThenDeletesIsAbsent) {
+  TxnRequest request;
+  TxnResponse response;
+  response.set_succeeded(true);
+  for (const char* key : {"a", "b"}) {
+    request.add_success()->mutable_request_put()->set_key(key);
+    response.add_responses();
+  }
+  DeleteRangeRequest& deletion = *request.add_success()->mutable_request_delete_range();
+  deletion.set_key("b");
+  deletion.set_range_end(std::string(1, '\0'));
+  response.add_responses()->mutable_response_delete_range()->set_deleted(1);
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 7), "7 changes more a=7! b=0!");
+}
+
 TEST(ResponseSummaryTest, Transactions) {
   TxnRequest request;
   auto* compare = request.add_compare();
