@@ -116,9 +116,11 @@ void Nemesis::InjectDirectoryFaults() {
   });
   const auto clone_peer = [this](MemoryDisk& disk) -> std::optional<Damage> {
     const Host* const peer = fleet_.PickListeningMember();
-    const auto owns_disk = [&disk](const Host* member) { return &member->disk() == &disk; };
-    // With the flags of a stranger, the copy looks like a member that has moved (docs/limits.md).
-    if (peer == nullptr || std::ranges::none_of(fleet_.Members(), owns_disk)) return std::nullopt;
+    // With a stranger's flags or --force-new-cluster, the copy looks like a move or a recovery (docs/limits.md).
+    const auto can_notice = [&disk](const Host* member) {
+      return &member->disk() == &disk && !member->command_line().forces_new_cluster;
+    };
+    if (peer == nullptr || std::ranges::none_of(fleet_.Members(), can_notice)) return std::nullopt;
     return Damage::CopyFrom(context_, Fault::kForeignCopy, kDataDirectory, disk, peer->disk());
   };
   damage(Fault::kForeignCopy, clone_peer, /*must_be_refused=*/true);
