@@ -10,9 +10,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "kvsm/api/maintenance.pb.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "server/member/zookeeper_port.h"
+#include "sim/member/administrator.h"
 #include "sim/member/process.h"
 #include "sim/process/client_computer.h"
 #include "sim/service/disk_application.h"
@@ -247,9 +249,17 @@ void ZooKeeperClients::Parts::Stop() {
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
-    recovery.Retry(
-        absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
-        [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done)); });
+    recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
+                   [this, host, &recovery](Procedure::Done done) {
+                     if (host->is_listening() && host->store()->is_downgraded()) {
+                       // A delayed request has downgraded the cluster, which closes the port.
+                       etcdserverpb::DowngradeRequest cancel;
+                       cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
+                       return recovery.Call<etcdserverpb::DowngradeResponse>(
+                           *host, kDowngrade, cancel, kvsm::Error::kNone, [done](bool) { done(false); });
+                     }
+                     visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done));
+                   });
   }
   const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
   const auto silent = std::make_shared<std::set<znodes::SessionId>>();
