@@ -20,6 +20,11 @@ absl::StatusOr<std::string> ReadWholeFile(Files& files, const std::string& path,
   return content;
 }
 
+absl::Status RemoveIfPresent(Files& files, const std::string& path) {
+  const absl::Status status = files.Remove(path);
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+}
+
 absl::Status ReplaceFile(Files& files, const std::string& directory, const std::string& name,
                          std::string_view content) {
   const std::string path = directory.empty() ? name : absl::StrCat(directory, "/", name);

@@ -88,6 +88,9 @@ class Files {
 // The whole content of a small file. Errors: ResourceExhausted if it is larger than `bytes_max`.
 absl::StatusOr<std::string> ReadWholeFile(Files& files, const std::string& path, uint64_t bytes_max);
 
+// Removes a file, and returns OK if there was none.
+absl::Status RemoveIfPresent(Files& files, const std::string& path);
+
 // Puts `content` at `directory`/`name`, durably and atomically: beside, synced, renamed, directory synced.
 absl::Status ReplaceFile(Files& files, const std::string& directory, const std::string& name, std::string_view content);
 

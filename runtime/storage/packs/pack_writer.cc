@@ -16,11 +16,6 @@ constexpr size_t kRecordsPerPackMax = 16 << 10;
 // batch would make each append reread the pack's last page from the disk.
 constexpr uint64_t kCachedBytesMax = 8 << 20;
 
-absl::Status RemoveIfPresent(Files& files, const std::string& path) {
-  const absl::Status status = files.Remove(path);
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
-}
-
 }  // namespace
 
 std::string PackWriter::PathOf(const std::string& name) const { return absl::StrCat(options_.directory, "/", name); }

@@ -43,8 +43,7 @@ absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& dire
 }
 
 absl::Status ForgetNewestSegment(Files& files, const std::string& directory) {
-  const absl::Status status = files.Remove(absl::StrCat(directory, "/", kName));
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  return RemoveIfPresent(files, absl::StrCat(directory, "/", kName));
 }
 
 absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment) {

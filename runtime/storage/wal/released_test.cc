@@ -1,6 +1,6 @@
 // Tests that the log reads segments that earlier releases wrote, and that those releases can still read a new header.
 //
-// Each file in testdata/ is the first segment of a lockstepd that was killed after 40 puts, without the blocks of zeros
+// Each segment in testdata/ is the first one of a lockstepd that was killed after 40 puts, without the blocks of zeros
 // that filled it to 64 MiB.
 #include <gtest/gtest.h>
 
@@ -18,6 +18,7 @@
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/storage/wal/log.h"
+#include "runtime/storage/wal/newest_segment.h"
 #include "runtime/storage/wal/record.h"
 
 namespace lockstep::runtime {
@@ -109,6 +110,14 @@ TEST_P(ReleasedLogTest, ContinuesInASegmentOfTheNewVersion) {
   EXPECT_EQ(disk_.Content(PathOf(1)).substr(0, kSegmentHeaderBytes), released_.substr(0, kSegmentHeaderBytes));
   EXPECT_EQ(MinorVersionOf(disk_.Content(PathOf(2))), 1u);
   EXPECT_EQ(RecordedFileBytes(disk_.Content(PathOf(2))), kSegmentBytes);
+}
+
+// Version 1 of the file has no salt, and so belongs to any log.
+TEST_P(ReleasedLogTest, ReadsTheNewestSegmentThat77c0248Recorded) {
+  std::ifstream file("runtime/storage/wal/testdata/77c0248.newest", std::ios::binary);
+  disk_.SetContent("log/newest", std::string(std::istreambuf_iterator<char>(file), {}));
+  EXPECT_EQ(ReadNewestSegment(files_, "log", header_.salt).value_or(0), 1u);
+  EXPECT_GE(Open().size(), size_t{kPuts});
 }
 
 // Earlier releases read bytes 0..47 and the checksum of a segment header, so these must stay compatible to allow
