@@ -11,6 +11,8 @@ namespace {
 // As much as this waits with a connection only if the network takes no more: that it moves on shows that the other side
 // receives it, though its answer may be behind much else.
 constexpr size_t kBacklogBytes = 64 << 10;
+// This much unconfirmed data counts as a lag before any ping is late.
+constexpr size_t kLagBytes = 2 << 20;
 constexpr int64_t kPatienceMax = 16;
 
 }  // namespace
@@ -40,6 +42,12 @@ void Outgoing::Send(std::vector<SharedBytes> frame, bool urgent) {
   (urgent ? urgent_ : others_).push_back(std::move(queued));
   if (stage_ == Stage::kUp) return Pump();
   if (stage_ == Stage::kIdle && !timer_.is_set()) Connect();
+}
+
+bool Outgoing::lags() const {
+  // A node of the first release confirms nothing.
+  return stage_ == Stage::kUp && timer_.is_set() &&
+         (is_ping_late_ || queued_bytes_ + sent_bytes_ - confirmed_bytes_ >= kLagBytes);
 }
 
 void Outgoing::Connect() {
@@ -115,6 +123,7 @@ void Outgoing::Test() {
       if (is_behind_data) patience_ = std::min(2 * patience_, kPatienceMax);
       return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros / 1000, " ms")));
     }
+    is_ping_late_ = pinged_ && is_behind_data;
     backlogged_ = connection_->unsent_bytes() >= kBacklogBytes;
     if (!std::exchange(pinged_, true)) {
       pinged_bytes_ = sent_bytes_;
@@ -138,7 +147,7 @@ void Outgoing::TakeReply(const Frame& frame) {
   stage_ = Stage::kUp;
   reconnect_micros_ = options_.reconnect_min_micros;
   silent_tests_ = 0;
-  pinged_ = backlogged_ = false;
+  pinged_ = is_ping_late_ = backlogged_ = false;
   pinged_bytes_ = confirmed_bytes_ = sent_bytes_;
   // One of the first release says nothing more: its connections are TCP's to judge.
   if (reply->version < kProtocolVersionPings) timer_.Stop();

@@ -65,6 +65,8 @@ class Outgoing final : private ConnectionHandler {
   uint64_t sent_bytes() const { return sent_bytes_; }
   // Returns the bytes of the frames that the connection has not taken yet.
   uint64_t queued_bytes() const { return queued_bytes_; }
+  // Returns true if a new frame would arrive late, because much data is on its way before it, also in the network.
+  bool lags() const;
   // Something waits here.
   bool is_sending() const { return queued_bytes_ > 0 || (connection_ != nullptr && connection_->unsent_bytes() > 0); }
 
@@ -107,6 +109,7 @@ class Outgoing final : private ConnectionHandler {
   Timer timer_;               // Of the connection's next test, or of the next attempt to make one.
   int64_t silent_tests_ = 0;  // Since the peer was last known to be there, or the attempt began.
   bool pinged_ = false;       // And not answered yet.
+  bool is_ping_late_ = false;  // At the last test, the ping of the test before was still behind data.
   bool backlogged_ = false;   // At the last test much was waiting to leave.
   uint64_t pinged_bytes_ = 0;     // This was sent_bytes_ at the last ping.
   uint64_t confirmed_bytes_ = 0;  // This was sent_bytes_ at the last ping that has been answered.

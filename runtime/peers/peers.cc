@@ -375,7 +375,15 @@ void Peers::SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view 
     label.push_back(static_cast<char>(topic));
     parts.emplace_back(std::move(label));
   }
-  ChannelTo(dest, *at->second, Channel::kMessages).Send(std::move(parts), bytes.size() <= kUrgentNoteBytesMax);
+  // On a slow link, the answer to a forwarded renewal would otherwise wait for entries that the socket has taken.
+  const auto lags = [&peer = *at->second](Channel channel) {
+    const std::unique_ptr<Outgoing>& outgoing = peer.channels[static_cast<size_t>(channel)];
+    return outgoing != nullptr && outgoing->lags();
+  };
+  const bool is_urgent = bytes.size() <= kUrgentNoteBytesMax;
+  const bool detours =
+      is_urgent && topic == Topic::kApplication && lags(Channel::kMessages) && !lags(Channel::kSnapshots);
+  ChannelTo(dest, *at->second, detours ? Channel::kSnapshots : Channel::kMessages).Send(std::move(parts), is_urgent);
 }
 
 void Peers::DeliverNote(NodeId source, const Frame& frame) {

@@ -15,6 +15,7 @@ class Lines final : public LinkFaults {
   explicit Lines(const MemoryClock& clock) : clock_(clock) {}
   std::optional<int64_t> DelayMicros(const std::string& from, const std::string& to) override {
     if (cut && (from == "2" || to == "2")) return std::nullopt;
+    if (from == "1" && delay_micros != 0) return delay_micros;
     if (from != "1" || busy_micros == 0) return 100;
     busy_until_ = std::max(busy_until_, clock_.now_micros()) + busy_micros;
     return busy_until_ - clock_.now_micros();
@@ -33,6 +34,7 @@ class Lines final : public LinkFaults {
   std::map<std::string, std::string> certificate_names;
   int64_t notice = 5000;    // How long it takes until a cut is noticed.
   int64_t busy_micros = 0;  // What each write of node 1 takes, one after the other.
+  int64_t delay_micros = 0;  // Each write of node 1 takes this long, which delays no other connection.
 
  private:
   const MemoryClock& clock_;
@@ -310,6 +312,24 @@ TEST_F(PeersTest, ASlowLineIsNoDeadOne) {
   clock.Advance(15'000'000);
   EXPECT_EQ(two->received.size(), 51u);
   EXPECT_TRUE(one.lost.empty());
+}
+
+TEST_F(PeersTest, ANoteTakesTheOtherConnectionWhileEntriesAreLate) {
+  Meet();
+  int notes = 0;
+  two->peers->SetNoteReceiver(7, [&notes](NodeId, std::string_view) { ++notes; });
+  one.peers->Send(Beat(1));
+  one.peers->SendNote(7, {2, 0}, "renewed");
+  clock.Advance(10'000);
+  EXPECT_EQ(one.connected, 1);
+  lines.delay_micros = 900'000;
+  one.peers->Send(Page(100 << 10, 1));
+  clock.Advance(600'000);
+  lines.delay_micros = 0;
+  one.peers->SendNote(7, {2, 0}, "renewed");
+  clock.Advance(10'000);
+  EXPECT_EQ(notes, 2);
+  EXPECT_EQ(two->received.size(), 1u);
 }
 
 // One that speaks version 1 answers no pings, and must not be sent any.
