@@ -2,7 +2,6 @@
 
 #include <memory>
 
-#include "absl/strings/str_cat.h"
 #include "server/kv/operations.h"
 #include "server/kv/watch_stream.h"
 
@@ -13,10 +12,19 @@ namespace {
 struct Backlog {
   int64_t deadline() const { return client.caller().now() + 10'000'000; }
 
+  // Returns true if `status` is OK. Without faults, a call can fail only for a compaction, a full store, or because the
+  // client is not root.
+  bool Succeeds(const absl::Status& status) const {
+    client.Require(status.ok() || absl::IsOutOfRange(status) || absl::IsResourceExhausted(status) ||
+                       absl::IsPermissionDenied(status) || !client.context.world.checks.liveness,
+                   "WatchComplete", "without faults, the reader of a backlog gets " + status.ToString());
+    if (!status.ok()) done();
+    return status.ok();
+  }
+
   void Write(int count) const {
     const auto written = [*this, count](const kv::Result<kv::PutResponse>& put) {
-      if (!put.ok()) return done();
-      count > 1 ? Write(count - 1) : ReadUpTo(put->revision);
+      if (Succeeds(put.status())) count > 1 ? Write(count - 1) : ReadUpTo(put->revision);
     };
     kv::internal::Put(client.caller(), kv::PutOp{client.Key("backlog"), "value"}, deadline(), written);
   }
@@ -25,9 +33,8 @@ struct Backlog {
     const auto stream = watch.lock();
     if (stream == nullptr) return done();
     stream->Next(deadline(), [*this, revision](const kv::Result<kv::WatchResponse>& response) {
-      client.Require(!absl::IsDeadlineExceeded(response.status()) || !client.context.world.checks.liveness,
-                     "WatchComplete", absl::StrCat("without faults, a watch never delivers revision ", revision));
-      if (!response.ok() || response->revision >= revision) return done();
+      if (!Succeeds(response.status())) return;
+      if (response->revision >= revision) return done();
       client.RunAfter(0, [*this, revision] { ReadUpTo(revision); });
     });
   }
@@ -41,10 +48,10 @@ struct Backlog {
 
 void ReadBacklog(const TypedContext& client, const std::function<void()>& done) {
   const auto created = [&client, done](const kv::Result<std::weak_ptr<kv::internal::WatchStream>>& watch) {
-    watch.ok() ? Backlog{client, done, *watch}.Write(4) : done();
+    if (Backlog{client, done}.Succeeds(watch.status())) Backlog{client, done, *watch}.Write(4);
   };
   client.caller().Spawn<kv::internal::WatchStream>(kv::KeyRange::Prefix(client.Key("backlog")), kv::WatchOptions(),
-                                                   client.DrawDeadline(), created);
+                                                   Backlog{client}.deadline(), created);
 }
 
 }  // namespace lockstep::sim::member

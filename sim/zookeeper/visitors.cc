@@ -207,11 +207,11 @@ void Visitors::SendWord(const Target& target) {
 }
 
 void Visitors::Probe(const Target& target, bool is_calm, std::function<void(bool)> done) {
-  const auto is_owed = std::make_shared<bool>(false);
+  const bool is_owed = is_calm && context_.world.checks.liveness;
   const auto finish = [=, this,
                        callback = std::make_shared<std::function<void(bool)>>(std::move(done))](bool is_served) {
     if (*callback == nullptr) return;
-    if (*is_owed && !is_served)
+    if (is_owed && !is_served)
       context_.world.Fail("OutcomeKnown", {target.server, 0}, "without faults, a ZooKeeper request gets no response");
     std::exchange(*callback, nullptr)(is_served);
   };
@@ -221,7 +221,6 @@ void Visitors::Probe(const Target& target, bool is_calm, std::function<void(bool
     connection.Send({{.op = OpCode::kCreate, .path = "/probe-", .acl = OpenAcl(), .mode = mode}}, nullptr);
     connection.Send({{.op = OpCode::kSync, .path = "/"}}, nullptr);
     connection.Send({{.op = OpCode::kGetChildren2, .path = "/"}}, nullptr);
-    *is_owed = is_calm && context_.world.checks.liveness;
     for (int i = 0; is_calm && i < 12; ++i) connection.Send(generator_.Draw(target.ledger->tree()), nullptr);
     connection.Send({{.op = OpCode::kCloseSession}}, [finish](const Response&) { finish(true); });
   };
