@@ -149,17 +149,18 @@ compare() {
   done
 }
 
-# Offers multiples of each system's own peak rate of puts to a fresh cluster, beside a quiet client and a lease of 5 s.
+# WHAT: offers multiples of each system's own peak rate to a fresh cluster, beside a quiet client and a lease of 5 s.
 compare_overload() {
-  local system times peak line term lease keeper quiet
+  local what="$1" system times peak line term lease keeper quiet
   local -x ETCDCTL_API=3
   for system in other ours; do
     for times in 0 3 10; do
       "begin_$system" "$system" --quota-backend-bytes=8589934592
-      local puts=("$LEAN" -endpoints "$ENDPOINTS" -keys 10000 -bytes "${VALUE_BYTES:-256}" -seconds "$seconds")
+      [[ $what == put ]] || "$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64 >/dev/null
+      local calls=("$LEAN" -endpoints "$ENDPOINTS" -do "$what" -keys 10000 -bytes "${VALUE_BYTES:-256}" -seconds "$seconds")
       local ctl=(etcdctl "--endpoints=$ENDPOINTS" --command-timeout=60s)
       if ((times == 0)); then
-        peak="$("${puts[@]}" -clients 1000 | field rate)"
+        peak="$("${calls[@]}" -clients 1000 | field rate)"
         stop_cluster
         continue
       fi
@@ -167,12 +168,12 @@ compare_overload() {
       lease="$("${ctl[@]}" lease grant 5 | awk '{ print $2 }')"
       "${ctl[@]}" lease keep-alive "$lease" >"$work/lease" 2>&1 &
       keeper=$!
-      "${puts[@]}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
+      "${calls[@]}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
       quiet=$!
-      line="$("${puts[@]}" -rate $((times * peak)) -clients $((2 * peak)) -connections 30 2>/dev/null)"
+      line="$("${calls[@]}" -rate $((times * peak)) -clients $((2 * peak)) -connections 30 2>/dev/null)"
       wait "$quiet"
-      printf '%-9s %2s x %6s/s | goodput / peak %s, failed %s, unsent %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
-        "$([[ $system == ours ]] && echo lockstepd || echo "$label")" "$times" "$peak" "$(ratio "$(field rate <<<"$line")" "$peak")" \
+      printf '%-5s %-9s %2s x %6s/s | goodput / peak %s, failed %s, unsent %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
+        "$what" "$([[ $system == ours ]] && echo lockstepd || echo "$label")" "$times" "$peak" "$(ratio "$(field rate <<<"$line")" "$peak")" \
         "$(field failed <<<"$line")" "$(field unsent <<<"$line")" "$(field p99_ms <"$work/quiet")" "$(field failed <"$work/quiet")" \
         "$(kill "$keeper" 2>/dev/null && echo kept || echo lost)" \
         "$("${ctl[@]}" get key -w fields | awk -v before="$term" '/RaftTerm/ { print $3 - before }')"
@@ -354,7 +355,7 @@ check_perf() {
 
 [[ $only == *put* ]] && for clients in ${CLIENTS:-1 64 512 1000}; do compare put "$clients"; done
 [[ $only == *range* ]] && for clients in ${CLIENTS:-1 64 512}; do compare range "$clients"; done
-[[ $only == *overload* ]] && compare_overload
+[[ $only == *overload* ]] && for what in ${OPERATIONS:-put range}; do compare_overload "$what"; done
 [[ $only == *memory* ]] && compare_memory
 # The shell has something to say of each member that is killed.
 [[ $only == *failover* ]] && compare_failover 2>/dev/null
