@@ -246,8 +246,10 @@ void Caller::EndSession() {
 void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string_view prefix,
                   runtime::SharedBytes bytes) {
   const uint64_t attempt = ++last_attempt_;
-  attempts_.emplace(attempt, Attempt{call, &connection, host_.clock.ReadMonotonic().micros});
-  connection.Send({attempt, kind, std::move(bytes)}, prefix);
+  const int64_t now = host_.clock.ReadMonotonic().micros;
+  attempts_.emplace(attempt, Attempt{call, &connection, now});
+  const uint64_t timeout_micros = call == 0 ? 0 : std::max<int64_t>(1, open_.at(call).end_micros - now);
+  connection.Send({.id = attempt, .kind = kind, .bytes = std::move(bytes), .timeout_micros = timeout_micros}, prefix);
 }
 
 // ---- Replies -------------------------------------------------------------------------------------------

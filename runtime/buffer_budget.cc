@@ -9,8 +9,9 @@ constexpr size_t kSharesPerBudget = 16;
 // The time for which a connection has stalled is measured in timer ticks rather than by the clock, so that a pause of
 // this process does not make clients look stalled.
 constexpr int64_t kTickMicros = 100'000;
-constexpr uint64_t kStallTicksUnderPressure = 20;
-constexpr uint64_t kStallTicksWhenFull = 3;
+constexpr uint64_t kStallTicks = 20;
+// A request that is answered at all takes less than this, unless it waits for another client, as for a lock.
+constexpr uint64_t kStallTicksWhilePending = 100;
 // A connection counts as making progress, and its stall timer restarts, once it has transferred 1/kProgressDivisor of
 // its buffered bytes, or kProgressBytes if that is less.
 constexpr size_t kProgressDivisor = 32;
@@ -31,7 +32,8 @@ BufferBudget::BufferBudget(Scheduler& scheduler, size_t bytes_max, size_t oversi
     : share_bytes_(std::max(bytes_max / kSharesPerBudget, 2 * kAllowanceBytes)),
       limits_{bytes_max / 2, bytes_max / 2, oversize_bytes_max},
       tick_timer_(scheduler),
-      wake_timer_(scheduler) {}
+      wake_timer_(scheduler),
+      line_timer_(scheduler) {}
 
 BufferBudget::~BufferBudget() = default;
 
@@ -54,7 +56,7 @@ bool BufferBudget::MakeRoom(Pool pool, const BufferAccount& requester, size_t wa
     // Evict a connection that has more than twice `wanted_bytes` in the shared pool, even if it has not stalled.
     // Otherwise a few busy connections could keep all others out of that pool.
     if (pool == kShared && account.pooled_[kShared] > 2 * wanted_bytes) return true;
-    return ticks_ - account.stalled_since_tick_ >= kStallTicksWhenFull;
+    return account.HasStalled(kStallTicks);
   });
   if (used_[pool] < limit) return true;
   hopeless_bytes_[pool] = wanted_bytes;
@@ -87,14 +89,12 @@ void BufferBudget::Tick() {
   hopeless_bytes_.fill(SIZE_MAX);
   std::erase_if(orphans_, [](const Orphan& orphan) { return orphan.owner.expired(); });
   if (is_under_pressure()) {
-    Evict(kShared, limits_[kShared] / 2, [this](const BufferAccount& account) {
-      return ticks_ - account.stalled_since_tick_ >= kStallTicksUnderPressure;
-    });
+    Evict(kShared, limits_[kShared] / 2, [](const BufferAccount& account) { return account.HasStalled(kStallTicks); });
   }
   // A connection can keep transferring data and still never free its memory, such as the memory of unfinished RPCs. So
   // if the shared pool stays nearly full, connections are evicted even if they have not stalled.
   nearly_full_ticks_ = is_nearly_full() ? nearly_full_ticks_ + 1 : 0;
-  if (nearly_full_ticks_ > kStallTicksUnderPressure) {
+  if (nearly_full_ticks_ > kStallTicks) {
     nearly_full_ticks_ = 0;
     Evict(kShared, limits_[kShared] / 2, [](const BufferAccount&) { return true; });
   }
@@ -102,7 +102,10 @@ void BufferBudget::Tick() {
 }
 
 void BufferBudget::ScheduleWake() {
-  if (!wake_timer_.is_set()) wake_timer_.Set(is_under_pressure() ? kPollMicros : 0, [this] { Wake(); });
+  if (wake_timer_.is_set()) return;
+  const bool is_short = is_under_pressure() || used_[kOverflow] >= limits_[kOverflow] ||
+                        (used_[kOversize] > 0 && used_[kOversize] >= limits_[kOversize]);
+  wake_timer_.Set(is_short ? kPollMicros : 0, [this] { Wake(); });
 }
 
 void BufferBudget::Wake() {
@@ -124,6 +127,16 @@ void BufferBudget::Wake() {
   if (!to_wake_.empty()) ScheduleWake();
 }
 
+void BufferBudget::CallNextInLine(int64_t delay_micros) {
+  line_timer_.Set(delay_micros, [this] {
+    if (line_.empty()) return;
+    // The timer is set first, because the owner need not ask again at once.
+    CallNextInLine(kPollMicros);
+    const std::function<void()> on_room = line_.front()->on_room_;
+    on_room();
+  });
+}
+
 // ---- BufferAccount.
 
 void BufferAccount::RecordTransfer(size_t bytes) {
@@ -136,6 +149,11 @@ void BufferAccount::RecordTransfer(size_t bytes) {
 bool BufferAccount::is_congested() const {
   if (unsent_ < BufferBudget::kAllowanceBytes) return false;
   return unsent_ >= budget_.share_bytes_ || budget_.is_under_pressure();
+}
+
+bool BufferAccount::HasStalled(uint64_t ticks) const {
+  const bool waits_for_server = pending_ >= BufferBudget::kAllowanceBytes && unsent_ < BufferBudget::kAllowanceBytes;
+  return budget_.ticks_ - stalled_since_tick_ >= (waits_for_server ? kStallTicksWhilePending : ticks);
 }
 
 void BufferAccount::Close() {
@@ -152,6 +170,8 @@ void BufferAccount::Settle() {
   }
   for (size_t pool = 0; pool < pooled.size(); ++pool) budget_.used_[pool] += pooled[pool] - pooled_[pool];
   pooled_ = pooled;
+  const size_t input = std::min(pooled[BufferBudget::kShared], Beyond(held_, unsent_ + BufferBudget::kAllowanceBytes));
+  budget_.input_bytes_ += input - std::exchange(pooled_input_, input);
   const bool is_holder = evict_ != nullptr && pooled != BufferBudget::Pools{};
   if (is_holder == std::exchange(is_holder_, is_holder)) return;
   if (!is_holder) {
@@ -206,6 +226,46 @@ bool BufferCharge::TrySet(size_t held_bytes, size_t unsent_bytes) {
   return true;
 }
 
+void BufferCharge::SetPending(size_t bytes) {
+  if (account_ == nullptr) return;
+  if (bytes < pending_) account_->RecordTransfer(pending_ - bytes);
+  account_->pending_ += bytes - std::exchange(pending_, bytes);
+}
+
+bool BufferCharge::AdmitsRequest(size_t bytes) {
+  if (account_ == nullptr || account_->held_ + bytes <= BufferBudget::kAllowanceBytes) return true;
+  BufferBudget& budget = account_->budget_;
+  // A large request that has begun gets the most room, because new ones would otherwise keep all from completing.
+  size_t limit = budget.Eighths(held_ > BufferBudget::kAllowanceBytes ? 5 : 4);
+  if (held_ + bytes <= BufferBudget::kAllowanceBytes) limit = SIZE_MAX;
+  const size_t equal_share = budget.Eighths(3) / std::max<size_t>(1, budget.holders_.size());
+  const bool is_flooding = Beyond(account_->pending_, BufferBudget::kAllowanceBytes) > equal_share;
+  if (is_flooding && held_ <= BufferBudget::kAllowanceBytes) limit = budget.Eighths(3);
+  if (budget.input_bytes_ < limit) return Admits(bytes);
+  ++budget.statistics_.refusals;
+  return false;
+}
+
+bool BufferCharge::AwaitRoomForRequest(size_t bytes) {
+  if (account_ == nullptr) return true;
+  BufferBudget& budget = account_->budget_;
+  const bool is_next = budget.line_.empty() || budget.line_.front() == this;
+  if (account_->held_ + bytes <= BufferBudget::kAllowanceBytes ||
+      (is_next && budget.input_bytes_ < budget.Eighths(4) && !budget.is_nearly_full() && Admits(bytes))) {
+    LeaveLine();
+    return true;
+  }
+  if (!is_in_line()) place_in_line_ = budget.line_.insert(budget.line_.end(), this);
+  if (!budget.line_timer_.is_set()) budget.CallNextInLine(kPollMicros);
+  return false;
+}
+
+void BufferCharge::LeaveLine() {
+  if (!is_in_line()) return;
+  account_->budget_.line_.erase(*std::exchange(place_in_line_, std::nullopt));
+  account_->budget_.CallNextInLine(0);
+}
+
 bool BufferCharge::MayStart() {
   if (account_ == nullptr) return true;
   if (unsent_ == 0) {
@@ -242,6 +302,8 @@ void BufferCharge::Release() {
   waits_for_drain_ = false;
   if (position_.has_value()) account_->waiting_.erase(*position_);
   position_.reset();
+  LeaveLine();
+  SetPending(0);
   Set(0);
   account_ = nullptr;
 }

@@ -18,6 +18,9 @@
 //    connections are closed even if they have not stalled.
 // 3. Admission. If a buffer needs a pool that is full, and no eviction makes room, the buffer may not grow.
 //
+// New requests are refused, or wait for their turn, once requests take half of the shared pool. A flood of requests
+// therefore pauses no stream and evicts nobody. A connection that waits for the server stalls only after ten seconds.
+//
 // A connection that holds at most 32 KiB is never refused or evicted. All calls must come from the event loop thread.
 #ifndef LOCKSTEP_RUNTIME_BUFFER_BUDGET_H_
 #define LOCKSTEP_RUNTIME_BUFFER_BUDGET_H_
@@ -79,6 +82,8 @@ class BufferBudget {
 
   bool is_under_pressure() const { return used_[kShared] >= limits_[kShared] / 2; }
   bool is_nearly_full() const { return used_[kShared] >= limits_[kShared] / 4 * 3; }
+  // Returns `count` eighths of the shared pool's limit.
+  size_t Eighths(size_t count) const { return limits_[kShared] / 8 * count; }
   // Returns true if `pool` is below its limit, evicting other connections if necessary. `own_bytes` is what the
   // requesting buffer already has in the pool, and does not count against the limit. `wanted_bytes` is the total that
   // the requester wants to hold: a connection with over twice that in the shared pool may be evicted even if it is
@@ -90,10 +95,12 @@ class BufferBudget {
   void Tick();
   void ScheduleWake();
   void Wake();
+  void CallNextInLine(int64_t delay_micros);
 
   const size_t share_bytes_;
   const Pools limits_;
   Pools used_{};
+  size_t input_bytes_ = 0;  // Counts the bytes in the shared pool that are not unsent responses.
   // Holds, for each pool, the smallest requested size for which eviction has failed to make room since the last timer
   // tick. Until the next tick, MakeRoom does not attempt eviction for a request of at least that size.
   Pools hopeless_bytes_{SIZE_MAX, SIZE_MAX, SIZE_MAX};
@@ -105,8 +112,10 @@ class BufferBudget {
   std::map<uint64_t, BufferAccount*> holders_;
   // Lists the connections (by their BufferAccount) that have buffers waiting for memory. The next Wake retries them.
   std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;
+  std::list<BufferCharge*> line_;  // Lists the buffers that wait for room for a request, oldest first.
   Timer tick_timer_;
   Timer wake_timer_;
+  Timer line_timer_;
   std::vector<Orphan> orphans_;
 };
 
@@ -129,6 +138,8 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
 
   // Updates the budget's pool totals after `held_` or `oversize_` has changed.
   void Settle();
+  // Returns true if the connection has made no progress for `ticks`, or for much longer if it waits for the server.
+  bool HasStalled(uint64_t ticks) const;
 
   BufferBudget& budget_;
   const uint64_t number_;
@@ -138,6 +149,8 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   size_t held_ = 0;    // Counts the connection's buffered bytes, except those charged to the oversize pool.
   size_t unsent_ = 0;  // Counts the connection's unsent bytes, except those charged to the oversize pool.
   size_t oversize_ = 0;
+  size_t pending_ = 0;       // Counts the bytes of requests for which the client waits.
+  size_t pooled_input_ = 0;  // This is the connection's part of BufferBudget::input_bytes_.
   BufferBudget::Pools pooled_{};
   uint64_t stalled_since_tick_ = 0;
   size_t transferred_ = 0;  // Counts the bytes sent or received since `stalled_since_tick_`.
@@ -161,6 +174,17 @@ class BufferCharge {
   bool Admits(size_t bytes);
   // Calls Set and returns true. Returns false instead if the buffer would grow and the budget refuses the growth.
   bool TrySet(size_t held_bytes, size_t unsent_bytes = 0);
+  // Records that `bytes` of the buffer are requests that wait for the server, and not for the client.
+  void SetPending(size_t bytes);
+
+  // Works like Admits for a buffer that holds one request, which the owner can refuse. Of several busy connections,
+  // those with more than an equal share are refused first.
+  bool AdmitsRequest(size_t bytes);
+  // Works like Admits for a request that the owner can leave unread. After false, the buffer waits in a line, and the
+  // owner must ask again when `on_room` is called. After true, the owner must charge the bytes at once.
+  bool AwaitRoomForRequest(size_t bytes);
+  bool is_in_line() const { return place_in_line_.has_value(); }
+  void LeaveLine();
 
   // Returns true if the buffer's owner may start another request, that is, if no backpressure applies.
   bool MayStart();
@@ -186,10 +210,12 @@ class BufferCharge {
   std::function<void()> on_room_;
   size_t held_ = 0;
   size_t unsent_ = 0;
+  size_t pending_ = 0;
   // If true, the `on_room_` callback is scheduled once a call to Set() reports that no unsent bytes remain.
   bool waits_for_drain_ = false;
   // Points to this charge in the account's `waiting_` list, if the charge is waiting.
   std::optional<std::list<BufferCharge*>::iterator> position_;
+  std::optional<std::list<BufferCharge*>::iterator> place_in_line_;
 };
 
 // A ConnectionHandler that also implements this interface keeps its connection, and thus its buffers, after the other

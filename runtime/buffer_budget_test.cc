@@ -99,6 +99,55 @@ TEST_F(BufferBudgetTest, AdmissionBoundsAnyNumberOfConnectionsAndKeepsRoomForSma
   clock.Advance(0);
 }
 
+TEST_F(BufferBudgetTest, AFloodOfRequestsIsRefusedAndDisturbsNobodyElse) {
+  std::deque<BufferCharge> calls;
+  for (int i = 0; i < 20; ++i) Connect();
+  for (int round = 0; round < 20; ++round) {
+    for (Client& client : clients) {
+      BufferCharge& call = calls.emplace_back(client.account);
+      if (!call.AdmitsRequest(kMiB)) continue;
+      call.Set(kMiB);
+      call.SetPending(kMiB);
+    }
+  }
+  EXPECT_GT(budget.statistics().refusals, 300U);
+  EXPECT_TRUE(Connect().charge.AdmitsRequest(kMiB));
+  EXPECT_TRUE(Connect().charge.MayProduce());
+  clock.Advance(60'000'000);
+  EXPECT_EQ(budget.statistics().evictions, 0U);
+}
+
+TEST_F(BufferBudgetTest, RequestsThatHaveBegunAreCompletedFirst) {
+  while (Connect().charge.AdmitsRequest(kMiB)) clients.back().charge.Set(kMiB);
+  EXPECT_TRUE(clients.front().charge.AdmitsRequest(kMiB));
+  EXPECT_TRUE(clients.back().charge.AdmitsRequest(BufferBudget::kAllowanceBytes));
+}
+
+TEST_F(BufferBudgetTest, AConnectionThatWaitsForTheServerStallsLater) {
+  for (int i = 0; i < 10; ++i) {
+    Connect().charge.Set(8 * kMiB);
+    clients.back().charge.SetPending(8 * kMiB);
+  }
+  clock.Advance(9'000'000);
+  EXPECT_EQ(budget.statistics().evictions, 0U);
+  clock.Advance(2'000'000);
+  EXPECT_EQ(budget.statistics().evictions, 2U);
+}
+
+TEST_F(BufferBudgetTest, RequestsThatWaitForRoomGetItInOrder) {
+  while (Connect().charge.AwaitRoomForRequest(4 * kMiB)) clients.back().charge.Set(4 * kMiB);
+  Client& first = clients.back();
+  Client& second = Connect();
+  clients.front().charge.Set(0);
+  EXPECT_FALSE(second.charge.AwaitRoomForRequest(kMiB));
+  clock.Advance(10'000);
+  EXPECT_GT(first.wakes, second.wakes);
+  EXPECT_TRUE(first.charge.AwaitRoomForRequest(kMiB));
+  clock.Advance(0);
+  EXPECT_EQ(second.wakes, 1);
+  EXPECT_TRUE(second.charge.AwaitRoomForRequest(kMiB));
+}
+
 TEST_F(BufferBudgetTest, OneConnectionIsBoundedByItsShareAndTheOverflowPool) {
   Client& greedy = Connect();
   std::deque<BufferCharge> calls;
@@ -117,7 +166,7 @@ TEST_F(BufferBudgetTest, OneResponseOfAnySizeIsAdmittedAndDisturbsNoSmallOnes) {
   Client& second = Connect();
   EXPECT_TRUE(second.charge.MayProduce());
   EXPECT_FALSE(second.charge.Admits(50 * kMiB));
-  clock.Advance(1'000'000);
+  clock.Advance(2'000'000);
   EXPECT_TRUE(second.charge.Admits(50 * kMiB)) << "the first client has stalled";
   EXPECT_TRUE(lister.evicted);
   clock.Advance(0);

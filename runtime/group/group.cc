@@ -384,11 +384,14 @@ absl::Status Group::ServeClients(Network& network, const std::string& address, c
   };
   const auto get_state = [this]() -> const State& { return state(); };
   member.state = get_state;
-  auto port = std::make_unique<ClientPort>(host_.scheduler, network, std::move(member),
-                                           ClientPortOptions{.cluster = options_.cluster,
-                                                             .self = options_.id,
-                                                             .listen_address = address,
-                                                             .command_bytes_max = CommandBytesMax(options_)});
+  auto port = std::make_unique<ClientPort>(
+      host_.scheduler, network, std::move(member),
+      ClientPortOptions{.cluster = options_.cluster,
+                        .self = options_.id,
+                        .listen_address = address,
+                        .command_bytes_max = CommandBytesMax(options_),
+                        .clock = &host_.clock,
+                        .election_timeout_micros = options_.driver.election_timeout_micros});
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   client_port_ = std::move(port);
   client_addresses_ = std::make_unique<ClientAddresses>(

@@ -261,7 +261,9 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
                         .self = impl.options.id,
                         .listen_address = address,
                         .command_bytes_max = CommandBytesMax(any_group, {.send_bytes_max = options().send_bytes_max}),
-                        .buffer_bytes_max = impl.options.client_buffer_bytes});
+                        .buffer_bytes_max = impl.options.client_buffer_bytes,
+                        .clock = &impl.environment.clock,
+                        .election_timeout_micros = any_group.election_timeout_micros});
   port->SetAccess(impl.MakeAccess());
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   impl.client_port = std::move(port);

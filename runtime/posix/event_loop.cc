@@ -16,6 +16,8 @@ namespace {
 constexpr int kEventsMax = 64;
 // For each of the three parts of a turn: descriptors that are ready, tasks that are due, and idle tasks.
 constexpr int64_t kTasksMicros = LoopTurns::kLongMicros / 4;
+// Less would leave a flood of requests in its sockets until it is stale, and more would delay every step of a request.
+constexpr int64_t kQueuedMicros = 1'500;
 constexpr int64_t kTellAgainMicros = 50'000;
 
 }  // namespace
@@ -163,6 +165,17 @@ void EventLoop::RunDue() {
   }
 }
 
+void EventLoop::RunQueued() {
+  if (queued_tasks_.empty()) return;
+  const int64_t begin = ReadMicros(clock_);
+  for (size_t left = queued_tasks_.size(); left > 0; --left) {
+    const Task task = std::move(queued_tasks_.front());
+    queued_tasks_.pop_front();
+    task();
+    if (ReadMicros(clock_) - begin >= kQueuedMicros) return;
+  }
+}
+
 bool EventLoop::IsTimeForIdleTasks(int64_t now) const {
   if (idle_tasks_.empty()) return false;
   return now >= idle_tasks_due_ || tasks_.next_due().value_or(now + 1) > now ||
@@ -198,10 +211,11 @@ void EventLoop::Run() {
     const auto due = tasks_.next_due();
     int64_t timeout = -1;
     if (due.has_value()) timeout = std::max<int64_t>(0, *due - now);
-    if (ready_.empty()) WaitForEvents(idle_tasks_.empty() ? timeout : 0);
+    if (ready_.empty()) WaitForEvents(idle_tasks_.empty() && queued_tasks_.empty() ? timeout : 0);
     turn_begun_ = ReadMicros(clock_);
     RunReady();
     RunPosted();
+    RunQueued();
     RunDue();
     now = ReadMicros(clock_);
     if (IsTimeForIdleTasks(now)) {

@@ -50,6 +50,10 @@ class EventLoop final : public Clock, public Scheduler {
   static constexpr int64_t kGatherMicros = 500;
   void RunWhenIdle(Task task);
 
+  // Runs `task` soon. Such tasks run in order, and together take only a short part of each turn. Use it for work that
+  // never runs out under overload, so that it does not delay each step of the work that has begun.
+  void RunInTurn(Task task) { queued_tasks_.push_back(std::move(task)); }
+
   // Runs `task` on the loop's thread. From any thread, at any time; tasks posted after the end are dropped.
   void Post(Task task);
 
@@ -90,6 +94,7 @@ class EventLoop final : public Clock, public Scheduler {
   void RunReady();
   void RunPosted();
   void RunDue();
+  void RunQueued();
   bool IsTimeForIdleTasks(int64_t now) const;
   void RunIdleTasks(int64_t now);
   void EndTurn(int64_t now);
@@ -103,6 +108,7 @@ class EventLoop final : public Clock, public Scheduler {
   std::map<int, std::shared_ptr<Watched>> watched_;
   std::deque<Event> ready_;
   TaskQueue tasks_;
+  std::deque<Task> queued_tasks_;
   std::deque<Task> idle_tasks_;
   int64_t idle_tasks_due_ = 0;  // Even if the loop is busy then.
   int64_t turn_begun_ = 0;

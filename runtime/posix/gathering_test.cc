@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <memory>
@@ -123,6 +124,26 @@ TEST_F(GatheringTest, VeryManyIdleTasksMakeNoLongTurn) {
   }
   loop.Run();
   EXPECT_EQ(loop.turns().long_count, 0U);
+}
+
+TEST_F(GatheringTest, AFloodOfQueuedTasksDelaysEachStepOfOtherWorkOnlyBriefly) {
+  constexpr int kSteps = 20;
+  std::vector<int> served(50);
+  std::function<void(size_t)> flood = [&](size_t source) {
+    calls.micros += 1000;
+    ++served[source];
+    loop.RunInTurn([&flood, source] { flood(source); });
+  };
+  for (size_t source = 0; source < served.size(); ++source) loop.RunInTurn([&flood, source] { flood(source); });
+  std::function<void(int)> step = [&](int left) {
+    if (left == 0) return loop.Stop();
+    loop.RunAfter(0, [&step, left] { step(left - 1); });
+  };
+  step(kSteps);
+  const int64_t begin = calls.micros;
+  loop.Run();
+  EXPECT_LE(calls.micros - begin, kSteps * 2000);
+  EXPECT_EQ(std::ranges::max(served), 1);
 }
 
 TEST_F(GatheringTest, ManyBusyDescriptorsAndTasksMakeNoLongTurnAndNoneIsPassedOver) {

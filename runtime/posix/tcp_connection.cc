@@ -23,10 +23,9 @@ constexpr size_t kTlsRecordBytes = 16 << 10;
 // Others have their turn after so many reads, or once these have taken so long: each may bring a thousand requests.
 constexpr int kReadsMax = 16;
 constexpr int64_t kReadMicrosMax = 2'000;
-// A handler with a buffer this small, such as the HTTP server, gets a shorter turn. A flood of requests on many
-// connections would otherwise leave the few peer connections too little time to commit any of them.
-constexpr size_t kSmallSpaceBytes = 16 << 10;
-constexpr int64_t kSmallReadMicrosMax = 250;
+// A client's connection gets a shorter turn. A flood of requests on many connections would otherwise leave the few peer
+// connections too little time to commit any of them.
+constexpr int64_t kClientReadMicrosMax = 250;
 
 absl::Status SocketStatus(int error, std::string_view what) {
   const absl::Status status = ErrnoStatus(error, "connection", what);
@@ -174,7 +173,7 @@ void TcpConnection::Read() {
     handler_->OnBytes(count);
     if (!*alive) return;
     if (tls_ == nullptr && count < space.size()) return;  // There is no more at present.
-    const int64_t micros_max = space.size() <= kSmallSpaceBytes ? kSmallReadMicrosMax : kReadMicrosMax;
+    const int64_t micros_max = handler_ != nullptr && handler_->serves_client() ? kClientReadMicrosMax : kReadMicrosMax;
     if (loop_.ReadMonotonic().micros - begin_micros >= micros_max) break;
   }
   ReadSoon();
@@ -182,10 +181,12 @@ void TcpConnection::Read() {
 
 void TcpConnection::ReadSoon() {
   if (std::exchange(read_scheduled_, true)) return;
-  loop_.RunAfter(0, lifetime_.Guard([this] {
+  Task read = lifetime_.Guard([this] {
     read_scheduled_ = false;
     Read();
-  }));
+  });
+  if (handler_ != nullptr && handler_->serves_client()) return loop_.RunInTurn(std::move(read));
+  loop_.RunAfter(0, std::move(read));
 }
 
 void TcpConnection::Write(std::vector<SharedBytes> parts) {

@@ -121,7 +121,7 @@ void Http1Session::Receive(std::string_view bytes) {
   }
   // An error response cannot interrupt another response. Input that waits for one is bounded by wants_read.
   const bool may_refuse = reply_ == nullptr || websocket_ != nullptr;
-  if (may_refuse && !charge_.Admits(bytes.size())) Refuse(absl::UnavailableError(kRequestRefused));
+  if (may_refuse && !charge_.AdmitsRequest(bytes.size())) Refuse(absl::UnavailableError(kRequestRefused));
   in_.erase(0, std::exchange(in_read_, 0));
   in_.append(bytes);
   Process();
@@ -199,6 +199,7 @@ void Http1Session::Refuse(const absl::Status& why) {
   error_ = absl::InvalidArgumentError("HTTP/1: " + text);
   if (websocket_ != nullptr) return CloseWebSocket(CloseCodeOf(why), text);
   last_request_ = with_body_ = true;
+  is_overloaded_ = absl::IsUnavailable(why);
   head_sent_ = false;
   allowed_origin_.clear();
   AppendResponse({.status = HttpStatusOf(why), .body = text + "\n"});
@@ -278,6 +279,7 @@ void Http1Session::UpdateCharge() {
 
 void Http1Session::Shutdown() {
   last_request_ = true;
+  is_overloaded_ = false;
   if (reply_ == nullptr) closing_ = true;
 }
 

@@ -37,11 +37,11 @@ class Http1Session {
   // Appends about `bytes_max` of what is to be sent.
   void Produce(size_t bytes_max, std::string& out);
   // Returns false while enough input is waiting for an earlier response to finish, or has followed the last request.
-  bool wants_read() const { return unread().size() + discarded_bytes_ <= service_.options.head_bytes_max; }
+  bool wants_read() const { return lingers() || unread().size() + discarded_bytes_ <= service_.options.head_bytes_max; }
   // Whether a request is being answered.
   bool answers() const { return reply_ != nullptr; }
   // Whether nothing more is to be read or written.
-  bool done() const { return closing_ && out_.empty(); }
+  bool done() const { return closing_ && out_.empty() && !lingers(); }
   // Returns why the client's input was refused, or OK.
   const absl::Status& error() const { return error_; }
   // Done once the request under way is answered.
@@ -50,6 +50,10 @@ class Http1Session {
   void DiscardOutput() { out_.Clear(); }
 
  private:
+  // Returns true while the rest of a refused request is discarded. Closing would reset the connection, and the client
+  // would not learn that its request had no effect.
+  bool lingers() const { return is_overloaded_ && discarded_bytes_ <= service_.options.body_bytes_max; }
+
   class Reply;
 
   std::string_view unread() const { return std::string_view(in_).substr(in_read_); }
@@ -94,6 +98,7 @@ class Http1Session {
   bool is_within_message_ = false;  // A WebSocket message has been sent in part.
   bool last_request_ = false;       // The connection ends with the answer under way.
   bool closing_ = false;
+  bool is_overloaded_ = false;  // The last request was refused for lack of memory.
   size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.
 };
 

@@ -63,6 +63,12 @@ size_t Http2Call::HeldBytes() const {
          out_.capacity();
 }
 
+void Http2Call::UpdateCharge() {
+  const size_t held = HeldBytes();
+  charge_.Set(held, out_.size());
+  charge_.SetPending(kind_ == Kind::kUnary && unary_ == nullptr && !ended_ ? held : 0);
+}
+
 void Http2Call::RefuseRequest() {
   // HPACK lets a few bytes stand for kilobytes of headers, which must not wait here for the client to read the error.
   for (std::string* text : {&path_, &content_type_, &origin_, &metadata_.authority, &metadata_.token, &body_}) {
@@ -150,7 +156,10 @@ void Http2Call::Respond(HttpResponse response) {
 void Http2Call::OnData(std::string_view bytes) {
   // The body of a request other than POST has no meaning.
   if (ended_ || (kind_ == Kind::kPage && method_ != "POST")) return session_->ReturnWindow(*this, bytes.size());
-  if (!charge_.Admits(bytes.size())) return RefuseRequest();
+  // A stream, such as that of a lease's renewals, outlasts a flood of requests on its connection.
+  if (!(kind_ == Kind::kStream ? charge_.Admits(bytes.size()) : charge_.AdmitsRequest(bytes.size()))) {
+    return RefuseRequest();
+  }
   unconsumed_bytes_ += bytes.size();
   if (kind_ == Kind::kPage) {
     if (body_.size() + bytes.size() > service_.options.body_bytes_max) {
@@ -228,6 +237,13 @@ size_t Http2Call::unsent_bytes() const {
   if (kind_ == Kind::kUnary ? charge_.MayStart() : charge_.MayProduce()) return out_.size();
   producer_paused_ = true;
   return out_.size() + kCongestedBytes;
+}
+
+bool Http2Call::HasRoomFor(size_t bytes) const {
+  if (ended_ || charge_.Admits(bytes)) return true;
+  producer_paused_ = true;
+  charge_.Wait();
+  return false;
 }
 
 bool Http2Call::BeginMessage(size_t bytes) {

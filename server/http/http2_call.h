@@ -40,6 +40,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   void Finish(RpcStatus status) override;
   // Adds kCongestedBytes while an open gRPC call has no room for more messages.
   size_t unsent_bytes() const override;
+  bool HasRoomFor(size_t bytes) const override;
 
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
@@ -91,7 +92,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool BeginMessage(size_t bytes);
   void RefuseRequest();
   size_t HeldBytes() const;
-  void UpdateCharge() { charge_.Set(HeldBytes(), out_.size()); }
+  void UpdateCharge();
   void NotifyEnded();
   void End(RpcStatus status);
   void Count(RpcCode code);

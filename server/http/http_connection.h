@@ -46,6 +46,7 @@ class HttpConnection final : public ConnectionHandler {
   // Returns when the client was last active.
   int64_t heard_micros() const { return heard_micros_; }
 
+  bool serves_client() const override { return true; }
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return space_; }
   void OnBytes(size_t count) override;

@@ -7,7 +7,7 @@ namespace lockstep::runtime {
 namespace {
 
 // One read takes at most this much from a client, so that a flooding one soon yields to the others and to Raft.
-constexpr size_t kSpaceBytes = 16 << 10;
+constexpr size_t kSpaceBytes = 4 << 10;
 
 }  // namespace
 

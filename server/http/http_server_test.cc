@@ -257,7 +257,7 @@ TEST_F(HttpServerTest, AnEvictionFreesItsMemoryBeforeAnotherResponseTakesIt) {
     Run(*client);
   }
   kept[0]->Reply(std::string(kMessageMax, 'a'));
-  clock.Advance(500'000);
+  clock.Advance(2'000'000);
   ASSERT_GT(kept[0]->unsent_bytes(), 0u);
   kept[1]->Reply(std::string(kMessageMax, 'b'));
   EXPECT_GT(kept[1]->unsent_bytes(), kMessageMax);
@@ -729,6 +729,18 @@ TEST_F(HttpServerTest, InputAfterTheLastRequestIsNotReadWithoutLimit) {
   clock.Advance(1000);
   EXPECT_EQ(pipe.Read().find("HTTP/1.1 400"), 0u);
   EXPECT_TRUE(pipe.closed());
+}
+
+TEST_F(HttpServerTest, ABodyThatIsRefusedForLackOfMemoryIsStillRead) {
+  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 128 << 10, .oversize_bytes_max = 0}, {}};
+  HttpServer small(limited);
+  TestPipe pipe(small);
+  pipe.Write("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
+  for (int i = 0; i < 100; ++i, clock.Advance(1000)) {
+    ASSERT_FALSE(pipe.closed() || pipe.is_read_paused());
+    pipe.Write(std::string(10'000, 'x'));
+  }
+  EXPECT_EQ(pipe.Read().find("HTTP/1.1 503"), 0u);
 }
 
 TEST_F(HttpServerTest, DamagedBytesDoNoHarm) {

@@ -68,6 +68,9 @@ class RpcCall {
   virtual void Finish(RpcStatus status) = 0;
   // Bytes sent and not yet taken by the client: of a slow client they grow. RpcStream::OnProgress tells of their fall.
   virtual size_t unsent_bytes() const = 0;
+  // Returns true if the transport would keep a message of `bytes` rather than drop it. Ask before building a large one.
+  // After false, RpcStream::OnProgress is called when there may be room.
+  virtual bool HasRoomFor(size_t /*bytes*/) const { return true; }
 
   // The whole answer of a unary call.
   void Reply(std::string message) {

@@ -13,6 +13,8 @@ namespace {
 
 constexpr size_t kBackedUpBytes = 256 << 10;
 constexpr size_t kShortReadBytes = 2 << 10;
+// Shared events are copied to the connection in pieces of this size, which the budget always has room for.
+constexpr size_t kEventPieceBytes = 16 << 10;
 constexpr size_t kOutputPieceBytes = (64 << 10) - 1;  // A string allocates one byte more.
 
 }  // namespace
@@ -28,7 +30,7 @@ Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char
       account_(budget.OpenAccount([this] {
         handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
         // The budget gives this memory to another client at once, but the channel is destroyed only in a later task.
-        std::string().swap(output_);
+        output_.Clear();
         connection_.reset();
       })),
       charge_(account_, [this] { handler_.OnTransfer(); }) {
@@ -40,11 +42,29 @@ Channel::~Channel() { account_->Close(); }
 // Small requests take several times their size once they are queued, so few are read at a time if memory is short.
 std::span<char> Channel::SpaceForBytes() {
   if (!is_memory_short()) return read_space_;
-  return read_space_.first(std::min(read_space_.size(), std::max(kShortReadBytes, partial_frame_.size())));
+  const size_t admitted = InputBytes() - partial_frame_.size();
+  return read_space_.first(std::min(read_space_.size(), std::max(kShortReadBytes, admitted)));
+}
+
+size_t Channel::AnnouncedBytes() const {
+  if (partial_frame_.size() < kLengthBytes) return partial_frame_.size();
+  return kLengthBytes + static_cast<uint32_t>(znodes::JuteReader(partial_frame_).Int());
+}
+
+void Channel::SetReadPaused(bool paused) {
+  if (connection_ == nullptr) return;
+  if (!is_frame_admitted_ && !partial_frame_.empty()) {
+    const size_t missing = AnnouncedBytes() - partial_frame_.size();
+    is_frame_admitted_ = partial_frame_.size() >= kLengthBytes &&
+                         (AnnouncedBytes() <= kShortReadBytes || charge_.AwaitRoomForRequest(missing));
+    UpdateCharge();
+  }
+  connection_->SetReadPaused(paused || awaits_room());
 }
 
 void Channel::OnBytes(size_t count) {
   if (ignores_input_) return;
+  has_received_ = true;
   account_->RecordTransfer(count);
   const std::string_view bytes(read_space_.data(), count);
   if (partial_frame_.empty()) {
@@ -73,6 +93,8 @@ std::string_view Channel::TakeFrames(std::string_view input) {
       break;
     }
     if (input.size() - kLengthBytes < length) break;
+    is_frame_admitted_ = false;
+    charge_.LeaveLine();
     handler_.OnFrame(input.substr(kLengthBytes, length));
     input.remove_prefix(kLengthBytes + length);
   }
@@ -80,8 +102,13 @@ std::string_view Channel::TakeFrames(std::string_view input) {
 }
 
 void Channel::Flush() {
-  if (output_.empty() || connection_ == nullptr) return;
-  std::string output = std::exchange(output_, {});
+  if (connection_ == nullptr) return;
+  while (output_.has_spans() && connection_->unsent_bytes() == 0) Write(output_.TakeFromSpans(kEventPieceBytes));
+  if (!output_.has_spans() && output_.size() > 0) Write(std::exchange(output_.tail(), {}));
+  UpdateCharge();
+}
+
+void Channel::Write(std::string output) {
   std::vector<runtime::SharedBytes> parts;
   if (output.capacity() <= kOutputPieceBytes) {
     parts.emplace_back(std::move(output));
@@ -97,20 +124,42 @@ void Channel::Flush() {
 
 bool Channel::is_backed_up() const { return unsent_bytes() >= kBackedUpBytes || account_->is_congested(); }
 
+bool Channel::MayProduce(size_t bytes) {
+  if (!charge_.MayProduce()) return false;
+  if (charge_.Admits(bytes)) return true;
+  charge_.Wait();
+  return false;
+}
+
 // The budget begins to evict connections at twice this size.
 bool Channel::is_memory_short() const { return budget_.statistics().bytes >= 2 * budget_.share_bytes(); }
 
 bool Channel::Charge(size_t request_bytes) {
+  request_bytes_ = request_bytes;
   const size_t unsent = unsent_bytes();
-  if (unsent <= unsent_bytes_max_ && charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent))
-    return true;
+  const size_t charged = ChargedOutputBytes();
+  const bool fits = charged <= std::max(unsent_bytes_max_, charged_output_bytes_) &&
+                    charge_.TrySet(InputBytes() + request_bytes + charged, charged);
   // The connection is destroyed in a later task, and others need its memory before that.
-  std::string().swap(output_);
-  charge_.Set(partial_frame_.size() + request_bytes + unsent_bytes(), unsent_bytes());
+  if (!fits) output_.Clear();
+  UpdateCharge();
+  if (fits) return true;
   handler_.OnBroken(
       absl::ResourceExhaustedError(absl::StrCat("the client buffers are full, and this client has ", unsent,
                                                 " bytes of responses and events that it has not read")));
   return false;
+}
+
+void Channel::Reapportion() {
+  if (!output_.has_spans()) return;
+  output_.Reapportion();
+  UpdateCharge();
+}
+
+void Channel::UpdateCharge() {
+  charged_output_bytes_ = ChargedOutputBytes();
+  charge_.Set(InputBytes() + request_bytes_ + charged_output_bytes_, charged_output_bytes_);
+  charge_.SetPending(request_bytes_ + (awaits_room() ? partial_frame_.size() : 0));
 }
 
 void Channel::OnProgress() {

@@ -9,11 +9,13 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "runtime/buffer_budget.h"
 #include "runtime/network.h"
 #include "server/zookeeper/options.h"
+#include "server/zookeeper/output_queue.h"
 
 namespace lockstep::zookeeper {
 
@@ -42,7 +44,8 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   ~Channel() override;
 
   // Returns the buffer to which the owner appends its output. Flush sends it.
-  std::string& output() { return output_; }
+  std::string& output() { return output_.tail(); }
+  OutputQueue& queue() { return output_; }
   void Flush();
   // Returns the number of output bytes that have not been sent yet, including those that Flush has not passed on.
   size_t unsent_bytes() const { return output_.size() + (connection_ != nullptr ? connection_->unsent_bytes() : 0); }
@@ -50,20 +53,25 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   bool is_backed_up() const;
   // Returns true if the server's buffers are filling up, so that every connection should hold as little as it can.
   bool is_memory_short() const;
-  // Returns true if the server has room for a large response. Otherwise OnTransfer is called when it may have.
-  bool MayProduce() { return charge_.MayProduce(); }
+  // Returns true if the server has room for a response of `bytes`. Otherwise OnTransfer is called when it may have.
+  bool MayProduce(size_t bytes);
+  // Returns true if bytes have arrived since the last call.
+  bool TakeProgress() { return std::exchange(has_received_, false); }
 
   // Charges the channel's buffers and the owner's `request_bytes` to the server's buffer budget. It calls OnBroken
-  // and returns false in two cases: the budget is exhausted, or the unsent output exceeds the maximum response size
-  // plus one connection's share of the budget.
+  // and returns false in two cases: the budget is exhausted, or the charge for the output exceeds the maximum response
+  // size plus one connection's share of the budget.
   bool Charge(size_t request_bytes);
-  void SetReadPaused(bool paused) {
-    if (connection_ != nullptr) connection_->SetReadPaused(paused);
-  }
+  // Updates the channel's part of the events that it shares. That takes no memory, so the budget cannot refuse it.
+  void Reapportion();
+  // Reading also pauses while the server has no room for a large frame. OnTransfer is called when it may have.
+  void SetReadPaused(bool paused);
+  bool awaits_room() const { return charge_.is_in_line(); }
   // Discards all further input.
   void IgnoreInput() { ignores_input_ = true; }
 
  private:
+  bool serves_client() const override { return true; }
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override;
   void OnBytes(size_t count) override;
@@ -73,6 +81,12 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
 
   // Passes the complete frames at the front of `input` to the handler, and returns the rest.
   std::string_view TakeFrames(std::string_view input);
+  // Returns the size of the incomplete frame, as far as it is known.
+  size_t AnnouncedBytes() const;
+  void Write(std::string output);
+  void UpdateCharge();
+  size_t InputBytes() const { return is_frame_admitted_ ? AnnouncedBytes() : partial_frame_.size(); }
+  size_t ChargedOutputBytes() const { return unsent_bytes() - output_.size() + output_.charged_bytes(); }
 
   std::unique_ptr<runtime::Connection> connection_;  // The pointer is null after an eviction.
   const std::span<char> read_space_;
@@ -83,10 +97,14 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   const std::shared_ptr<runtime::BufferAccount> account_;
   runtime::BufferCharge charge_;
   std::string partial_frame_;
-  std::string output_;
+  bool is_frame_admitted_ = false;  // If true, all of the incomplete frame is charged.
+  OutputQueue output_;
+  size_t charged_output_bytes_ = 0;
+  size_t request_bytes_ = 0;  // Holds the argument of the last Charge.
   // Counts the bytes that were flushed to the connection but not yet sent by it, as of the last call of its
   // unsent_bytes().
   size_t flushed_bytes_ = 0;
+  bool has_received_ = false;
   bool has_first_bytes_ = false;
   bool ignores_input_ = false;
 };

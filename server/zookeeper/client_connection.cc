@@ -48,6 +48,9 @@ bool HasSaslAcl(const znodes::Operation& operation) {
   return std::ranges::any_of(operation.acl, [](const znodes::Acl& entry) { return entry.id.scheme == "sasl"; });
 }
 
+// Returns true if the answer to a four-letter word grows with the number of nodes or watches.
+bool ListsAll(std::string_view word) { return word == "dump" || word == "wchc" || word == "wchp"; }
+
 bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
 
 // Estimates the variable part of the response to a read.
@@ -88,6 +91,7 @@ void ClientConnection::OnFrame(std::string_view frame) {
   ++context_.traffic.packets_received;
   is_active_ = true;
   if (stage_ == Stage::kAccepted) return OnConnectRequest(frame);
+  context_.events.Flush();
   OnRequest(frame);
 }
 
@@ -280,7 +284,8 @@ bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
   if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
   if (channel_.is_backed_up()) return false;
-  if (request.response_bytes > runtime::BufferBudget::kAllowanceBytes && !channel_.MayProduce()) return false;
+  const bool is_large = request.response_bytes > runtime::BufferBudget::kAllowanceBytes;
+  if (is_large && !channel_.MayProduce(request.response_bytes)) return false;
   if (request.op == OpCode::kPing || !IsInTransaction()) return true;
   context_.owner.ResumeAfterTransaction(id_);
   return false;
@@ -354,6 +359,7 @@ int64_t ClientConnection::Submit(const QueuedRequest& write) {
 }
 
 void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
+  context_.events.Flush();
   if (stage_ != Stage::kServing) return;
   // Each connection that opens a session gets a new epoch number. The state machine applies a session's writes
   // once and in order, and only if they carry the session's latest epoch. The applied write must therefore be the
@@ -380,11 +386,15 @@ void ClientConnection::OnBatchesLost(int64_t last_lost_batch) {
   }
 }
 
-void ClientConnection::OnWatchFired(const znodes::Change& change) {
-  if (stage_ != Stage::kServing || !znodes::Permits(change.acl, znodes::kPermitRead, credentials_.identities())) return;
-  AppendEvent(change.type, change.path, change.zxid, channel_.output());
-  ++traffic_.packets_sent;
-  ++context_.traffic.packets_sent;
+bool ClientConnection::MayRead(std::span<const znodes::Acl> acl) const {
+  return znodes::Permits(acl, znodes::kPermitRead, credentials_.identities());
+}
+
+void ClientConnection::OnEvents(const SharedSpan& events, size_t count, size_t receivers) {
+  if (stage_ != Stage::kServing) return;
+  channel_.queue().Share(events, receivers);
+  traffic_.packets_sent += static_cast<int64_t>(count);
+  context_.traffic.packets_sent += static_cast<int64_t>(count);
   if (channel_.Charge(queue_.bytes())) ResumeSoon();
 }
 
@@ -421,9 +431,11 @@ void ClientConnection::ResumeSoon() {
 }
 
 void ClientConnection::Resume() {
+  context_.events.Flush();
   is_resume_scheduled_ = false;
   if (stage_ == Stage::kCommand) {
     if (IsInTransaction()) return context_.owner.ResumeAfterTransaction(id_);
+    if (ListsAll(command_) && !channel_.MayProduce(context_.options.response_bytes_max)) return;
     channel_.output() = context_.owner.RunCommand(command_);
     Drain(absl::OkStatus());
   }
@@ -445,7 +457,7 @@ void ClientConnection::Resume() {
 // Sends the buffered output. Once the session is open, output is held back while the server has no lease: a
 // response implies that the session is alive, and only the lease guarantees that.
 void ClientConnection::Flush() {
-  if (channel_.output().empty()) return;
+  if (channel_.queue().size() == 0) return;
   if (epoch_ != 0 && !context_.batcher.has_lease()) return context_.owner.ResumeWithLease(id_);
   traffic_.last_sent_wall_millis = context_.clock.ReadWallMillis();
   channel_.Flush();
@@ -470,6 +482,9 @@ void ClientConnection::Shutdown() {
 
 void ClientConnection::CheckDeadline(int64_t now_micros) {
   AwaitFresh();
+  channel_.Reapportion();
+  // The client's pings are behind a frame that the server does not read yet.
+  if (channel_.awaits_room()) is_active_ = true;
   if (stage_ == Stage::kServing && is_read_only()) {
     if (is_active_) deadline_micros_ = now_micros + int64_t{session_.timeout_millis} * 1000;
     if (now_micros >= deadline_micros_) return Close(absl::OkStatus());
@@ -490,7 +505,11 @@ void ClientConnection::Close(const absl::Status& why) {
   context_.owner.Remove(id_, why.ok() ? drain_reason_ : why);
 }
 
-bool ClientConnection::TakeActivity() { return std::exchange(is_active_, false); }
+bool ClientConnection::TakeActivity() {
+  // A large request on a slow link can take longer than the session's timeout.
+  const bool has_received = channel_.TakeProgress();
+  return std::exchange(is_active_, false) || has_received;
+}
 
 bool ClientConnection::IsInTransaction() const {
   const znodes::State* const state = context_.replica.state();

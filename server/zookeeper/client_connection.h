@@ -21,13 +21,14 @@
 #include "server/zookeeper/channel.h"
 #include "server/zookeeper/context.h"
 #include "server/zookeeper/credentials.h"
+#include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/frames.h"
 #include "server/zookeeper/request_queue.h"
 #include "server/zookeeper/traffic.h"
 
 namespace lockstep::zookeeper {
 
-class ClientConnection final : private Channel::Handler {
+class ClientConnection final : public EventBatcher::Receiver, private Channel::Handler {
  public:
   // `context` must outlive the connection.
   ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection);
@@ -39,8 +40,8 @@ class ClientConnection final : private Channel::Handler {
   // connection from the session's earlier ones, or 0 if the request was refused.
   void OnOpened(int64_t epoch);
   void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body);
-  // Sends the event for a change that has fired one of the connection's watches.
-  void OnWatchFired(const znodes::Change& change);
+  bool MayRead(std::span<const znodes::Acl> acl) const override;
+  void OnEvents(const SharedSpan& events, size_t count, size_t receivers) override;
   // Reports that the session has ended. Closes the connection, unless the client itself has closed the session and
   // still awaits the response.
   void OnSessionEnded();
@@ -54,7 +55,7 @@ class ClientConnection final : private Channel::Handler {
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
   void OnBatchesLost(int64_t last_lost_batch);
   // Closes the connection if it has taken too long to open a session, or to read its final output while closing.
-  // Also repeats a read barrier that has failed.
+  // Also repeats a read barrier that has failed, and updates the connection's part of the shared events.
   void CheckDeadline(int64_t now_micros);
   // Closes the connection once it has answered the requests that it has received.
   void Shutdown();

@@ -13,6 +13,7 @@
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "server/zookeeper/batcher.h"
+#include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/options.h"
 #include "server/zookeeper/replica.h"
 #include "server/zookeeper/traffic.h"
@@ -53,6 +54,7 @@ struct Context {
   Batcher batcher;
   runtime::BufferBudget buffers;
   WatchTable watches;
+  EventBatcher events;
   std::vector<char> read_space;
   Traffic traffic;
   size_t load = 0;  // Holds the sum of RequestQueue::load over the connections.

@@ -44,6 +44,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                  .buffers = runtime::BufferBudget(scheduler, options.buffer_bytes_max,
                                                   std::max(options.buffer_bytes_max / 4, options.response_bytes_max)),
                  .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max),
+                 .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
                  .read_space = std::vector<char>(kReadBytes),
                  .traffic = {}},
         resume_timer_(scheduler),
@@ -262,7 +263,7 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
 }
 
 void Server::Parts::OnChange(const znodes::Change& change) {
-  for (const ConnectionId id : context_.watches.Trigger(change.type, change.path)) Find(id)->OnWatchFired(change);
+  context_.events.Add(change, context_.watches.Trigger(change.type, change.path));
 }
 
 void Server::Parts::OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body) {

@@ -532,25 +532,59 @@ TEST(ZooKeeperServerTest, AClientThatDoesNotReadGetsBackpressure) {
   EXPECT_FALSE(client->is_read_paused);
 }
 
-TEST(ZooKeeperServerTest, EventsThatFillTheBuffersCloseOnlyAsManyWatchersAsNeeded) {
-  TestServer test({.request_bytes_max = 1 << 18, .response_bytes_max = 1 << 19, .buffer_bytes_max = 4 << 20});
-  std::vector<decltype(test.Open())> watchers;
-  for (int i = 0; i < 20; ++i) {
-    watchers.emplace_back(test.Open())
+// Opens `count` sessions that watch all nodes.
+std::vector<std::shared_ptr<TestClient>> OpenWatchers(TestServer& test, size_t count) {
+  std::vector<std::shared_ptr<TestClient>> watchers;
+  while (watchers.size() < count) {
+    watchers.emplace_back(test.Open({.timeout_millis = 40'000}))
         ->Send(WithMode(Make(OpCode::kAddWatch, "/"), znodes::AddWatchMode::kPersistentRecursive));
+    watchers.back()->TakeResponses();
+    watchers.back()->reads = false;
   }
+  return watchers;
+}
+
+// Creates 200 nodes with long names in one transaction, and returns their events.
+std::vector<std::string> CreateMany(TestServer& test, TestClient& writer, int round = 0) {
   std::vector<std::string> paths(200);
+  std::vector<std::string> events;
   Request multi = Make(OpCode::kMulti);
   for (std::string& path : paths) {
-    path = "/" + std::to_string(multi.steps.size()) + std::string(900, 'x');
+    path = "/" + std::to_string(round) + "-" + std::to_string(multi.steps.size()) + std::string(900, 'x');
     multi.steps.push_back(Make(OpCode::kCreate, path));
+    events.push_back("event 1 " + path);
   }
-  const auto writer = test.Open();
-  writer->Send(multi);
+  writer.Send(multi);
   test.Run();
-  const auto open = std::ranges::count_if(watchers, [](const auto& watcher) { return watcher->handler != nullptr; });
-  EXPECT_GE(open, 10);
-  EXPECT_LT(open, 20);
+  return events;
+}
+
+TEST(ZooKeeperServerTest, WatchersShareTheEventsOfALargeTransaction) {
+  TestServer test({.request_bytes_max = 1 << 18, .response_bytes_max = 1 << 19, .buffer_bytes_max = 4 << 20});
+  const auto watchers = OpenWatchers(test, 100);
+  std::vector<std::string> expected = CreateMany(test, *test.Open());
+  expected.emplace_back("2:0");
+  for (const auto& watcher : watchers) watcher->Send(Make(OpCode::kExists, "/"));
+  test.Run(3000);
+  EXPECT_LT(test.server.statistics().buffer_bytes, 1 << 20);
+  for (const auto& watcher : watchers) {
+    watcher->StartReading();
+    EXPECT_TRUE(Received(*watcher) == expected);
+  }
+  EXPECT_THAT(test.drops, IsEmpty());
+}
+
+TEST(ZooKeeperServerTest, TheLastWatcherThatHoldsSharedEventsPaysForThem) {
+  TestServer test({.request_bytes_max = 1 << 18, .response_bytes_max = 1 << 19, .buffer_bytes_max = 4 << 20});
+  const auto watchers = OpenWatchers(test, 20);
+  for (size_t i = 1; i < watchers.size(); ++i) watchers[i]->StartReading();
+  const auto writer = test.Open({.timeout_millis = 40'000});
+  for (int round = 0; round < 3; ++round) CreateMany(test, *writer, round);
+  test.Run(1000);
+  EXPECT_GT(test.server.statistics().buffer_bytes, 450'000);
+  for (int round = 3; round < 10; ++round, test.Run(500)) CreateMany(test, *writer, round);
+  EXPECT_EQ(watchers[0]->handler, nullptr);
+  EXPECT_EQ(test.drops.size(), 1u);
 }
 
 TEST(ZooKeeperServerTest, AClientThatIsBehindKeepsItsSessionWhileItPingsOrReads) {
@@ -574,6 +608,14 @@ TEST(ZooKeeperServerTest, AClientThatIsBehindKeepsItsSessionWhileItPingsOrReads)
     test.Run(5000);
     EXPECT_EQ(test.tree.statistics().sessions, 0);
   }
+}
+
+TEST(ZooKeeperServerTest, AClientKeepsItsSessionWhileALargeRequestArrivesSlowly) {
+  TestServer test;
+  const auto client = test.Open();
+  const std::string frame = RequestFrame(1, Make(OpCode::kSetData, "/", std::string(200'000, 'x')));
+  for (size_t at = 0; at < frame.size(); at += 10'000, test.Run(1000)) client->Send(frame.substr(at, 10'000));
+  EXPECT_THAT(Received(*client), ElementsAre("1:0"));
 }
 
 // Each of many clients sends `requests` repeatedly, as fast as the server reads, and reads only now and then.
@@ -610,6 +652,7 @@ TEST(ZooKeeperServerTest, FloodsAreThrottledAndNotDropped) {
   ExpectThrottling({read}, 2, 50);
   ExpectThrottling({write}, 1000, 50);
   ExpectThrottling({Make(OpCode::kSetData, "/", std::string(10'000, 'x'))}, 20, 80);
+  ExpectThrottling({Make(OpCode::kSetData, "/", std::string(200'000, 'x'))}, 3, 60);
 }
 
 TEST(ZooKeeperServerTest, AQuietClientsWriteWaitsForOnlyAPartOfAFlood) {

@@ -1,6 +1,8 @@
 #include "server/zookeeper/watch_table.h"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 namespace lockstep::zookeeper {
 namespace {
@@ -33,6 +35,7 @@ bool WatchTable::Add(ConnectionId connection, std::string_view path, WatchModes 
   }
   WatchModes& modes = paths_.find(path)->second[connection];
   if ((mode & ~modes & kWatchRecursive) != 0) ++recursive_lengths_[path.size()];
+  ancestors_.clear();
   modes |= mode;
   return true;
 }
@@ -49,8 +52,9 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
   if (watched == paths_.end()) return;
   const auto watch = watched->second.find(connection);
   if (watch == watched->second.end()) return;
-  if ((watch->second & modes & kWatchRecursive) != 0 && --recursive_lengths_[path.size()] == 0) {
-    recursive_lengths_.erase(path.size());
+  if ((watch->second & modes & kWatchRecursive) != 0) {
+    if (--recursive_lengths_[path.size()] == 0) recursive_lengths_.erase(path.size());
+    ancestors_.clear();
   }
   watch->second &= static_cast<WatchModes>(~modes);
   if (watch->second != 0) return;
@@ -63,7 +67,9 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
   --watch_count_;
   // The entries of `paths_` are erased last, because `path` may point into their key.
   watched->second.erase(watch);
-  if (watched->second.empty()) paths_.erase(watched);
+  if (!watched->second.empty()) return;
+  if (std::ranges::count(ancestors_, &*watched) > 0) ancestors_.clear();
+  paths_.erase(watched);
 }
 
 void WatchTable::RemoveAll(ConnectionId connection) {
@@ -84,21 +90,32 @@ std::vector<ConnectionId> WatchTable::Trigger(EventType type, std::string_view p
   for (const ConnectionId connection : connections) Remove(connection, path, fired & (kWatchData | kWatchChildren));
   if (type == EventType::kChildrenChanged || recursive_lengths_.empty()) return connections;
 
-  for (const auto& [length, count] : recursive_lengths_) {
-    if (length >= path.size()) break;
-    if (length == 1 || (length > 1 && path[length] == '/')) CollectRecursive(path.substr(0, length), connections);
-  }
-  std::ranges::sort(connections);
-  connections.erase(std::unique(connections.begin(), connections.end()), connections.end());
-  return connections;
+  const std::vector<ConnectionId>& above = WatchersAbove(path);
+  if (connections.empty()) return above;
+  std::vector<ConnectionId> all;
+  std::ranges::set_union(connections, above, std::back_inserter(all));
+  return all;
 }
 
-void WatchTable::CollectRecursive(std::string_view path, std::vector<ConnectionId>& connections) const {
-  const auto watched = paths_.find(path);
-  if (watched == paths_.end()) return;
-  for (const auto& [connection, modes] : watched->second) {
-    if ((modes & kWatchRecursive) != 0) connections.push_back(connection);
+const std::vector<ConnectionId>& WatchTable::WatchersAbove(std::string_view path) {
+  std::vector<const Paths::value_type*> ancestors;
+  for (const auto& [length, count] : recursive_lengths_) {
+    if (length >= path.size()) break;
+    if (length != 1 && (length == 0 || path[length] != '/')) continue;
+    if (const auto watched = paths_.find(path.substr(0, length)); watched != paths_.end())
+      ancestors.push_back(&*watched);
   }
+  if (!ancestors.empty() && ancestors == ancestors_) return watchers_above_;
+  ancestors_ = std::move(ancestors);
+  watchers_above_.clear();
+  for (const Paths::value_type* const ancestor : ancestors_) {
+    for (const auto& [connection, modes] : ancestor->second) {
+      if ((modes & kWatchRecursive) != 0) watchers_above_.push_back(connection);
+    }
+  }
+  std::ranges::sort(watchers_above_);
+  watchers_above_.erase(std::unique(watchers_above_.begin(), watchers_above_.end()), watchers_above_.end());
+  return watchers_above_;
 }
 
 void WatchTable::Visit(absl::FunctionRef<void(std::string_view path, ConnectionId connection)> visitor) const {

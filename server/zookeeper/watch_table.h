@@ -58,7 +58,8 @@ class WatchTable {
     size_t bytes = 0;
   };
 
-  void CollectRecursive(std::string_view path, std::vector<ConnectionId>& connections) const;
+  // Returns, in order, the connections that have a recursive watch on an ancestor of `path`.
+  const std::vector<ConnectionId>& WatchersAbove(std::string_view path);
 
   const size_t connection_bytes_max_;
   const size_t bytes_max_;
@@ -69,6 +70,10 @@ class WatchTable {
   // Counts the recursive watches by the length of their path, so that an event needs to look up only a few ancestors of
   // its path.
   std::map<size_t, size_t> recursive_lengths_;
+  // Holds the last result of WatchersAbove, and the watched ancestors that it came from. Most changes of a large
+  // transaction have the same ones.
+  std::vector<ConnectionId> watchers_above_;
+  std::vector<const Paths::value_type*> ancestors_;
 };
 
 }  // namespace lockstep::zookeeper

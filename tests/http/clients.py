@@ -77,6 +77,13 @@ class Http2:
     def call(self, method, request, end=True):
         return self.open(method) + self.data(grpc_message(request), end)
 
+    def read_to_end(self):
+        """Reads until a call ends, and returns the number of bytes that have come in DATA frames."""
+        size = 0
+        while (frame := self.read())[0] != HEADERS or not frame[1] & END_STREAM:
+            size += len(frame[3]) if frame[0] == DATA else 0
+        return size
+
     def read(self):
         """Returns the next frame's kind, flags, stream and payload."""
         head = self.file.read(9)

@@ -15,12 +15,12 @@ import unittest
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from clients import Http2, WebSocket, post, varint
+from clients import DATA, END_STREAM, HEADERS, Http2, WebSocket, post, proto, varint
 from server import Server, b64, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / 'tests/zookeeper'))
-from wire import Connection, Op, Request, connect_request, pack_buffer  # noqa: E402
+from wire import CREATED, NO_NODE, Connection, Op, Request, connect_request, pack_buffer  # noqa: E402
 
 LOCKSTEPD = os.path.abspath(sys.argv.pop(1))
 # Sanitizers cannot run under a memory cap.
@@ -164,6 +164,85 @@ class EveryCallTest(unittest.TestCase):
         self.assertTrue([pair['value'] for pair in json.loads(text)['kvs']] == [b64(VALUE)] * KEYS)
         self.assertTrue(answers == [(200, text)] * 4)
 
+    def test_requests_that_grow_when_they_are_parsed(self) -> None:
+        self.fill()
+        ranges = proto(f2=proto(f1=proto(f1=b'k', f2=b'l') + b'\x40\x01')) * 40
+        nested = proto(f2=proto(f4=proto(f2=proto(f4=ranges)) * 40))
+        for data in nested * 8, nested * 40, proto(f2=proto(f1=b'')) * 390_000:
+            with self.clients('nested', lambda: Http2(self.member.connect(), window=0),
+                              lambda client: client.socket.sendall(client.call('/etcdserverpb.KV/Txn', data))):
+                pass
+        body = '{"compare":[' + '{},' * 1_300_000 + '{}]}'
+        for status, text in (self.member.fetch('/v3/kv/txn', body) for _ in range(2)):
+            self.assertEqual(status, 400)
+            self.assertIn(b'request is too large', text)
+
+    def test_a_list_of_all_that_the_store_can_hold(self) -> None:
+        def add_role(number: int) -> bool:
+            return self.member.fetch('/v3/auth/role/add', json.dumps({'name': f'{number}{NAME}'}))[0] == 200
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            count = sum(pool.map(add_role, range(400)))
+        with self.clients('roles', self.member.connect, lambda client: client.sendall(post('/v3/auth/role/list', {}))):
+            self.assertGreater(count, 250)
+        self.assertEqual(len(self.member.call('auth/role/list')['roles']), count)
+
+    def test_fast_senders_of_large_requests_stay_connected(self) -> None:
+        # The comparison fails, so that the writes need no space.
+        txn = to_protobuf({'compare 1': {'key 3': b'k', 'version 4': 1},
+                           'success 2': {'request_put 2': {'key 1': b'k', 'value 2': VALUE[:900_000]}}})
+
+        def send(client: Http2) -> int:
+            served = 0
+            for _ in range(4):
+                client.socket.sendall(b''.join(client.call('/etcdserverpb.KV/Txn', txn) for _ in range(2)))
+                served += client.read_to_end() + client.read_to_end()
+            return served
+
+        with concurrent.futures.ThreadPoolExecutor(60) as pool:
+            self.assertGreater(sum(pool.map(send, [Http2(self.member.connect()) for _ in range(60)])), 0)
+
+    def receive(self, clients: list[Http2], size: int) -> None:
+        """Checks that each client, reading at once, gets `size` bytes before its call ends."""
+        def count(client: Http2) -> int:
+            received = 0
+            while received < size and ((frame := client.read())[0] != HEADERS or not frame[1] & END_STREAM):
+                received += len(frame[3]) if frame[0] == DATA else 0
+            return min(received, size)
+
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            self.assertEqual(list(pool.map(count, clients)), [size] * len(clients))
+
+    def begin(self, count: int, method: str, request: Message, end: bool = True) -> list[Http2]:
+        clients = [Http2(self.member.connect()) for _ in range(count)]
+        for client in clients:
+            client.socket.sendall(client.call(method, to_protobuf(request), end))
+        return clients
+
+    def test_a_large_value_reaches_every_observer_and_reader(self) -> None:
+        self.fill()
+        for method, request in (('/v3electionpb.Election/Observe', REQUESTS['Observe']),
+                                ('/v3electionpb.Election/Leader', REQUESTS['Leader']),
+                                ('/etcdserverpb.KV/Range', {'key 1': b'k0'})):
+            self.receive(self.begin(CLIENTS, method, request), 700_000)
+
+    def test_a_large_revision_reaches_every_watcher(self) -> None:
+        self.fill()
+        revision = self.member.call('kv/deleterange', key=b64('k1'), range_end=b64('k2'))['header']['revision']
+        watch = {**ALL, 'start_revision 3': int(revision), 'prev_kv 6': True}
+        self.receive([client for fragment in (False, True) for client in self.begin(
+            10, '/etcdserverpb.Watch/Watch', {'create_request 1': {**watch, 'fragment 8': fragment}}, end=False)],
+            11 * len(VALUE))
+
+    def test_writes_that_return_most_of_the_store(self) -> None:
+        self.fill()
+        put = {'request_put 2': {'key 1': b'a'}}
+        # The range of the second transaction cannot be read after the write.
+        for operations in [{'request_range 1': ALL}, put], [{'request_range 1': {**ALL, 'limit 3': 30}}, put]:
+            clients = self.begin(CLIENTS, '/etcdserverpb.KV/Txn', {'success 2': operations})
+            with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+                self.assertGreater(max(pool.map(Http2.read_to_end, clients)), 30 * len(VALUE))
+
     def test_the_disk_engines_cache_fits_the_memory(self) -> None:
         self.member.stop()
         self.member.flags['storage-engine'] = 'disk'
@@ -202,6 +281,36 @@ class EveryCallTest(unittest.TestCase):
                     del paths[::12]
                     writer.call(Op.MULTI, steps=[Request(Op.DELETE, path) for path in paths])
         self.assertIn('deletions have fragmented the memory', self.member.log())
+
+    def test_zookeeper_throttles_fast_senders_of_large_writes(self) -> None:
+        def send(connection: Connection) -> list[int]:
+            with connection:
+                return [connection.call(Op.SET_DATA, '/none', data=VALUE).error for _ in range(3)]
+
+        with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+            errors = list(pool.map(send, [self.open_session() for _ in range(CLIENTS)]))
+        self.assertEqual(errors, [[NO_NODE] * 3] * CLIENTS)
+
+    def test_large_zookeeper_reads_wait_for_room(self) -> None:
+        def read(connection: Connection) -> int:
+            with connection:
+                return len(connection.call(Op.MULTI_READ, steps=[Request(Op.GET_DATA, '/big')] * 10).value)
+
+        readers = [self.open_session() for _ in range(20)]
+        self.assertEqual(readers[0].call(Op.CREATE, '/big', data=VALUE).error, 0)
+        with concurrent.futures.ThreadPoolExecutor(len(readers)) as pool:
+            self.assertEqual(list(pool.map(read, readers)), [10] * len(readers))
+
+    def test_a_large_zookeeper_transaction_reaches_every_watcher(self) -> None:
+        watchers = [self.enterContext(self.open_session()) for _ in range(300)]
+        for watcher in watchers:
+            self.assertEqual(watcher.call(Op.ADD_WATCH, '/', mode=1).error, 0)
+        paths = [f'/{number}{NAME[:9000]}' for number in range(100)]
+        with self.open_session() as writer:
+            self.assertEqual(writer.call(Op.MULTI, steps=[Request(Op.CREATE, path) for path in paths]).error, 0)
+        for watcher in watchers:
+            watcher.call(Op.PING)
+            self.assertTrue(watcher.events == [(CREATED, path) for path in paths])
 
     def test_zookeeper(self) -> None:
         with self.open_session() as writer:

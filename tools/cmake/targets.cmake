@@ -80,12 +80,17 @@ lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.peers.peers lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.admission_gate
+  DIRECTORY runtime
+  SOURCES admission_gate.cc
+  LINKS lockstep.runtime.admission_queue lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.group.clients.clients
   DIRECTORY runtime/group/clients
-  SOURCES client_addresses.cc client_port.cc client_protocol.cc
+  SOURCES call_admission.cc client_addresses.cc client_port.cc client_protocol.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.peers.peers lockstep.runtime.runtime)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.admission_gate
+    lockstep.runtime.codec.codec lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.peers.peers
+    lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.storage.segments.segments
   DIRECTORY runtime/storage/segments
   SOURCES segment_pool.cc
@@ -364,18 +369,18 @@ lockstep_library(lockstep.server.common.common
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
-  SOURCES access.cc auth_service.cc budgeted_calls.cc cluster_service.cc cluster_versions.cc context.cc
-    corruption_check.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
+  SOURCES access.cc auth_service.cc budgeted_calls.cc cluster_service.cc cluster_versions.cc composed_response.cc
+    context.cc corruption_check.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
     lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc passwords.cc prefetcher.cc quota.cc
     quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc services.cc slice_scheduler.cc submitter.cc
     watch_hub.cc watch_service.cc
-  PARTS 3
+  PARTS 4
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_queue
-    lockstep.runtime.driver.driver lockstep.runtime.group.group lockstep.runtime.protos.protos
-    lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
-    lockstep.server.etcd.files.files lockstep.server.etcd.service.keys lockstep.server.rpc.rpc pkg:libcrypt
-    pkg:libcrypto pkg:nlohmann_json)
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_gate
+    lockstep.runtime.admission_queue lockstep.runtime.driver.driver lockstep.runtime.group.group
+    lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.common.common
+    lockstep.server.common.peer_request_proto lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
+    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -398,8 +403,9 @@ lockstep_library(lockstep.server.zookeeper.hashes
   LINKS pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.server
   DIRECTORY server/zookeeper
-  SOURCES batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc four_letter_words.cc frames.cc
-    local_requests.cc owned_sessions.cc request_queue.cc server.cc watch_table.cc
+  SOURCES batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc event_batcher.cc
+    four_letter_words.cc frames.cc local_requests.cc output_queue.cc owned_sessions.cc request_queue.cc server.cc
+    watch_table.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.znodes.znodes lockstep.runtime.runtime lockstep.server.zookeeper.hashes pkg:libcrypto)
@@ -631,42 +637,44 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
     kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
     kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
-    kvsm/znodes/model/rules.h runtime/admission_queue.cc runtime/admission_queue.h runtime/buffer_budget.cc
-    runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
-    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
-    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/lifetime.h runtime/little_endian.h
-    runtime/log_store.h runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h
-    runtime/prometheus_text.cc runtime/prometheus_text.h runtime/shell_word.h runtime/snapshot_store.h
-    runtime/task_queue.h runtime/version.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
-    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
-    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
-    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
-    runtime/driver/background_source.h runtime/driver/cluster_note.cc runtime/driver/cluster_note.h
-    runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
-    runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
-    runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
-    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
-    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
-    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
-    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
-    runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
-    runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc
-    runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
-    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
-    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
-    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
-    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
-    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
-    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
-    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h
-    runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
-    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
+    kvsm/znodes/model/rules.h runtime/admission_gate.cc runtime/admission_gate.h runtime/admission_queue.cc
+    runtime/admission_queue.h runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h
+    runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc
+    runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h
+    runtime/lifetime.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
+    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/shell_word.h
+    runtime/snapshot_store.h runtime/task_queue.h runtime/version.h runtime/codec/codec.proto
+    runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h runtime/codec/frame.cc
+    runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h runtime/codec/message_codec.cc
+    runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc runtime/driver/applier.h
+    runtime/driver/apply_backlog.h runtime/driver/background_source.h runtime/driver/cluster_note.cc
+    runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/driver.cc runtime/driver/driver.h
+    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
+    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
+    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
+    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
+    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
+    runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
+    runtime/driver/restore_machine.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
+    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
+    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
+    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
+    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
+    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
+    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
+    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
+    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
+    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
+    runtime/group/part_host.h runtime/group/promotion.h runtime/group/recorded_observer.h
+    runtime/group/save_snapshot.cc runtime/group/save_snapshot.h runtime/group/shared_storage.h
+    runtime/group/state_comparison.cc runtime/group/state_comparison.h
     runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
     runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
     runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
     runtime/group/bootstrap/position_store.h runtime/group/bootstrap/rollback_detector.cc
     runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h
-    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/client_addresses.cc
+    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc
+    runtime/group/clients/call_admission.h runtime/group/clients/client_addresses.cc
     runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
     runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
     runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
@@ -765,19 +773,21 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
     server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
     server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
-    server/etcd/service/access.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
-    server/etcd/service/budgeted_calls.cc server/etcd/service/budgeted_calls.h server/etcd/service/cluster_service.cc
-    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
-    server/etcd/service/cluster_versions.h server/etcd/service/context.cc server/etcd/service/context.h
-    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/errors.cc
-    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
-    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
-    server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
-    server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
-    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
-    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
-    server/etcd/service/line.h server/etcd/service/lock_service.cc server/etcd/service/lock_service.h
-    server/etcd/service/long_writes.cc server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    server/etcd/service/access.h server/etcd/service/admit_call.h server/etcd/service/auth_service.cc
+    server/etcd/service/auth_service.h server/etcd/service/budgeted_calls.cc server/etcd/service/budgeted_calls.h
+    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
+    server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
+    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
+    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
+    server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc server/etcd/service/jwt.h
+    server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.cc
+    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
+    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
+    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
+    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
+    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
+    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
     server/etcd/service/prefetcher.h server/etcd/service/quota.cc server/etcd/service/quota.h
@@ -839,15 +849,16 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
     server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
     server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
-    server/zookeeper/digest_md5.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
-    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
-    server/zookeeper/hashes.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h
-    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
-    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
-    server/zookeeper/principal_rules.h server/zookeeper/replica.h server/zookeeper/request_queue.cc
-    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
-    server/zookeeper/traffic.h server/zookeeper/watch_table.cc server/zookeeper/watch_table.h
-    server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
+    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
+    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
+    server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/local_requests.cc
+    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
+    server/zookeeper/output_queue.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
+    server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
+    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
+    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
+    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
     server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
     server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
     server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc

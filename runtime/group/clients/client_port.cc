@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "runtime/buffer_budget.h"
+#include "runtime/group/clients/call_admission.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -61,7 +62,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
         connection_(std::move(connection)),
         reader_(kHelloFrameLimits),
         account_(port.budget_->OpenAccount([this] { Retire(0); })),
-        frame_charge_(account_),
+        frame_charge_(account_, [this] { ChargeFrame(); }),
         unsent_charge_(account_),
         watch_charge_(account_),
         timer_(port.scheduler_) {
@@ -73,6 +74,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
 
   uint64_t number() const { return number_; }
   const std::string& name() const { return name_; }
+  const std::shared_ptr<BufferAccount>& account() const { return account_; }
   bool is_welcome() const { return is_welcome_ && !is_retired_; }
   void Welcome() {
     is_welcome_ = true;
@@ -94,9 +96,13 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   // Stops reading, and closes the connection after `delay_micros`. Queued messages can still be sent until then.
   void Retire(int64_t delay_micros = kLingerMicros) {
     if (std::exchange(is_retired_, true) && delay_micros > 0) return;
-    timer_.Set(delay_micros, [this] { port_.clients_.erase(number_); });
+    timer_.Set(delay_micros, [this] {
+      if (port_.admission_ != nullptr) port_.admission_->DropCalls(number_);
+      port_.clients_.erase(number_);
+    });
   }
 
+  bool serves_client() const override { return true; }
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return reader_.Space(); }
   void OnProgress() override { UpdateUnsent(); }
@@ -107,18 +113,32 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     while (!is_retired_) {
       const auto frame = reader_.Next();
       if (frame.ok() && frame->has_value()) {
+        charged_frame_bytes_ = 0;
+        frame_charge_.LeaveLine();
         HandleCall(**frame);
-      } else if (frame.ok() && frame_charge_.TrySet(reader_.needed_bytes())) {
-        return;
+      } else if (frame.ok()) {
+        return ChargeFrame();
       } else {
         Retire();
       }
     }
     reader_ = FrameReader(kHelloFrameLimits);
-    frame_charge_.Set(0);
+    frame_charge_.Release();
   }
 
  private:
+  // Reserves memory for the incomplete frame. A large one is not read before that has succeeded.
+  void ChargeFrame() {
+    const size_t bytes = reader_.needed_bytes();
+    if (bytes != charged_frame_bytes_ || frame_charge_.is_in_line()) {
+      frame_charge_.Set(0);
+      const bool fits = bytes <= BufferBudget::kAllowanceBytes || frame_charge_.AwaitRoomForRequest(bytes);
+      charged_frame_bytes_ = fits ? bytes : 0;
+      frame_charge_.Set(charged_frame_bytes_);
+    }
+    connection_->SetReadPaused(is_backed_up_ || frame_charge_.is_in_line());
+  }
+
   void Send(std::vector<SharedBytes> parts) {
     if (is_retired_) return;
     size_t bytes = 0;
@@ -141,7 +161,8 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     unsent_bytes_ = unsent;
     const size_t held = unsent + unsent_messages_ * kMessageOverheadBytes;
     unsent_charge_.Set(held);
-    connection_->SetReadPaused(held >= kPauseBytes);
+    is_backed_up_ = held >= kPauseBytes;
+    connection_->SetReadPaused(is_backed_up_ || frame_charge_.is_in_line());
   }
 
   void HandleCall(const Frame& frame) {
@@ -171,8 +192,10 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   BufferCharge watch_charge_;
   std::set<uint64_t> watched_;
   std::string name_;
+  size_t charged_frame_bytes_ = 0;
   size_t unsent_bytes_ = 0;
   size_t unsent_messages_ = 0;
+  bool is_backed_up_ = false;
   bool is_welcome_ = false;
   bool is_retired_ = false;
   Timer timer_;
@@ -184,7 +207,12 @@ ClientPort::ClientPort(Scheduler& scheduler, Network& network, Member member, Cl
       member_(std::move(member)),
       options_(std::move(options)),
       budget_(std::make_unique<BufferBudget>(scheduler, options_.buffer_bytes_max, options_.unsent_bytes_max)),
-      announce_timer_(scheduler) {}
+      announce_timer_(scheduler) {
+  if (options_.clock == nullptr) return;
+  admission_ = std::make_unique<CallAdmission>(
+      *options_.clock, scheduler, options_.election_timeout_micros,
+      [this](const ClientCall& call, AnswerDone done) { return Submit(call, std::move(done)).status(); });
+}
 
 ClientPort::ClientPort(Scheduler& scheduler, Network& network, FindGroup find_group, ClientPortOptions options)
     : ClientPort(scheduler, network, Member{}, std::move(options)) {
@@ -245,6 +273,10 @@ void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
     const absl::Status why = access_.authorize(client.name(), call.group, !is_read);
     if (!why.ok()) return Reply(client.number(), {call.id, ClientVerdict::kRefused, why, {}, call.group});
   }
+  // A group that this process does not serve gets no queue, because clients choose the ids.
+  if (admission_ != nullptr && (!serves_many() || find_group_(call.group).ok())) {
+    return admission_->Submit(client.number(), client.account(), call, std::move(done));
+  }
   const auto asked = Submit(call, std::move(done));
   if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}, call.group});
 }
@@ -296,6 +328,7 @@ ClientGroupStatus ClientPort::CurrentStatus(uint64_t group) const {
 }
 
 void ClientPort::OnGroupChanged(uint64_t group) {
+  if (admission_ != nullptr) admission_->ForgetGroup(group);
   if (clients_.empty()) return;
   changed_groups_.insert(group);
   OnRoleChanged();

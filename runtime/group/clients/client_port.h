@@ -5,8 +5,8 @@
 //
 // The port forwards each call to the node, and returns the node's answer with a verdict on whether a retry can succeed.
 // A client that violates the protocol is disconnected. Buffered calls and replies count against a BufferBudget: the
-// port stops reading from a client that does not read its replies, and disconnects a client whose next call or reply
-// does not fit.
+// port stops reading from a client that does not read its replies or whose next call does not fit, and disconnects a
+// client whose next reply does not fit. Under overload, calls wait for their turn or are refused (call_admission.h).
 //
 // A port serves either the one group of a node, or all groups of a process that hosts many.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PORT_H_
@@ -34,6 +34,7 @@
 namespace lockstep::runtime {
 
 class BufferBudget;
+class CallAdmission;
 
 struct ClientPortOptions {
   ClusterId cluster = 0;
@@ -44,6 +45,9 @@ struct ClientPortOptions {
   uint64_t unsent_bytes_max = 256 << 20;  // One client may leave at most this many bytes of replies unread.
   int64_t hello_timeout_micros = 2'000'000;
   uint64_t buffer_bytes_max = 256 << 20;  // All clients share a BufferBudget of this size.
+  // The port measures queueing delays on this clock, which must outlive it. Without one, every call starts at once.
+  const Clock* clock = nullptr;
+  int64_t election_timeout_micros = 250'000;  // The port's target latency follows from this.
 };
 
 class ClientPort {
@@ -113,6 +117,7 @@ class ClientPort {
   const ClientPortOptions options_;
   Lifetime lifetime_;
   const std::unique_ptr<BufferBudget> budget_;
+  std::unique_ptr<CallAdmission> admission_;  // It is null without a clock.
   std::vector<std::string> members_;
   ClientMemberStatus announced_;
   std::set<uint64_t> changed_groups_;

@@ -43,10 +43,26 @@ TEST(ClientPortTest, UnfinishedCallsOfAllClientsShareOneBudget) {
     peers.back()->Send(EncodeFrameHead(FrameKind::kClient, "", 2 * kMiB).view());
   }
   port.clock().Advance(500'000);
-  const auto is_open = [](const auto& peer) { return peer->handler != nullptr; };
-  EXPECT_EQ(std::count_if(peers.begin(), peers.end(), is_open), 17);
-  OpenAndGreet(port)->Send(TestPort::Encode(ClientCall{.bytes = SharedBytes(std::string(2 * kMiB, 'x'))}));
-  EXPECT_EQ(port.calls(), 1) << "a stalled client makes room";
+  EXPECT_EQ(std::ranges::count_if(peers, [](const auto& peer) { return peer->handler != nullptr; }), 100);
+  EXPECT_EQ(std::ranges::count_if(peers, [](const auto& peer) { return !peer->is_paused; }), 9);
+  const std::string call = TestPort::Encode(ClientCall{.bytes = SharedBytes(std::string(2 * kMiB, 'x'))});
+  const auto sender = OpenAndGreet(port);
+  std::string_view rest = call;
+  for (int second = 0; second < 300 && !rest.empty(); ++second, port.clock().Advance(1'000'000)) {
+    rest.remove_prefix(sender->Send(rest));
+  }
+  EXPECT_EQ(port.calls(), 1) << "stalled clients make room";
+}
+
+TEST(ClientPortTest, ManyClientsWithLargeCallsTakeTurns) {
+  TestPort port({.buffer_bytes_max = 16 * kMiB});
+  const std::string call = TestPort::Encode(ClientCall{.bytes = SharedBytes(std::string(kMiB / 2, 'x'))});
+  std::vector<std::pair<std::shared_ptr<TestPeer>, std::string_view>> senders;
+  while (senders.size() < 50) senders.emplace_back(OpenAndGreet(port), call);
+  for (int round = 0; round < 1000; ++round, port.clock().Advance(1000)) {
+    for (auto& [peer, rest] : senders) rest.remove_prefix(peer->Send(rest.substr(0, 50'000)));
+  }
+  EXPECT_EQ(port.calls(), 50);
 }
 
 }  // namespace

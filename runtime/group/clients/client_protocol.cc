@@ -96,6 +96,7 @@ std::vector<SharedBytes> EncodeClientCall(const ClientCall& call, std::string_vi
   write(call.id);
   write(static_cast<uint8_t>(call.kind));
   write(ExtendCrc32c(Crc32c(prefix), call.bytes.view()));
+  if (call.timeout_micros != 0) write(call.timeout_micros);
   if (prefix.empty()) return Frames(header, call.bytes);
   if (call.bytes.size() <= kCopiedBytesMax) {
     std::string bytes;
@@ -194,6 +195,7 @@ absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame) {
     call.kind = static_cast<ClientCallKind>(read.Take<uint8_t>());
     is_known = IsAmong(call.kind, ClientCallKind::kPropose, ClientCallKind::kReadStale);
     sum = read.Take<uint32_t>();
+    if (read.rest().size() >= sizeof(call.timeout_micros)) call.timeout_micros = read.Take<uint64_t>();
     call.bytes = frame.payload;
     message = std::move(call);
   } else if (type == Type::kReply || type == Type::kGroupReply) {

@@ -68,6 +68,8 @@ struct ClientCall {
   // Names the target Raft group. It is always 0 in protocol version 1. In version 2, `id` need only be unique within
   // the group.
   uint64_t group = 0;
+  // The caller gives up this long after it has sent the call. Releases up to 0.2.0 do not say, which reads as 0.
+  uint64_t timeout_micros = 0;
 
   friend bool operator==(const ClientCall&, const ClientCall&) = default;
 };

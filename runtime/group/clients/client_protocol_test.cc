@@ -68,6 +68,15 @@ TEST(ClientProtocolTest, WhatALaterVersionAddsIsSkipped) {
   EXPECT_TRUE(*hello == ClientMessage(ClientHello{1, 3, 42}));
 }
 
+TEST(ClientProtocolTest, ATimeoutIsAppendedToTheCallOfEarlierReleases) {
+  const std::string released("\x04\x09\0\0\0\0\0\0\0\x01\0\0\0\0", 14);
+  EXPECT_TRUE(DecodeClientMessage({FrameKind::kClient, SharedBytes(std::string(released)), {}}).value() ==
+              ClientMessage(ClientCall{.id = 9}));
+  const ClientCall call{.id = 9, .timeout_micros = 1'000'000};
+  ArrivesAsSaid(call);
+  EXPECT_TRUE(Read(EncodeClientMessage(call)).header.view().starts_with(released));
+}
+
 TEST(ClientProtocolTest, DamagedBytesAreRefused) {
   Frame frame = Read(EncodeClientMessage(ClientCall{9, ClientCallKind::kPropose, SharedBytes(std::string("add 5"))}));
   frame.payload = SharedBytes(std::string("add 6"));

@@ -55,6 +55,11 @@ size_t GatewayCall::HeldBytes() const {
          responses_.capacity() + response_sizes_.size() * kResponseOverheadBytes;
 }
 
+void GatewayCall::UpdateCharge() {
+  charge_.Set(HeldBytes(), responses_.size());
+  charge_.SetPending(ended() ? 0 : request_bytes_);
+}
+
 void GatewayCall::AdvanceSoon() {
   if (is_closed_ || std::exchange(is_scheduled_, true)) return;
   scheduler_.RunAfter(0, [self = shared_from_this()] {
@@ -185,6 +190,13 @@ size_t GatewayCall::unsent_bytes() const {
   if (ended() || (method_.server_streaming() ? charge_.MayProduce() : charge_.MayStart())) return bytes;
   owes_progress_ = true;
   return bytes + kCongestedBytes;
+}
+
+bool GatewayCall::HasRoomFor(size_t bytes) const {
+  if (ended() || charge_.Admits(bytes)) return true;
+  owes_progress_ = true;
+  charge_.Wait();
+  return false;
 }
 
 void GatewayCall::Abort(RpcStatus status) {

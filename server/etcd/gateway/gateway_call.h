@@ -40,6 +40,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   // Returns the size of the responses whose JSON has not been sent yet. If the gateway's memory budget has no room
   // for another response, the result is inflated by kCongestedBytes, so that the service pauses.
   size_t unsent_bytes() const override;
+  bool HasRoomFor(size_t bytes) const override;
 
  private:
   void ParseRequests(std::string text);
@@ -61,7 +62,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
 
   bool has_response() const { return writer_.has_value() || !response_sizes_.empty(); }
   size_t HeldBytes() const;
-  void UpdateCharge() { charge_.Set(HeldBytes(), responses_.size()); }
+  void UpdateCharge();
 
   Scheduler& scheduler_;
   const RpcMethods& methods_;

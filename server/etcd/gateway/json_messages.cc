@@ -3,11 +3,13 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver_util.h>
 
 #include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
+#include "runtime/protos/descriptors.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -21,14 +23,17 @@ std::unique_ptr<Message> NewMessage(const Descriptor* type) {
   return std::unique_ptr<Message>(factory->GetPrototype(type)->New());
 }
 
+// Converts without building a message, which can take 50 times the size of its text.
 absl::StatusOr<std::string> FromJson(const Descriptor* type, std::string_view json) {
+  static auto* const resolver = google::protobuf::util::NewTypeResolverForDescriptorPool("wire", &WirePool());
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
-  const std::unique_ptr<Message> message = NewMessage(type);
-  const auto status = google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, message.get(), options);
+  std::string bytes;
+  const auto status = google::protobuf::util::JsonToBinaryString(resolver, "wire/" + type->full_name(),
+                                                                 {json.data(), json.size()}, &bytes, options);
   if (!status.ok())
     return absl::InvalidArgumentError(absl::string_view(status.message().data(), status.message().size()));
-  return message->SerializeAsString();
+  return bytes;
 }
 
 // Returns the size of the JSON object at the start of `text`, or of all of `text` if no object ends in it.

@@ -36,6 +36,7 @@ class ResponseRecorder::Call final : public RpcCall {
   const RpcMetadata& metadata() const override { return call_->metadata(); }
   bool ended() const override { return call_->ended(); }
   size_t unsent_bytes() const override { return call_->unsent_bytes(); }
+  bool HasRoomFor(size_t bytes) const override { return call_->HasRoomFor(bytes); }
   void Finish(RpcStatus status) override { call_->Finish(std::move(status)); }
   void Send(std::string message) override {
     Keep(message);

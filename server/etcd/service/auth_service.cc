@@ -201,7 +201,8 @@ void AuthService::ChangePassword(std::string_view bytes, Call call) {
 void AuthService::Authenticate(std::string_view bytes, Call call) {
   auto request = std::make_shared<etcdserverpb::AuthenticateRequest>();
   if (!ParseRequest(bytes, *request, *call)) return;
-  Answer(call, [this, request, call](const kvsm::Auth& auth) {
+  context_.WhenFresh(call, [this, request, call] {
+    const kvsm::Auth& auth = context_.keys().auth();
     if (!auth.enabled()) return Refuse(*call, Error::kAuthNotEnabled);
     if (context_.options.entropy == nullptr) return call->Finish(kNoEntropy);
     const auto user = auth.users().find(request->name());
@@ -248,38 +249,40 @@ void AuthService::GiveToken(const std::string& user, uint64_t since, const Call&
 
 // ---- Questions.
 
-void AuthService::Answer(const Call& call, std::function<void(const kvsm::Auth& auth)> answer) {
-  context_.WhenFresh(call, [this, answer = std::move(answer)] { answer(context_.keys().auth()); });
+void AuthService::Answer(const Call& call, std::function<void(const kvsm::Auth& auth, Draft& draft)> answer) {
+  context_.WhenFresh(call, [this, call, answer = std::move(answer)] {
+    ReplyWith(context_, call, [this, answer](Draft& draft) { answer(context_.keys().auth(), draft); });
+  });
 }
 
 void AuthService::Status(std::string_view, Call call) {
-  Answer(call, [this, call](const kvsm::Auth& auth) {
+  Answer(call, [](const kvsm::Auth& auth, Draft& draft) {
     etcdserverpb::AuthStatusResponse response;
     response.set_enabled(auth.enabled());
     response.set_authrevision(auth.revision());
-    call->Reply(context_.Headed(context_.keys().revision(), response));
+    draft.Append(response);
   });
 }
 
 void AuthService::GetUser(std::string_view bytes, Call call) {
   etcdserverpb::AuthUserGetRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  Answer(call, [this, call, name = request.name()](const kvsm::Auth& auth) {
+  Answer(call, [this, call, name = request.name()](const kvsm::Auth& auth, Draft& draft) {
     const kvsm::Asker asker = context_.access.Of(*call);
     const Error denied = auth.IsRoot(asker);
     if (denied != Error::kNone && asker.user != name) return Refuse(*call, denied);
     const auto user = auth.users().find(name);
     if (user == auth.users().end()) return Refuse(*call, Error::kUserNotFound);
-    etcdserverpb::AuthUserGetResponse response;
-    *response.mutable_roles() = user->second.roles();
-    call->Reply(context_.Headed(context_.keys().revision(), response));
+    for (const std::string& role : user->second.roles()) {
+      draft.AppendField(etcdserverpb::AuthUserGetResponse::kRolesFieldNumber, role);
+    }
   });
 }
 
 void AuthService::GetRole(std::string_view bytes, Call call) {
   etcdserverpb::AuthRoleGetRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  Answer(call, [this, call, name = request.role()](const kvsm::Auth& auth) {
+  Answer(call, [this, call, name = request.role()](const kvsm::Auth& auth, Draft& draft) {
     const kvsm::Asker asker = context_.access.Of(*call);
     const auto user = auth.users().find(asker.user);
     const bool has_it =
@@ -289,32 +292,29 @@ void AuthService::GetRole(std::string_view bytes, Call call) {
     if (denied != Error::kNone && !has_it) return Refuse(*call, denied);
     const auto role = auth.roles().find(name);
     if (role == auth.roles().end()) return Refuse(*call, Error::kRoleNotFound);
-    etcdserverpb::AuthRoleGetResponse response;
+    constexpr int kPermission = etcdserverpb::AuthRoleGetResponse::kPermFieldNumber;
     if (name == kvsm::kRoot) {
       // Whatever it was given, it may do anything.
-      authpb::Permission& all = *response.add_perm();
+      authpb::Permission all;
       all.set_permtype(authpb::Permission::READWRITE);
       all.set_range_end(std::string(1, '\0'));
-    } else {
-      *response.mutable_perm() = role->second.keypermission();
+      return draft.AppendField(kPermission, all);
     }
-    call->Reply(context_.Headed(context_.keys().revision(), response));
+    for (const auto& permission : role->second.keypermission()) draft.AppendField(kPermission, permission);
   });
 }
 
 void AuthService::ListUsers(std::string_view, Call call) {
-  Answer(call, [this, call](const kvsm::Auth& auth) {
-    etcdserverpb::AuthUserListResponse response;
-    for (const auto& [name, user] : auth.users()) response.add_users(name);
-    call->Reply(context_.Headed(context_.keys().revision(), response));
+  Answer(call, [](const kvsm::Auth& auth, Draft& draft) {
+    constexpr int kUser = etcdserverpb::AuthUserListResponse::kUsersFieldNumber;
+    for (const auto& [name, user] : auth.users()) draft.AppendField(kUser, name);
   });
 }
 
 void AuthService::ListRoles(std::string_view, Call call) {
-  Answer(call, [this, call](const kvsm::Auth& auth) {
-    etcdserverpb::AuthRoleListResponse response;
-    for (const auto& [name, role] : auth.roles()) response.add_roles(name);
-    call->Reply(context_.Headed(context_.keys().revision(), response));
+  Answer(call, [](const kvsm::Auth& auth, Draft& draft) {
+    constexpr int kRole = etcdserverpb::AuthRoleListResponse::kRolesFieldNumber;
+    for (const auto& [name, role] : auth.roles()) draft.AppendField(kRole, name);
   });
 }
 

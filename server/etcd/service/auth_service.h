@@ -13,6 +13,7 @@
 
 #include "kvsm/command.pb.h"
 #include "server/etcd/service/cluster_versions.h"
+#include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/context.h"
 
 namespace lockstep::runtime {
@@ -56,8 +57,8 @@ class AuthService {
   // full queue refuses the call.
   void QueuePasswordJob(const Call& call, std::function<void()> work, std::function<void()> done);
   void StartPasswordJob();
-  // Answers from a fresh state.
-  void Answer(const Call& call, std::function<void(const kvsm::Auth& auth)> answer);
+  // Answers from a fresh state. `answer` may run twice, as for ReplyWith.
+  void Answer(const Call& call, std::function<void(const kvsm::Auth& auth, Draft& draft)> answer);
 
   ServiceContext& context_;
   ClusterVersions& versions_;

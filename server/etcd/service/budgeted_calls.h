@@ -2,16 +2,22 @@
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_BUDGETED_CALLS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_BUDGETED_CALLS_H_
 
-#include "server/etcd/service/options.h"
+#include <string_view>
+
 #include "server/etcd/service/response_budget.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
 
-// Returns a method that runs `method` with calls whose messages count against `budget` until the client has read them.
-// The transport's flow control accounts for a stream's messages of up to 4 MiB instead. A unary call fails if its
-// response exceeds the budget's limit, and is more than an echo of the largest request. `budget` outlives the services.
-RpcMethod WithBudgetedCalls(RpcMethod method, ResponseBudget& budget, const ServiceOptions& options);
+// Returns a method that runs `method`, whose name has the form "/package.Service/Method", under these rules:
+//
+//   - A request that takes much more memory once it is parsed reserves that memory, or is refused.
+//   - A large message must have been built within `budget`. Otherwise the call fails with an internal error. For a
+//     unary call, large means more than 128 KiB and two echoes of its request. For a stream, it means 4 MiB.
+//   - A large message counts against `budget` until the client has read it.
+//
+// `budget` outlives the services.
+RpcMethod WithBudgetedCalls(std::string_view name, RpcMethod method, ResponseBudget& budget);
 
 }  // namespace lockstep::runtime
 

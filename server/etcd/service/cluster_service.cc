@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/group/promotion.h"
+#include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -57,7 +58,7 @@ void ClusterService::Register(RpcMethods& methods) {
                   context_.submitter.CallLeader(context_.access.Of(*call), method, bytes,
                                                 [this, call](const RpcStatus& status, std::string_view response) {
                                                   if (!status.ok()) return call->Finish(status);
-                                                  call->Reply(context_.Headed(0, response));
+                                                  context_.ReplyWithResult(*call, 0, response);
                                                 });
                 }));
   }
@@ -109,9 +110,12 @@ void ClusterService::List(std::string_view bytes, Call call) {
   etcdserverpb::MemberListRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
   const auto answer = [this, call] {
-    etcdserverpb::MemberListResponse response;
-    for (const auto& [id, member] : context_.keys().members().all()) *response.add_members() = member;
-    call->Reply(context_.Headed(0, response));
+    ReplyWith(context_, call, [this](Draft& draft) {
+      draft.revision = 0;
+      for (const auto& [id, member] : context_.keys().members().all()) {
+        draft.AppendField(etcdserverpb::MemberListResponse::kMembersFieldNumber, member);
+      }
+    });
   };
   if (!request.linearizable()) return answer();
   context_.reads.Await([call, answer](const RpcStatus& status) {

@@ -1,5 +1,6 @@
 #include "server/etcd/service/context.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvsm/members.h"
@@ -98,6 +99,14 @@ void ServiceContext::Reply(const std::shared_ptr<RpcCall>& call, int64_t revisio
     call->SendPieces(std::move(pieces));
   }
   call->Finish({});
+}
+
+void ServiceContext::ReplyWithResult(RpcCall& call, int64_t revision, std::string_view body) {
+  if (body.size() > std::max<size_t>(responses.WriteRoom(), 2 * options.request_bytes_max)) {
+    return Refuse(call, kvsm::Error::kResponseOmitted);
+  }
+  const ResponseBudget::Charge charge(responses, body.size());
+  call.Reply(Headed(revision, body));
 }
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {

@@ -58,6 +58,9 @@ struct ServiceContext {
   std::string Headed(int64_t revision, const google::protobuf::MessageLite& body) const;
   // Ends a call with such a response, which may be long.
   void Reply(const std::shared_ptr<RpcCall>& call, int64_t revision, kvsm::Encoded body);
+  // Ends a call with the result of a command, which cannot be built again later. The call fails if `body` is more than
+  // the budget has room for.
+  void ReplyWithResult(RpcCall& call, int64_t revision, std::string_view body);
   // Calls `read` once the state is fresh, unless the call has ended by then. An error ends the call.
   template <typename Read>
   void WhenFresh(const std::shared_ptr<RpcCall>& call, Read read) {

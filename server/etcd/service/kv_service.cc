@@ -5,6 +5,7 @@
 
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/txn.h"
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/long_writes.h"
 #include "server/etcd/service/range_stream.h"
 #include "server/etcd/service/request_checks.h"
@@ -71,23 +72,34 @@ void KvService::Range(std::string_view bytes, Call call) {
   if (!ParseRequest(bytes, *request, *call)) return;
   const Error error = Check(*request);
   if (error != Error::kNone) return Refuse(*call, error);
-  const kvsm::Asker asker = context_.access.Of(*call);
-  if (request->serializable() && context_.reads.caught_up()) return Read<RangeRequest>(request, asker, call);
-  context_.reads.Await([this, request, asker, call = std::move(call)](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
-    Read<RangeRequest>(request, asker, call);
-  });
+  Admit<RangeRequest>(request, bytes.size(), request->serializable(), call);
 }
 
 template <typename Request>
-void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call) {
+void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call) {
+  const bool is_local = is_serializable && context_.reads.caught_up();
+  auto start = [this, request = std::move(request), is_local, call](const AdmissionGate::Turn& turn) {
+    const kvsm::Asker asker = context_.access.Of(*call);
+    if (is_local) return Read(request, asker, call, turn);
+    context_.reads.Await([this, request, asker, call, turn](const RpcStatus& status) {
+      if (!status.ok()) return call->Finish(status);
+      Read(request, asker, call, turn);
+    });
+  };
+  AdmitCall(is_local ? local_reads_ : fresh_reads_, context_.options, call, bytes, [&] { return std::move(start); });
+}
+
+template <typename Request>
+void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
+                     const AdmissionGate::Turn& turn) {
   if (call->ended()) return;
-  const auto answer = [this, request, asked, call] { Answer(request, asked, call); };
+  const auto answer = [this, request, asked, call, turn] { Answer(request, asked, call, turn); };
   if (!context_.prefetcher.Await(*request, answer)) answer();
 }
 
 template <typename Request>
-void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call) {
+void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
+                       const AdmissionGate::Turn& turn) {
   if (call->ended()) return;
   // Whoever was nobody to an older state may be known by now.
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call) : asked;
@@ -96,15 +108,24 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
   if (const kvsm::Slice& now = context_.turns.Now(); !now.is_over() && call->unsent_bytes() == 0) {
     keys->work().Spend(kUnitsOfAnswer);
     kvsm::Query query(keys, *request, asker, /*holds=*/false, budget.limit());
-    if (!query.Step(budget.FirstSlice(now))) return Reply(query, call);
+    bool is_complete = false;
+    const auto step = [&](const kvsm::Slice& slice) { return Step(query, is_complete, slice, call); };
+    if (!budget.StepAtOnce(now, step)) return;
   }
   const auto held = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
-  const auto step = [this, request, call, held](const kvsm::Slice& slice) {
-    if (held->Step(slice)) return true;
-    Reply(*held, call);
-    return false;
+  const auto step = [this, request, call, held, is_complete = false](const kvsm::Slice& slice) mutable {
+    return Step(*held, is_complete, slice, call);
   };
-  budget.Build({.keys = keys, .call = call, .step = step, .bytes = [held] { return held->bytes(); }});
+  budget.Build({.keys = keys, .call = call, .step = step, .bytes = [held] { return held->bytes(); }, .turn = turn});
+}
+
+bool KvService::Step(kvsm::Query& query, bool& is_complete, const kvsm::Slice& slice, const Call& call) {
+  if (!is_complete && query.Step(slice)) return true;
+  // A single value can make a response large within one step.
+  is_complete = true;
+  if (query.bytes() > context_.responses.small_bytes() && !call->HasRoomFor(query.bytes())) return true;
+  Reply(query, call);
+  return false;
 }
 
 void KvService::Reply(kvsm::Query& query, const Call& call) {
@@ -115,7 +136,7 @@ void KvService::Reply(kvsm::Query& query, const Call& call) {
 
 // ---- Writes.
 
-void KvService::Write(CommandKind kind, std::string_view bytes, Call call) {
+void KvService::Write(CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes) {
   context_.submitter.SubmitFor(
       call, context_.access.Of(*call), kind, bytes,
       [this, kind, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
@@ -124,7 +145,8 @@ void KvService::Write(CommandKind kind, std::string_view bytes, Call call) {
           return ReplyInSlices(context_, kind, reply, kept, call);
         }
         call->Reply(context_.Headed(reply.revision, reply.body));
-      });
+      },
+      reply_bytes);
 }
 
 void KvService::Put(std::string_view bytes, Call call) {
@@ -151,15 +173,12 @@ void KvService::Txn(std::string_view bytes, Call call) {
   if (!kvsm::IsReadOnly(*request)) {
     const int64_t cost = CostOf(*request);
     if (cost != 0 && !context_.quota.Admits(call, cost, CopiedBytes(context_.keys(), *request))) return;
-    if (!WriteAndReadLater(context_, request, call)) Write(CommandKind::kTxn, bytes, std::move(call));
+    const size_t reply_bytes = EstimateReplyBytes(context_, *request);
+    if (WriteAndReadLater(context_, request, call, reply_bytes)) return;
+    Write(CommandKind::kTxn, bytes, std::move(call), reply_bytes);
     return;
   }
-  const kvsm::Asker asker = context_.access.Of(*call);
-  if (IsSerializable(*request) && context_.reads.caught_up()) return Read<TxnRequest>(request, asker, call);
-  context_.reads.Await([this, request, asker, call = std::move(call)](const RpcStatus& status) {
-    if (!status.ok()) return call->Finish(status);
-    Read<TxnRequest>(request, asker, call);
-  });
+  Admit<TxnRequest>(request, bytes.size(), IsSerializable(*request), call);
 }
 
 void KvService::Compact(std::string_view bytes, Call call) {

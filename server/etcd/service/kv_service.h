@@ -11,6 +11,7 @@
 
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/query.h"
+#include "runtime/admission_gate.h"
 #include "server/etcd/service/context.h"
 
 namespace lockstep::runtime {
@@ -29,16 +30,31 @@ class KvService {
   void Txn(std::string_view bytes, Call call);
   void Compact(std::string_view bytes, Call call);
 
+  AdmissionGate MakeGate() const {
+    const ServiceOptions& options = context_.options;
+    return {context_.clock, context_.scheduler, options.election_timeout_micros, options.threshold_divisor};
+  }
+  // Answers a read when its turn has come and, unless it is serializable, the state is fresh. `bytes` is its size.
+  template <typename Request>
+  void Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call);
   // From the state as it is now. `request`: a RangeRequest, or a TxnRequest that only reads.
   template <typename Request>
-  void Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call);
+  void Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
+            const AdmissionGate::Turn& turn);
   // The same, once what it looks up is at hand.
   template <typename Request>
-  void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call);
+  void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
+              const AdmissionGate::Turn& turn);
+  // Continues `query` until `is_complete`, and answers `call` once it has room. Returns true if work remains.
+  bool Step(kvsm::Query& query, bool& is_complete, const kvsm::Slice& slice, const Call& call);
   void Reply(kvsm::Query& query, const Call& call);
-  void Write(kvsm::CommandKind kind, std::string_view bytes, Call call);
+  void Write(kvsm::CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes = 0);
 
   ServiceContext& context_;
+  // A read keeps its turn while it waits for a ReadIndex round or for the thread, but not for its client or for memory.
+  // Serializable reads have their own gate, so that they are served without a leader.
+  AdmissionGate local_reads_ = MakeGate();
+  AdmissionGate fresh_reads_ = MakeGate();
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 

@@ -174,6 +174,16 @@ TEST_F(KvServiceTest, RequestsThatAreNoneAreRefusedWithEtcdsErrors) {
          deletion.set_range_end("b");
        },
        Error::kDuplicateKey},
+      {"put, and deleted by the first of two overlapping ranges",
+       [](auto& t) {
+         for (const auto& [begin, end] : {std::pair("b", "c"), {"a", "z"}, {"d", "e"}}) {
+           auto& deletion = *t.add_success()->mutable_request_delete_range();
+           deletion.set_key(begin);
+           deletion.set_range_end(end);
+         }
+         t.add_success()->mutable_request_put()->set_key("f");
+       },
+       Error::kDuplicateKey},
       {"all from a key on deleted, and one of them put",
        [](auto& t) {
          auto& deletion = *t.add_success()->mutable_request_delete_range();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "kvsm/api/lock.pb.h"
+#include "server/etcd/service/composed_response.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -56,6 +57,13 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     context_.scheduler.RunAfter(0, [self = shared_from_this()] { self->EndWatch(); });
   }
 
+  void OnProgress() {
+    if (!std::exchange(awaits_room_, false)) return;
+    context_.scheduler.RunAfter(0, [self = shared_from_this()] {
+      if (!self->closed_) self->Restart();
+    });
+  }
+
   bool Accepts() const override { return call_->unsent_bytes() < context_.options.watch_unsent_bytes_max; }
   void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool) override {
     for (const EncodedEvent& bytes : events) {
@@ -83,6 +91,8 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   void Restart() {
     is_restarting_ = false;
     EndWatch();
+    awaits_room_ = !Accepts();
+    if (awaits_room_) return;
     const kvsm::Revision now = context_.keys().revision();
     Follow(now, now);
     WatchWish wish;
@@ -106,6 +116,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     elected_ = pair.key();
     v3electionpb::LeaderResponse response;
     *response.mutable_kv() = pair;
+    const ResponseBudget::Charge charge(context_.responses, response.ByteSizeLong());
     call_->Send(context_.Headed(revision, response));
   }
 
@@ -117,6 +128,7 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
   std::string elected_;
   Watch* watch_ = nullptr;
   bool is_restarting_ = false;
+  bool awaits_room_ = false;
   bool closed_ = false;
 };
 
@@ -131,7 +143,10 @@ class LockService::ObserveStream final : public RpcStream {
     observer_->Begin();
   }
   void OnHalfClosed() override {}
-  void OnProgress() override { service_.hub_.Resume(); }
+  void OnProgress() override {
+    if (observer_ != nullptr) observer_->OnProgress();
+    service_.hub_.Resume();
+  }
   void OnEnded() override {
     if (observer_ != nullptr) std::exchange(observer_, nullptr)->Close();
   }
@@ -222,7 +237,7 @@ void LockService::Proclaim(std::string_view bytes, Call call) {
 void LockService::Leader(std::string_view bytes, Call call) {
   v3electionpb::LeaderRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  context_.WhenFresh(call, [this, call, name = request.name()] {
+  const Compose compose = [this, call, name = request.name()](Draft& draft) {
     const kvsm::Asker asker = context_.access.Of(*call);
     const kvsm::Error denied = Line::MayRead(context_.keys(), asker, Line::PrefixOf(name));
     if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
@@ -230,8 +245,9 @@ void LockService::Leader(std::string_view bytes, Call call) {
     if (!Line::FindFirst(context_.keys(), Line::PrefixOf(name), 0, *response.mutable_kv())) {
       return call->Finish(kNobodyElected);
     }
-    call->Reply(context_.Headed(context_.keys().revision(), response));
-  });
+    draft.Append(response);
+  };
+  context_.WhenFresh(call, [this, call, compose] { ReplyWith(context_, call, compose); });
 }
 
 void LockService::Resign(std::string_view bytes, Call call) {

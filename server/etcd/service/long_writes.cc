@@ -11,6 +11,10 @@
 namespace lockstep::runtime {
 namespace {
 
+// A reply counts as having this size if it takes more than kEstimateUnits of work to read.
+constexpr size_t kLargeReplyBytes = 1 << 20;
+constexpr uint64_t kEstimateUnits = 256;
+
 // LongWrite holds the state of a write with a very large response, until that response is sent.
 struct LongWrite {
   std::shared_ptr<RpcCall> call;
@@ -51,15 +55,44 @@ void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
                            .omit = [&context, write] { Omit(context, *write); }});
 }
 
-bool HasLongRange(ServiceContext& context, const etcdserverpb::TxnRequest& request) {
+// Adds the size of what `request` reads to `bytes`, as far as `slice` lasts. Returns false if there is more.
+bool AddReadBytes(const std::shared_ptr<kvsm::Machine>& keys, const etcdserverpb::TxnRequest& request,
+                  const kvsm::Slice& slice, size_t& bytes) {
+  for (const auto* const operations : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *operations) {
+      if (operation.has_request_txn() && !AddReadBytes(keys, operation.request_txn(), slice, bytes)) return false;
+      const etcdserverpb::RangeRequest& range = operation.request_range();
+      if (!operation.has_request_range() || range.count_only()) continue;
+      if (kvsm::VersionView stored; range.range_end().empty()) {
+        // Looking a single key up on disk would cost as much as the whole transaction.
+        if (keys->is_in_memory() && keys->Find(range.key(), kvsm::kNewest, stored)) bytes += stored.value.size();
+        continue;
+      }
+      kvsm::Query query(keys, range, keys->revision(), kLargeReplyBytes);
+      if (slice.is_over() || query.Step(slice) || query.error() != kvsm::Error::kNone) return false;
+      bytes += query.bytes();
+    }
+  }
+  return true;
+}
+
+bool HasLongRange(ServiceContext& context, const etcdserverpb::TxnRequest& request, size_t reply_bytes) {
   const kvsm::Machine& keys = context.keys();
   const std::vector<kvsm::KeyRange> ranges = kvsm::DeferrableRanges(request, keys.work());
   return std::any_of(ranges.begin(), ranges.end(), [&](const kvsm::KeyRange& range) {
-    return context.turns.Now().is_over() || static_cast<uint64_t>(keys.CountNewest(range)) > keys.work().slice();
+    return reply_bytes >= kLargeReplyBytes || context.turns.Now().is_over() ||
+           static_cast<uint64_t>(keys.CountNewest(range)) > keys.work().slice();
   });
 }
 
 }  // namespace
+
+size_t EstimateReplyBytes(ServiceContext& context, const etcdserverpb::TxnRequest& request) {
+  const std::shared_ptr<kvsm::Machine>& keys = context.machine.state();
+  const kvsm::Slice slice = context.turns.Now().Part(context.options.Threshold(kEstimateUnits));
+  size_t bytes = 0;
+  return AddReadBytes(keys, request, slice, bytes) ? bytes : std::max(bytes, kLargeReplyBytes);
+}
 
 void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply, const SharedBytes& kept,
                    const std::shared_ptr<RpcCall>& call) {
@@ -73,8 +106,8 @@ void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::
 }
 
 bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcdserverpb::TxnRequest>& request,
-                       const std::shared_ptr<RpcCall>& call) {
-  if (!HasLongRange(context, *request)) return false;
+                       const std::shared_ptr<RpcCall>& call, size_t reply_bytes) {
+  if (!HasLongRange(context, *request, reply_bytes)) return false;
   const std::string command = kvsm::WithCounts(*request, context.keys().work()).SerializeAsString();
   if (command.size() > context.options.request_bytes_max) return false;
   const auto write = std::make_shared<LongWrite>();
@@ -93,7 +126,7 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
       Respond(context, write);
     });
   };
-  context.submitter.SubmitFor(call, context.access.Of(*call), kvsm::CommandKind::kTxn, command, written);
+  context.submitter.SubmitFor(call, context.access.Of(*call), kvsm::CommandKind::kTxn, command, written, reply_bytes);
   return true;
 }
 

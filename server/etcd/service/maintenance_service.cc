@@ -12,6 +12,7 @@
 #include "runtime/lifetime.h"
 #include "runtime/little_endian.h"
 #include "server/etcd/files/etcd_backup.h"
+#include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -46,6 +47,26 @@ void ReplyWhenDefragmented(ServiceContext& context, kvsm::Storage::Poll poll, st
   }
 }
 
+void ComposeStatus(const ServiceContext& context, Draft& draft) {
+  constexpr int kErrors = etcdserverpb::StatusResponse::kErrorsFieldNumber;
+  const State& state = context.consensus->state();
+  const kvsm::Machine& keys = context.keys();
+  etcdserverpb::StatusResponse response;
+  response.set_version(context.options.version);
+  response.set_dbsize(context.machine.stored_bytes());
+  response.set_dbsizeinuse(keys.bytes());
+  response.set_leader(MemberOf(state.leader));
+  response.set_raftindex(state.commit_index);
+  response.set_raftterm(state.current_term);
+  response.set_raftappliedindex(state.applied_index);
+  response.set_islearner(state.configuration().learners.contains(state.id));
+  draft.Append(response);
+  if (state.leader == kNoNode) draft.AppendField(kErrors, kvsm::InfoOf(Error::kNoLeader).text);
+  for (const auto& [member, type] : keys.alarms()) {
+    draft.AppendField(kErrors, absl::StrCat("memberID:", member, " alarm:", etcdserverpb::AlarmType_Name(type), " "));
+  }
+}
+
 struct EndDigest {
   void operator()(EVP_MD_CTX* digest) const { EVP_MD_CTX_free(digest); }
 };
@@ -54,22 +75,7 @@ struct EndDigest {
 
 void MaintenanceService::Status(std::string_view, Call call) {
   if (context_.consensus == nullptr) return Refuse(*call, Error::kStopped);
-  const State& state = context_.consensus->state();
-  const kvsm::Machine& keys = context_.keys();
-  etcdserverpb::StatusResponse response;
-  response.set_version(context_.options.version);
-  response.set_dbsize(context_.machine.stored_bytes());
-  response.set_dbsizeinuse(keys.bytes());
-  response.set_leader(MemberOf(state.leader));
-  response.set_raftindex(state.commit_index);
-  response.set_raftterm(state.current_term);
-  response.set_raftappliedindex(state.applied_index);
-  response.set_islearner(state.configuration().learners.contains(state.id));
-  if (state.leader == kNoNode) response.add_errors(std::string(kvsm::InfoOf(Error::kNoLeader).text));
-  for (const auto& [member, type] : keys.alarms()) {
-    response.add_errors(absl::StrCat("memberID:", member, " alarm:", etcdserverpb::AlarmType_Name(type), " "));
-  }
-  call->Reply(context_.Headed(keys.revision(), response));
+  ReplyWith(context_, call, [this](Draft& draft) { ComposeStatus(context_, draft); });
 }
 
 void MaintenanceService::Alarm(std::string_view bytes, Call call) {
@@ -79,7 +85,7 @@ void MaintenanceService::Alarm(std::string_view bytes, Call call) {
   context_.submitter.Submit(context_.access.Of(*call), CommandKind::kAlarm, bytes,
                             [this, call](const RpcStatus& status, const kvsm::Reply& reply) {
                               if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, reply.body));
+                              context_.ReplyWithResult(*call, reply.revision, reply.body);
                             });
 }
 
@@ -101,10 +107,13 @@ void MaintenanceService::Defragment(std::string_view, Call call) {
 void MaintenanceService::SumUp(const Call& call, kvsm::Revision last,
                                std::function<void(uint32_t, kvsm::Revision)> done) {
   auto step = [reader = std::make_shared<kvsm::VersionReader>(context_.machine.state(), last),
-               hash = kvsm::VersionHash(), done = std::move(done)](const kvsm::Slice&) mutable {
+               &work = context_.machine.state()->work(), hash = kvsm::VersionHash(),
+               done = std::move(done)](const kvsm::Slice& slice) mutable {
     const bool more = reader->Read([&](const kvsm::VersionView& version, bool is_base) {
       hash.Add(version, is_base);
-      return true;
+      work.Spend(1);
+      work.SpendBytes(version.value.size());
+      return !slice.is_over();
     });
     if (!more) done(hash.value(), reader->compact_revision());
     return more;
@@ -181,8 +190,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     const Error denied = context_.keys().auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
     const size_t index_bytes = std::clamp(context_.responses.limit(), kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
-    reservation_ =
-        context_.responses.ReserveForStream(std::min(index_bytes, static_cast<size_t>(context_.quota.UsedBytes())));
+    reservation_ = context_.responses.Reserve(std::min(index_bytes, static_cast<size_t>(context_.quota.UsedBytes())));
     if (reservation_ == nullptr) return Refuse(StatusOf(Error::kTooManyRequests));
     reader_ = context_.quota.AddReader([this](const RpcStatus& why) { Refuse(why); });
     keys_ = context_.machine.state();

@@ -81,6 +81,7 @@ void RangeStream::Send(kvsm::Encoded pairs, bool is_last) {
   range.Append(std::move(pairs));
   kvsm::Encoded message;
   message.AppendField(kRangeResponse, std::move(range));
+  const ResponseBudget::Charge charge(context_.responses, message.size());
   call_->SendPieces(message.Take());
 }
 

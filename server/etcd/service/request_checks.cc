@@ -1,9 +1,11 @@
 #include "server/etcd/service/request_checks.h"
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <set>
 #include <string>
-#include <vector>
+#include <utility>
 
 #include "kvsm/engine.h"
 
@@ -56,11 +58,19 @@ Error CheckShape(const TxnRequest& request, int operations_max) {
 // with no put: compared as a range, it ends at the zero byte, before it begins.
 struct Touched {
   std::set<std::string> puts;
-  std::vector<kvsm::KeyRange> deletions;
+  std::map<std::string, std::string> deletions;  // Maps the first key of each range to its end. No two overlap.
 
   bool Deletes(const std::string& key) const {
-    return std::any_of(deletions.begin(), deletions.end(),
-                       [&key](const kvsm::KeyRange& range) { return range.Contains(key); });
+    const auto after = deletions.upper_bound(key);
+    return after != deletions.begin() && key < std::prev(after)->second;
+  }
+  void AddDeletion(std::string begin, std::string end) {
+    if (end <= begin) return;
+    if (Deletes(begin)) begin = std::prev(deletions.upper_bound(begin))->first;
+    for (auto at = deletions.lower_bound(begin); at != deletions.end() && at->first < end; at = deletions.erase(at)) {
+      end = std::max(end, at->second);
+    }
+    deletions.emplace(std::move(begin), std::move(end));
   }
 };
 
@@ -80,7 +90,7 @@ bool AddNested(const TxnRequest& nested, Touched& touched) {
   touched.puts.merge(success.puts);
   touched.puts.merge(failure.puts);
   for (const auto* const branch : {&success, &failure}) {
-    touched.deletions.insert(touched.deletions.end(), branch->deletions.begin(), branch->deletions.end());
+    for (const auto& [begin, end] : branch->deletions) touched.AddDeletion(begin, end);
   }
   return true;
 }
@@ -90,9 +100,7 @@ bool FindTouched(const Operations& operations, Touched& touched) {
   for (const RequestOp& operation : operations) {
     if (!operation.has_request_delete_range()) continue;
     const DeleteRangeRequest& deletion = operation.request_delete_range();
-    touched.deletions.push_back(deletion.range_end().empty()
-                                    ? kvsm::KeyRange::One(deletion.key())
-                                    : kvsm::KeyRange::Between(deletion.key(), deletion.range_end()));
+    touched.AddDeletion(deletion.key(), deletion.range_end().empty() ? deletion.key() + '\0' : deletion.range_end());
   }
   for (const RequestOp& operation : operations) {
     if (operation.has_request_txn() && !AddNested(operation.request_txn(), touched)) return false;

@@ -25,7 +25,9 @@ constexpr int64_t kPollMicros = 5000;
 constexpr size_t kRunningMax = 16;
 // While reads wait in the line, a new one may do this much work at once. That is enough for a few keys.
 constexpr uint64_t kOvertakingUnits = 16;
-// Partial responses, and the working memory of streams, may each take this much however low the limit is.
+// A step adds about this much to a response at most: a slice, and one value.
+constexpr size_t kStepBytes = 4 << 20;
+// Partial responses, and the working memory of calls, may each take this much however low the limit is.
 constexpr size_t kTotalBytesMin = 32 << 20;
 
 // Returns the cost of copying `bytes` bytes in work units (kvsm::Work), which measure time slices. One unit is about a
@@ -67,6 +69,13 @@ kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
   return used() < limit_ ? slice : slice.Part(UnitsOf(small_bytes_));
 }
 
+bool ResponseBudget::RunStep(absl::FunctionRef<bool(const kvsm::Slice&)> step, const kvsm::Slice& slice) {
+  const bool was_in_step = std::exchange(is_in_step_, true);
+  const bool has_more = step(slice);
+  is_in_step_ = was_in_step;
+  return has_more;
+}
+
 // ---- Responses that are being built.
 
 void ResponseBudget::Build(Response response) {
@@ -76,7 +85,7 @@ void ResponseBudget::Build(Response response) {
 
 bool ResponseBudget::MayGrow(uint64_t id) const {
   // The others leave room for the oldest response to reach the limit.
-  return used() < limit_ / 2 || (id == *queue_.begin() && unsent_bytes_ < limit_);
+  return used() < limit_ / 2 || ((queue_.empty() || id <= *queue_.begin()) && unsent_bytes_ < limit_);
 }
 
 bool ResponseBudget::WaitsForConnection(const Building& building) const {
@@ -84,24 +93,32 @@ bool ResponseBudget::WaitsForConnection(const Building& building) const {
 }
 
 bool ResponseBudget::WaitsForBudget(uint64_t id, const Building& building) const {
-  return building.bytes >= small_bytes_ && !MayGrow(id);
+  if (building.bytes < small_bytes_ && !building.response.is_large) return false;
+  return !MayGrow(id) || !building.response.call->HasRoomFor(building.bytes + kStepBytes);
 }
 
-bool ResponseBudget::IsLate(const Building& building, int64_t since_micros, int64_t divisor) const {
+bool ResponseBudget::IsLate(const Building& building, int64_t since_micros, int64_t eighths) const {
   const std::optional<int64_t>& timeout = building.response.call->metadata().timeout_micros;
-  return building.response.omit == nullptr && timeout.has_value() &&
-         clock_.ReadMonotonic().micros - since_micros > *timeout / divisor;
+  return timeout.has_value() && clock_.ReadMonotonic().micros - since_micros > *timeout / 8 * eighths;
+}
+
+bool ResponseBudget::GivesWay(uint64_t id, const Building& building) const {
+  const auto is_late = [this](const Building& any) { return IsLate(any, any.since_micros, 2); };
+  return building.is_admitted && building.response.omit == nullptr && is_late(building) &&
+         std::any_of(running_.begin(), running_.lower_bound(id),
+                     [&](const auto& older) { return is_late(building_.at(older.first)); });
 }
 
 bool ResponseBudget::Admit(uint64_t id) {
   Building& building = building_.at(id);
+  building.response.turn = nullptr;
   const uint64_t connection = building.response.call->metadata().connection;
   const auto is_own = [connection](const auto& running) { return running.second == connection; };
   building.is_admitted = building.response.omit != nullptr || running_.size() < running_max_ ||
                          (running_.size() < 2 * running_max_ && std::ranges::none_of(running_, is_own));
   if (building.is_admitted) {
     running_.emplace(id, connection);
-  } else if (!line_.empty() && IsLate(building, building_.at(line_.front()).since_micros, 4)) {
+  } else if (!line_.empty() && IsLate(building, building_.at(line_.front()).since_micros, 2)) {
     Refuse(id);
     return false;
   } else {
@@ -117,12 +134,13 @@ void ResponseBudget::AdmitWaiters() {
     line_.pop_front();
     Building& building = building_.at(id);
     building.is_admitted = true;
-    building.response.call->ended() || IsLate(building, building.since_micros, 2) ? Refuse(id) : Resume(id);
+    building.response.call->ended() || IsLate(building, building.since_micros, 4) ? Refuse(id) : Resume(id);
   }
 }
 
 void ResponseBudget::Refuse(uint64_t id) {
-  building_.at(id).response.call->Finish(StatusOf(Error::kTooManyRequests));
+  const Response& response = building_.at(id).response;
+  response.omit != nullptr ? response.omit() : response.call->Finish(StatusOf(Error::kTooManyRequests));
   End(id);
 }
 
@@ -143,14 +161,21 @@ bool ResponseBudget::Step(uint64_t id, const kvsm::Slice& slice) {
   const Response& response = building.response;
   const bool ended = response.call->ended();
   if (!ended && (WaitsForConnection(building) || WaitsForBudget(id, building))) {
-    if (building.bytes < small_bytes_) queue_.erase(id);
+    if (WaitsForConnection(building)) queue_.erase(id);
     paused_.push_back(id);
+    building.response.turn = nullptr;
     if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
     return false;
   }
   if (!ended && !building.is_admitted && building.units >= UnitsOf(small_bytes_) && !Admit(id)) return false;
+  if (!ended && GivesWay(id, building)) {
+    if (!IsLate(building, building.since_micros, 7)) return true;
+    Refuse(id);
+    return false;
+  }
   const uint64_t units_before = response.keys->work().done();
-  if (ended || !response.step(building.is_admitted && MayGrow(id) ? slice : slice.Part(UnitsOf(small_bytes_)))) {
+  const bool may_use_slice = building.is_admitted && MayGrow(id);
+  if (ended || !RunStep(response.step, may_use_slice ? slice : slice.Part(UnitsOf(small_bytes_)))) {
     if (building.bytes >= small_bytes_ && !paused_.empty()) poll_.Set(0, [this] { Poll(); });
     End(id);
     return false;
@@ -158,10 +183,10 @@ bool ResponseBudget::Step(uint64_t id, const kvsm::Slice& slice) {
   building.units += response.keys->work().done() - units_before;
   building_bytes_ -= std::exchange(building.bytes, response.bytes());
   building_bytes_ += building.bytes;
-  // Each read that waits holds its first keys, and thousands may wait.
+  // Each response that waits holds its first keys, and thousands may wait.
   const size_t younger_bytes = building_bytes_ - building_.at(*queue_.begin()).bytes;
-  const bool is_new_read = !building.is_admitted && response.omit == nullptr;
-  if (is_new_read && building.units >= UnitsOf(small_bytes_) && younger_bytes > std::max(limit_, kTotalBytesMin)) {
+  if (!building.is_admitted && building.units >= UnitsOf(small_bytes_) &&
+      younger_bytes > std::max(limit_, kTotalBytesMin)) {
     Refuse(id);
     return false;
   }
@@ -189,7 +214,7 @@ void ResponseBudget::Poll() {
     const Building& building = building_.at(id);
     if (building.response.call->ended() || !(WaitsForConnection(building) || WaitsForBudget(id, building))) {
       Resume(id);
-    } else if ((gives_up || IsLate(building, building.since_micros, 2)) && WaitsForBudget(id, building)) {
+    } else if ((gives_up || IsLate(building, building.since_micros, 4)) && WaitsForBudget(id, building)) {
       building.response.omit != nullptr ? building.response.omit() : building.response.call->Finish(Exhausted());
       End(id);
     } else {
@@ -218,11 +243,14 @@ SharedBytes ResponseBudget::Count(SharedBytes reply) {
   return {owner, reply.data(), reply.size()};
 }
 
-std::shared_ptr<void> ResponseBudget::ReserveForStream(size_t bytes) {
-  if (*stream_bytes_ + bytes > std::max(2 * limit_, kTotalBytesMin)) return nullptr;
-  *stream_bytes_ += bytes;
-  return {stream_bytes_.get(), [bytes, counter = stream_bytes_](void*) { *counter -= bytes; }};
+std::shared_ptr<void> ResponseBudget::Reserve(size_t bytes) {
+  if (*reserved_bytes_ + bytes > std::max(2 * limit_, kTotalBytesMin)) return nullptr;
+  *reserved_bytes_ += bytes;
+  return {reserved_bytes_.get(), [bytes, counter = reserved_bytes_](void*) { *counter -= bytes; }};
 }
+
+// A write is parsed again when it is applied.
+size_t ResponseBudget::parsed_bytes_max() const { return std::max(limit_, kTotalBytesMin) / 2; }
 
 // ---- Errors.
 

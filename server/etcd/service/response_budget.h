@@ -5,13 +5,15 @@
 //
 //   - Small responses are built as usual.
 //   - Large reads pause, from half of that size on, except the oldest one. The oldest pauses too while at least limit()
-//     bytes are waiting to be sent to clients. If that backlog persists for the request timeout, the paused reads fail.
+//     bytes are waiting to be sent to clients, or the transport has no room. If that backlog persists for the request
+//     timeout, the paused reads fail.
 //   - Writes cannot pause, because the log is applied in order. Their responses may fill the total up to 2.5 * limit().
 //
 // A read also waits to begin while its own connection has a backlog, which the transport reports as unsent bytes.
 //
 // Only a few long reads run at a time, because reads that all share the thread would all miss their deadlines. The
-// others wait in a line, and are refused once half of their timeout has passed.
+// others wait in a line, and are refused once half of their timeout has passed. Of the running reads that have used a
+// quarter of theirs, only the oldest goes on.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
 
@@ -23,8 +25,10 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "kvsm/command.h"
 #include "kvsm/machine.h"
 #include "runtime/bytes.h"
@@ -48,6 +52,10 @@ class ResponseBudget {
   // continue through Build. While the memory budget is exhausted, the returned slice is very short. That limits
   // memory use, because a read can build only a small response in so little time.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
+  // Runs `step` with FirstSlice(slice), and returns its result.
+  bool StepAtOnce(const kvsm::Slice& slice, absl::FunctionRef<bool(const kvsm::Slice&)> step) {
+    return RunStep(step, FirstSlice(slice));
+  }
 
   // Response describes a response that is built over several event loop iterations.
   struct Response {
@@ -56,6 +64,8 @@ class ResponseBudget {
     SliceScheduler::Step step;      // Builds more of the response, and finishes the call once it is complete.
     std::function<size_t()> bytes;  // Returns the current memory use of the partial response.
     std::function<void()> omit;     // Finishes the call of a write without the response. It is null for a read.
+    std::shared_ptr<void> turn;     // This is released when the response pauses or turns out to be long.
+    bool is_large = false;          // If true, even the first step waits for room.
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
   void Build(Response response);
@@ -64,8 +74,27 @@ class ResponseBudget {
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
 
-  // Reserves working memory for a stream until the result is destroyed. Returns null if other streams hold too much.
-  std::shared_ptr<void> ReserveForStream(size_t bytes);
+  // A Charge counts a message that a stream is building against the budget, until it is destroyed.
+  class Charge {
+   public:
+    explicit Charge(ResponseBudget& budget, size_t bytes = 0) : total_(budget.reply_bytes_) { Set(bytes); }
+    Charge(const Charge&) = delete;
+    Charge& operator=(const Charge&) = delete;
+    ~Charge() { Set(0); }
+    void Set(size_t bytes) { *total_ += bytes - std::exchange(bytes_, bytes); }
+
+   private:
+    const std::shared_ptr<size_t> total_;
+    size_t bytes_ = 0;
+  };
+  // Returns true if a message of `bytes` that is being sent now was built within the budget: by a step, or under a
+  // Charge.
+  bool Covers(size_t bytes) const { return is_in_step_ || bytes <= *reply_bytes_; }
+
+  // Reserves working memory for a call until the result is destroyed. Returns null if other calls hold too much.
+  std::shared_ptr<void> Reserve(size_t bytes);
+  // Returns the size in bytes up to which one request may grow when it is parsed.
+  size_t parsed_bytes_max() const;
 
   // Returns the error for a read whose response would be larger than limit() bytes.
   RpcStatus TooLarge() const;
@@ -92,8 +121,11 @@ class ResponseBudget {
   bool MayGrow(uint64_t id) const;
   bool WaitsForConnection(const Building& building) const;
   bool WaitsForBudget(uint64_t id, const Building& building) const;
-  // Returns true if `building` is a read, and more than 1/`divisor` of its timeout has passed since `since_micros`.
-  bool IsLate(const Building& building, int64_t since_micros, int64_t divisor) const;
+  // Returns true if more than `eighths`/8 of the timeout of `building` has passed since `since_micros`.
+  bool IsLate(const Building& building, int64_t since_micros, int64_t eighths) const;
+  // Returns true if a read is late, and so is an older one that runs.
+  bool GivesWay(uint64_t id, const Building& building) const;
+  bool RunStep(absl::FunctionRef<bool(const kvsm::Slice&)> step, const kvsm::Slice& slice);
   // Returns true if a read that has turned out to be long may go on. Otherwise it is put in the line, or refused.
   bool Admit(uint64_t id);
   void AdmitWaiters();
@@ -116,6 +148,7 @@ class ResponseBudget {
   // Lists the responses that are being built, oldest first. It omits those that wait for their connection to drain.
   std::set<uint64_t> queue_;
   size_t building_bytes_ = 0;
+  bool is_in_step_ = false;
   std::vector<uint64_t> paused_;
   std::map<uint64_t, uint64_t> running_;  // Maps each admitted response that is not paused to its connection.
   std::deque<uint64_t> line_;
@@ -123,9 +156,9 @@ class ResponseBudget {
   size_t unsent_bytes_ = 0;
   // Holds the time at which unsent_bytes_ reached limit_. It is empty while unsent_bytes_ is below the limit.
   std::optional<int64_t> stalled_since_micros_;
-  // Sums the sizes of the replies passed to Count. It is a shared pointer because replies may outlive the budget.
+  // Sums the sizes of all Charges and counted replies. It is a shared pointer because they may outlive the budget.
   const std::shared_ptr<size_t> reply_bytes_ = std::make_shared<size_t>(0);
-  const std::shared_ptr<size_t> stream_bytes_ = std::make_shared<size_t>(0);
+  const std::shared_ptr<size_t> reserved_bytes_ = std::make_shared<size_t>(0);
   Timer poll_;
 };
 

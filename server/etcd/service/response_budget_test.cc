@@ -13,6 +13,7 @@
 #include "kvsm/api/auth.pb.h"
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/watch.pb.h"
+#include "server/etcd/service/budgeted_calls.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
 namespace lockstep::runtime {
@@ -69,6 +70,33 @@ class ResponseBudgetTest : public testing::Test {
     }
     cluster.clock().Advance(100'000);
     return calls;
+  }
+  // Sends transactions of `ranges` ranges at several times the rate that the leader can answer, on one connection, and
+  // a few on another.
+  void ExpectFloodServed(int ranges, int64_t micros_per_task) {
+    Start();
+    all.set_keys_only(true);
+    TxnRequest txn;
+    for (int i = 0; i < ranges; ++i) *txn.add_success()->mutable_request_range() = all;
+    constexpr int64_t kTimeoutMicros = 100'000;
+    std::deque<std::shared_ptr<MemoryRpc>> calls;
+    std::map<RpcCode, int> codes;
+    for (int tick = 0; tick < 2000; ++tick) {
+      const int64_t end = cluster.clock().now_micros() + kTimeoutMicros / 1000;
+      while (cluster.clock().now_micros() < end && cluster.clock().RunNext()) cluster.clock().Pass(micros_per_task);
+      calls.push_back(
+          cluster.Begin(leader, kTxn, {.timeout_micros = kTimeoutMicros, .connection = tick % 300 == 0 ? 2u : 1u}));
+      calls.back()->Write(txn.SerializeAsString());
+      if (tick < 1000) continue;
+      calls.front()->Take();
+      const RpcCode code = calls.front()->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code;
+      EXPECT_TRUE(code == RpcCode::kOk || calls.front()->metadata().connection == 1);
+      ++codes[code];
+      calls.pop_front();
+    }
+    EXPECT_EQ(codes[RpcCode::kDeadlineExceeded], 0);
+    EXPECT_GT(codes[RpcCode::kOk], 50);
+    EXPECT_GT(codes[RpcCode::kResourceExhausted], 50);
   }
 
   ServiceCluster cluster{3};
@@ -190,33 +218,96 @@ TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
 
 TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrRefusedAndAQuietConnectionIsServed) {
   cluster.options.slice = 10;
-  Start();
-  all.set_keys_only(true);
-  TxnRequest txn;
-  for (int i = 0; i < 20; ++i) *txn.add_success()->mutable_request_range() = all;
-  constexpr int64_t kTimeoutMicros = 100'000;
-  std::deque<std::shared_ptr<MemoryRpc>> calls;
-  std::map<RpcCode, int> codes;
-  for (int tick = 0; tick < 2000; ++tick) {
-    // Each task takes two microseconds, and a read needs 200 tasks.
-    const int64_t end = cluster.clock().now_micros() + kTimeoutMicros / 1000;
-    while (cluster.clock().now_micros() < end && cluster.clock().RunNext()) cluster.clock().Pass(2);
-    calls.push_back(
-        cluster.Begin(leader, kTxn, {.timeout_micros = kTimeoutMicros, .connection = tick % 300 == 0 ? 2u : 1u}));
-    calls.back()->Write(txn.SerializeAsString());
-    if (tick < 1000) continue;
-    calls.front()->Take();
-    const RpcCode code = calls.front()->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code;
-    EXPECT_TRUE(code == RpcCode::kOk || calls.front()->metadata().connection == 1);
-    ++codes[code];
-    calls.pop_front();
-  }
-  EXPECT_EQ(codes[RpcCode::kDeadlineExceeded], 0);
-  EXPECT_GT(codes[RpcCode::kOk], 50);
-  EXPECT_GT(codes[RpcCode::kResourceExhausted], 50);
+  ExpectFloodServed(/*ranges=*/20, /*micros_per_task=*/2);
 }
 
-TEST_F(ResponseBudgetTest, CoversAServiceThatKnowsNothingOfIt) {
+TEST_F(ResponseBudgetTest, SoIsAFloodOfShortReads) {
+  cluster.options.threshold_divisor = 16;
+  cluster.options.slice = 1;
+  all.set_limit(1);
+  ExpectFloodServed(/*ranges=*/1, /*micros_per_task=*/50);
+}
+
+TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndTheOthersAreRefused) {
+  Start();
+  // A hash needs about 15 tasks, so the timeout is enough for about ten.
+  constexpr int64_t kTimeoutMicros = 100'000;
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (uint64_t connection = 1; connection <= 30; ++connection) {
+    const RpcMetadata metadata{.timeout_micros = kTimeoutMicros, .connection = connection};
+    calls.emplace_back(cluster.Begin(leader, "/etcdserverpb.Maintenance/HashKV", metadata))->Write("");
+  }
+  const int64_t end = cluster.clock().now_micros() + kTimeoutMicros;
+  while (cluster.clock().now_micros() < end && cluster.clock().RunNext()) cluster.clock().Pass(600);
+  std::map<RpcCode, int> codes;
+  for (const auto& call : calls) {
+    call->Take();
+    ++codes[call->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code];
+  }
+  EXPECT_GE(codes[RpcCode::kOk], 4);
+  EXPECT_LE(codes[RpcCode::kDeadlineExceeded], 1);
+}
+
+TEST_F(ResponseBudgetTest, WritesThatReturnMuchAreAdmittedAFewAtATime) {
+  Start();
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 100; ++i)
+    calls.emplace_back(cluster.Begin(leader, kTxn))->Write(PutAndRead(1).SerializeAsString());
+  EXPECT_LT(cluster.services(leader).figures().proposals_open, 10U);
+  for (const auto& call : calls) EXPECT_TRUE(cluster.Await(*call, &txn_response).ok());
+}
+
+TEST_F(ResponseBudgetTest, TransactionsThatAreNestedTooDeeplyAreRefusedWithTheLimit) {
+  Start();
+  for (const int depth : {49, 50}) {
+    TxnRequest txn;
+    TxnRequest* innermost = &txn;
+    for (int i = 0; i < depth; ++i) innermost = innermost->add_failure()->mutable_request_txn();
+    innermost->add_success()->mutable_request_put()->set_key("a");
+    EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text,
+                depth == 49 ? testing::Matcher<std::string>("") : HasSubstr("nested at most 49 deep"));
+  }
+}
+
+TEST_F(ResponseBudgetTest, ALargeResponseThatWasBuiltOutsideTheBudgetIsNotSent) {
+  KvMachine machine;
+  SliceScheduler slices(cluster.clock(), machine);
+  ResponseBudget budget(cluster.clock(), cluster.clock(), slices, cluster.options);
+  const RpcUnary reply = [](std::string_view, const std::shared_ptr<RpcCall>& call) {
+    call->Reply(std::string(kLimit, 'x'));
+  };
+  RpcMethods methods;
+  methods.Add(kRange, WithBudgetedCalls(kRange, reply, budget));
+  const auto code = [&] {
+    const auto call = MemoryRpc::Begin(methods, kRange);
+    call->Write("");
+    call->Take();
+    return call->status().value().code;
+  };
+  EXPECT_EQ(code(), RpcCode::kInternal);
+  const ResponseBudget::Charge charge(budget, kLimit);
+  EXPECT_EQ(code(), RpcCode::kOk);
+}
+
+TEST_F(ResponseBudgetTest, RequestsReserveTheMemoryThatTheyTakeWhenParsed) {
+  cluster.options.txn_operations_max = 1'000'000;
+  Start();
+  TxnRequest txn;
+  const auto grow = [&txn](int operations) {
+    while (txn.failure_size() < operations) txn.add_failure()->mutable_request_range()->set_key("k");
+  };
+  grow(50'000);
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 3; ++i) calls.emplace_back(cluster.Begin(leader, kTxn))->Write(txn.SerializeAsString());
+  EXPECT_TRUE(cluster.Await(*calls[0], &txn_response).ok());
+  EXPECT_TRUE(cluster.Await(*calls[1], &txn_response).ok());
+  EXPECT_EQ(cluster.Await(*calls[2], &txn_response).text, "etcdserver: too many requests");
+  EXPECT_TRUE(cluster.Call(leader, kTxn, txn, &txn_response).ok());
+  grow(100'000);
+  EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("more than 209715 fields"));
+}
+
+TEST_F(ResponseBudgetTest, ALongListWaitsForTheBudgetAndCountsAgainstIt) {
   constexpr char kRoleList[] = "/etcdserverpb.Auth/RoleList";
   Start();
   const auto add_roles = [&](std::string_view letters) {
@@ -234,10 +325,17 @@ TEST_F(ResponseBudgetTest, CoversAServiceThatKnowsNothingOfIt) {
   list->Write("");
   cluster.clock().Advance(100'000);
   const auto read = BeginReads(1).front();
+  const auto second_list = cluster.Begin(leader, kRoleList);
+  second_list->Write("");
+  cluster.clock().Advance(100'000);
   EXPECT_FALSE(read->ended());
-  EXPECT_TRUE(list->Take().has_value());
+  EXPECT_FALSE(second_list->ended());
+  const std::optional<std::string> response = list->Take();
   cluster.clock().Advance(100'000);
   EXPECT_TRUE(read->Take().has_value());
+  cluster.clock().Advance(100'000);
+  EXPECT_GT(response.value().size(), 2'000'000U);
+  EXPECT_TRUE(second_list->Take() == response);
 
   add_roles("cd");
   etcdserverpb::AuthRoleListResponse roles;

@@ -164,8 +164,8 @@ void Services::Register(RpcMethods& methods) {
   parts_->auth.Register(own);
   for (const auto& [name, method] : own.all()) {
     ServiceContext& context = parts_->context;
-    methods.Add(name, parts_->leaderless.Guard(
-                          context.access.Guard(name, WithBudgetedCalls(method, context.responses, context.options))));
+    const RpcMethod budgeted = WithBudgetedCalls(name, method, context.responses);
+    methods.Add(name, parts_->leaderless.Guard(context.access.Guard(name, budgeted)));
   }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/errors.h"
 
 namespace lockstep::runtime {
@@ -45,13 +46,11 @@ Submitter::KeepingDone WithoutBytes(Submitter::Done done) {
 
 Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
                      const ServiceOptions& options)
-    : clock_(clock),
-      scheduler_(scheduler),
+    : scheduler_(scheduler),
       log_clock_(log_clock),
       responses_(responses),
       options_(options),
-      admission_(options.election_timeout_micros, options.threshold_divisor),
-      resume_timer_(scheduler),
+      admission_(clock, scheduler, options.election_timeout_micros, options.threshold_divisor),
       router_(clock, scheduler, *this,
               {.timeout_micros = options.request_timeout_micros,
                .limits = PiecesLimits(options),
@@ -71,33 +70,19 @@ void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::s
 }
 
 void Submitter::SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, CommandKind kind,
-                          std::string_view body, KeepingDone done) {
+                          std::string_view body, KeepingDone done, size_t reply_bytes) {
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
-  const AdmissionQueue::Ticket ticket =
-      admission_.MakeTicket(clock_.ReadMonotonic().micros, call->metadata().connection, body.size(),
-                            call->metadata().timeout_micros.value_or(2 * options_.request_timeout_micros));
-  if (admission_.TryStart(ticket)) return RouteAdmitted(call, ticket, MakeRequest(asker, kind, body), std::move(done));
-  if (!admission_.MayWait(ticket)) return call->Finish(StatusOf(Error::kTooManyRequests));
-  admission_.Wait(ticket, [this, call, request = MakeRequest(asker, kind, body),
-                           done = std::move(done)](const AdmissionQueue::Ticket* admitted) mutable {
-    if (admitted == nullptr) call->Finish(StatusOf(Error::kTooManyRequests));
-    if (admitted == nullptr || call->ended()) return false;
-    RouteAdmitted(call, *admitted, std::move(request), std::move(done));
-    return true;
+  AdmitCall(admission_, options_, call, body.size() + reply_bytes, [&] {
+    return [this, call, request = MakeRequest(asker, kind, body),
+            done = std::move(done)](const AdmissionGate::Turn& turn) mutable {
+      RouteAdmitted(call, turn, std::move(request), std::move(done));
+    };
   });
 }
 
 void Submitter::SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, CommandKind kind,
                           std::string_view body, Done done) {
   SubmitFor(call, asker, kind, body, WithoutBytes(std::move(done)));
-}
-
-void Submitter::ResumeWaitersSoon() {
-  if (!admission_.can_resume() || resume_timer_.is_set()) return;
-  resume_timer_.Set(0, [this] {
-    admission_.ResumeWaiters(clock_.ReadMonotonic().micros);
-    ResumeWaitersSoon();
-  });
 }
 
 LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind, std::string_view body) const {
@@ -108,11 +93,10 @@ LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind,
   return request;
 }
 
-void Submitter::RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket,
+void Submitter::RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionGate::Turn& turn,
                               LeaderRequest request, KeepingDone done) {
-  auto routed = [this, call, ticket, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
-    admission_.Finish(clock_.ReadMonotonic().micros, ticket, /*is_delivered=*/status.ok() && !call->ended());
-    ResumeWaitersSoon();
+  auto routed = [call, turn, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
+    turn->Finish(/*is_delivered=*/status.ok() && !call->ended());
     DeliverReply(done, status, bytes);
   };
   router_.Route(std::move(request), nullptr, std::move(routed), call.get());

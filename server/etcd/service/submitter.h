@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "kvsm/command.h"
-#include "runtime/admission_queue.h"
+#include "runtime/admission_gate.h"
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
@@ -45,9 +45,10 @@ class Submitter final : private RequestRouter::Protocol {
   // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
   using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
   void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
-  // Does the same for a client's `call`, through the AdmissionQueue. If that ends the call, `done` is not called.
+  // Does the same for a client's `call`, through an AdmissionGate. If that ends the call, `done` is not called.
+  // The expected `reply_bytes` count toward the command's cost there.
   void SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
-                 std::string_view body, KeepingDone done);
+                 std::string_view body, KeepingDone done, size_t reply_bytes = 0);
   void SubmitFor(const std::shared_ptr<RpcCall>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
                  std::string_view body, Done done);
 
@@ -70,16 +71,14 @@ class Submitter final : private RequestRouter::Protocol {
 
  private:
   LeaderRequest MakeRequest(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body) const;
-  void RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionQueue::Ticket& ticket, LeaderRequest request,
+  void RouteAdmitted(const std::shared_ptr<RpcCall>& call, const AdmissionGate::Turn& turn, LeaderRequest request,
                      KeepingDone done);
-  void ResumeWaitersSoon();
   SharedBytes EncodeCommand(const LeaderRequest& request) override;
   LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
                          uint64_t bytes_max) override;
   std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
   void CallForwarded(const LeaderRequest& request, CallDone done) override;
 
-  const Clock& clock_;
   Scheduler& scheduler_;
   const LogClock& log_clock_;
   ResponseBudget& responses_;
@@ -87,8 +86,7 @@ class Submitter final : private RequestRouter::Protocol {
   const Consensus* consensus_ = nullptr;
   LocalCall local_call_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
-  AdmissionQueue admission_;
-  Timer resume_timer_;
+  AdmissionGate admission_;
   RequestRouter router_;
 };
 

@@ -12,6 +12,12 @@ namespace lockstep::runtime {
 using kvsm::Revision;
 using kvsm::VersionView;
 
+namespace {
+
+constexpr uint64_t kManyBytes = 1 << 20;
+
+}  // namespace
+
 WatchHub::WatchHub(Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
     : machine_(machine), options_(options), keys_(machine.state()), restores_(machine.restores()), wake_(scheduler) {
   told_ = pinned_ = keys_->revision();
@@ -201,8 +207,8 @@ bool WatchHub::Gather(const kvsm::Slice& slice) {
       watch.next_ = kvsm::kNewest;
       watch.sink_.OnCompacted(watch, compacted_);
     } else if (IsInterrupted(watch)) {
-      if (watch.sink_.Accepts()) TellRest(watch, slice);
-    } else if (MayTell(watch)) {
+      if (Accepts(watch.sink_, /*many=*/true)) TellRest(watch, slice);
+    } else if (MayTell(watch, /*many=*/watch.sink_.awaits_room_)) {
       watch.pass_ = passes_;
       pass_->next.revision = std::min(pass_->next.revision, watch.next_);
     }
@@ -255,7 +261,12 @@ void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event
   };
   if (previous < group->watches.size()) share(event.plain, false);
   if (previous > 0) share(event.with_previous, true);
-  if (group->events.empty()) pass_->touched.push_back(group);
+  if (group->events.empty()) {
+    pass_->touched.push_back(group);
+    group->event_bytes = 0;
+  }
+  const EncodedEvent& largest = previous > 0 ? event.with_previous : event.plain;
+  group->event_bytes += largest != nullptr ? largest->size() : kManyBytes;
   group->events.push_back(event);
   keys_->work().Spend(1);
 }
@@ -285,6 +296,12 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
 
 // ---- Telling.
 
+bool WatchHub::Accepts(WatchSink& sink, bool many) {
+  if (!sink.Accepts()) return false;
+  if (many) sink.awaits_room_ = !sink.AcceptsMany();
+  return !many || !sink.awaits_room_;
+}
+
 bool WatchHub::Wants(const Watch& watch, const Event& event) {
   return event.position.revision >= watch.next_ && (event.is_deletion ? watch.wish_.deletions : watch.wish_.puts);
 }
@@ -313,28 +330,30 @@ bool WatchHub::TellGroup(Group& group, const kvsm::Slice& slice) {
     keys_->work().Spend(1);
     Watch& watch = *at->second;
     const bool takes_part = pass_->within == watch.number_ || TakesPart(watch);
-    if (takes_part && TellWatch(watch, group.events, slice)) return true;
+    if (takes_part && TellWatch(watch, group, slice)) return true;
     pass_->watch = watch.number_;
     pass_->event = 0;
   }
 }
 
 // All that a pass has for a watch goes together, in parts if it is much.
-bool WatchHub::TellWatch(Watch& watch, const std::deque<Event>& events, const kvsm::Slice& slice) {
+bool WatchHub::TellWatch(Watch& watch, const Group& group, const kvsm::Slice& slice) {
+  const std::deque<Event>& events = group.events;
+  const bool many = group.event_bytes >= kManyBytes;
   const auto next_from = [&](size_t at) {
     while (at < events.size() && !Wants(watch, events[at])) ++at;
     return at;
   };
   size_t at = next_from(pass_->event);
   if (at == events.size()) return false;
-  if (pass_->within == 0 && !MayTell(watch)) {
+  if (pass_->within == 0 && !MayTell(watch, many)) {
     // It reads them later, from the first of these changes on.
     if (!pass_->is_past) FallBehind(watch, std::max(watch.next_, told_ + 1));
     watch.pass_ = 0;
     return false;
   }
   const Revision revision = pass_->is_past ? keys_->revision() : pass_->to;
-  if (pass_->within != 0 && watch.wish_.fragments && !watch.sink_.Accepts()) {
+  if (pass_->within != 0 && watch.wish_.fragments && !Accepts(watch.sink_, many)) {
     const auto last = std::find_if(events.rbegin(), events.rend(), [&](const Event& any) { return Wants(watch, any); });
     watch.sink_.interruption_ = {&watch, events[at].position, last->position, revision};
     FallBehind(watch, events[at].position.revision);

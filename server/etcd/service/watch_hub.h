@@ -44,6 +44,8 @@ class WatchSink {
   virtual ~WatchSink() = default;
   // False: not now; the hub is told (Resume) when it may be.
   virtual bool Accepts() const = 0;
+  // Works like Accepts, and is also asked before events of a mebibyte or more.
+  virtual bool AcceptsMany() const { return true; }
   // What there is next for the watch, and the state's revision. `more`: it is a part of what is to be told together;
   // the rest follows, whether the sink accepts or not, unless the watch takes fragments.
   virtual void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool more) = 0;
@@ -64,6 +66,7 @@ class WatchSink {
     kvsm::Revision revision;   // This is the argument of OnEvents.
   };
   size_t behind_ = 0;
+  bool awaits_room_ = false;  // If true, the last call of AcceptsMany returned false.
   std::optional<Interruption> interruption_;
 };
 
@@ -135,6 +138,7 @@ class WatchHub {
     Watches watches;
     size_t previous_wanted = 0;  // By so many of them.
     std::deque<Event> events;    // Of the pass under way.
+    uint64_t event_bytes = 0;    // This is about the size of `events`.
   };
   using GroupLink = std::shared_ptr<Group>;
 
@@ -164,13 +168,16 @@ class WatchHub {
   bool Match(const kvsm::Slice& slice);
   bool Tell(const kvsm::Slice& slice);
   bool TellGroup(Group& group, const kvsm::Slice& slice);
-  bool TellWatch(Watch& watch, const std::deque<Event>& events, const kvsm::Slice& slice);
+  bool TellWatch(Watch& watch, const Group& group, const kvsm::Slice& slice);
   void TellRest(Watch& watch, const kvsm::Slice& slice);
   bool Release(const kvsm::Slice& slice);
 
   bool TakesPart(const Watch& watch) const { return pass_->is_past ? watch.pass_ == passes_ : !watch.behind_; }
   static bool IsInterrupted(const Watch& watch);
-  static bool MayTell(const Watch& watch) { return !watch.sink_.interruption_.has_value() && watch.sink_.Accepts(); }
+  static bool Accepts(WatchSink& sink, bool many);
+  static bool MayTell(const Watch& watch, bool many) {
+    return !watch.sink_.interruption_.has_value() && Accepts(watch.sink_, many);
+  }
   static bool Wants(const Watch& watch, const Event& event);
   void AddEvent(const GroupLink& group, const kvsm::VersionView& change, Event& event);
   EncodedEvent Encode(const kvsm::VersionView& change, bool prev_kv) const;

@@ -60,6 +60,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   bool closed() const { return closed_; }
 
   bool Accepts() const override;
+  bool AcceptsMany() const override { return call_->HasRoomFor(context_.options.watch_response_bytes_max()); }
   void OnInterrupted(Watch& watch, kvsm::Revision revision) override;
   void OnEvents(Watch& watch, const std::vector<EncodedEvent>& events, kvsm::Revision revision, bool more) override;
   void OnCompacted(Watch& watch, kvsm::Revision compact_revision) override;
@@ -107,6 +108,8 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   // only some of its fragments.
   std::optional<int64_t> fragmenting_;
   std::vector<std::string> deferred_;
+  // Counts the events of the next response. Only one watch of the hub collects any at a time.
+  ResponseBudget::Charge events_charge_{context_.responses};
   Timer progress_;  // Progress that was asked for and cannot be told yet.
   Timer notify_;
 };
@@ -221,6 +224,7 @@ void WatchService::Session::Remove(int64_t id) {
   const uint64_t bytes = BytesOf(at->second.watch->wish());
   bytes_ -= bytes;
   sessions_->bytes -= bytes;
+  if (at->second.events.size() > 0) events_charge_.Set(0);
   hub_.End(at->second.watch);
   watches_.erase(at);
 }
@@ -261,6 +265,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   }
   if (Judge(watching) != kvsm::Error::kNone) {
     watching.events = {};
+    events_charge_.Set(0);
     ++ending_;
     context_.scheduler.RunAfter(0, [self = shared_from_this(), id, ended = watch.number()] {
       --self->ending_;
@@ -276,6 +281,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
     if (bytes > 0 && bytes + event->size() >= bytes_max) SendEvents(id, watching, revision, true);
     watching.events.AppendField(kEvents, *event);
   }
+  events_charge_.Set(watching.events.size());
   if (!more) SendEvents(id, watching, revision, false);
 }
 
@@ -283,6 +289,7 @@ void WatchService::Session::SendEvents(int64_t id, Watching& watching, kvsm::Rev
   WatchResponse response;
   response.set_watch_id(id);
   response.set_fragment(is_fragment);
+  events_charge_.Set(watching.events.size());
   std::vector<std::string> pieces = watching.events.Take();
   std::string head = context_.Headed(revision, response);
   if (pieces.size() == 1) {
@@ -291,6 +298,7 @@ void WatchService::Session::SendEvents(int64_t id, Watching& watching, kvsm::Rev
     pieces.insert(pieces.begin(), std::move(head));
     call_->SendPieces(std::move(pieces));
   }
+  events_charge_.Set(0);
   if (!is_fragment) return EndFragments();
   fragmenting_ = id;
 }
