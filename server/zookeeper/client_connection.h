@@ -69,8 +69,6 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing && !is_read_only(); }
   // A read-only connection is unknown to the log. It neither needs the server's lease nor keeps a session alive.
   bool is_read_only() const { return session_.is_read_only; }
-  // Returns true if the client has closed its sending half. It may have closed the whole connection.
-  bool has_input_ended() const { return has_input_ended_; }
   // Returns the session id, or 0 before the session has been opened and after the client has closed it.
   znodes::SessionId session() const { return epoch_ != 0 ? session_.session : 0; }
   int32_t timeout_millis() const { return session_.timeout_millis; }

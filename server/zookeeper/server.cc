@@ -248,11 +248,9 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
-    // If the client has abandoned this connection, it may still be using the session on another member. That member
-    // can keep answering the client until its lease, the period for which it may assume that its sessions are alive,
-    // runs out. In that case, start the session's timeout one lease period later.
-    const bool is_abandoned = connection == nullptr || !connection->needs_session() || connection->has_input_ended();
-    const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
+    // The client of a resumed session may give up on this connection, even later, and go on using an earlier one. That
+    // connection's member can answer until its lease runs out, so the session's timeout starts one lease period later.
+    const int64_t start = now_micros() + (open.is_new ? 0 : ToMicros(context_.options.lease_millis));
     sessions_.Set(open.session, {.epoch = epoch,
                                  .timeout_micros = ToMicros(open.timeout_millis),
                                  .connection = open.connection,

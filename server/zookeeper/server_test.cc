@@ -110,6 +110,17 @@ TEST(ZooKeeperServerTest, ResumesOnlyWithThePasswordAndClosesTheOldConnection) {
   EXPECT_EQ(test.Open(first->session)->session.session, 0);
 }
 
+// The member that owned the session may not have learned of the move, and then answers for the rest of its lease.
+TEST(ZooKeeperServerTest, AResumedSessionOutlastsTheLeaseOfItsEarlierOwner) {
+  TestServer test;
+  const auto first = test.Open();
+  const auto second = test.Open(first->session);
+  test.Run(5900);
+  EXPECT_EQ(test.tree.statistics().sessions, 1);
+  test.Run(600);
+  EXPECT_EQ(test.tree.statistics().sessions, 0);
+}
+
 TEST(ZooKeeperServerTest, RefusesWithoutLeaderAndClientsFromTheFuture) {
   TestServer test;
   const auto ahead = test.Connect();
