@@ -198,6 +198,8 @@ TEST_F(JsonGatewayTest, ALongResponseIsConvertedAsItIsReadAndEqualsProtobufsJson
   EXPECT_LT(kept->unsent_bytes(), bytes.size() + 100'000);
   while (client->unsent > 0) client->TakeAll();
   EXPECT_TRUE(client->body == "{\"result\":" + expected + "}\n");
+  client->Leave();
+  clock.Advance(0);
 }
 
 TEST_F(JsonGatewayTest, AClientThatLeavesEndsItsCall) {
