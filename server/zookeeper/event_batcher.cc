@@ -10,20 +10,13 @@ namespace {
 
 constexpr size_t kBlockBytes = 32 << 10;
 
-std::string Encode(std::span<const znodes::Acl> acl) {
-  std::string bytes;
-  for (const znodes::Acl& entry : acl) {
-    znodes::JuteWriter(bytes).Int(entry.permissions).String(entry.id.scheme).String(entry.id.id);
-  }
-  return bytes;
-}
-
 }  // namespace
 
 void EventBatcher::Add(const znodes::Change& change, const std::vector<ConnectionId>& watchers) {
   if (watchers.empty()) return;
   std::shared_ptr<std::string>& block = blocks_[change.type == znodes::EventType::kChildrenChanged ? 1 : 0];
-  std::string acl = Encode(change.acl);
+  std::string acl;
+  znodes::JuteWriter(acl).Acls(change.acl);
   if (count_ == 0 || batch_.block != block || block->size() >= kBlockBytes || acl != acl_ || watchers != watchers_) {
     BeginBatch(change, watchers, std::move(acl));
     if (block.use_count() == 1 && block->capacity() <= 2 * kBlockBytes) block->clear();
