@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
+#include "core/progress.h"
 #include "runtime/driver/driver.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
@@ -120,6 +121,9 @@ void Driver::Do(effect::Send& send) {
     if (current.has_value() && current->last_included == chunk->last_included && current->bytes != chunk->total_bytes) {
       return Enqueue(input::PeerUnreachable{send.message.dest});
     }
+    if (const Peer* const peer = FindPeer(state_.leading.peers, send.message.dest); peer != nullptr) {
+      snapshotter_.NoteTransfer(chunk->last_included.index, peer->progress.match_index);
+    }
     snapshotter_.SendChunk(std::move(send.message), options_.group);
     return;
   }
@@ -202,8 +206,12 @@ void Driver::Do(effect::SetTimer& timer) {
         Prefetch();
         std::vector<LogPosition> in_use;
         for (const Peer& peer : state_.leading.peers) {
-          if (peer.progress.mode != ProgressMode::kSnapshot) continue;
-          in_use.push_back(peer.progress.snapshot.snapshot.last_included);
+          if (peer.progress.mode == ProgressMode::kSnapshot) {
+            in_use.push_back(peer.progress.snapshot.snapshot.last_included);
+          } else if (peer.progress.next_index <= state_.commit_index && peer_activity_.IsResponsive(peer.id)) {
+            // This peer is still working through the log that follows the snapshot.
+            in_use.push_back(state_.snapshot.last_included);
+          }
         }
         snapshotter_.Retain(in_use);
         TimeOut(effect::Timer::kHeartbeat);

@@ -233,6 +233,30 @@ TEST_F(DriverTest, AFollowerCatchesUpWhileWritesContinue) {
   EXPECT_TRUE(has_caught_up());
 }
 
+// The state is smaller than what clients write while the follower installs it.
+TEST_F(DriverTest, AFollowerCatchesUpAlthoughItsSnapshotIsSmallerThanTheWritesOfOneTransfer) {
+  core.snapshot_interval_entries = 5;
+  core.snapshot_trailing_entries = 0;
+  core.snapshot_chunk_bytes = 20;
+  uint32_t leader = Start(3);
+  const uint32_t behind = Other(leader);
+  cluster->LosePower(behind);
+  leader = cluster->AwaitLeader();
+  for (int i = 0; i < 20; ++i) Put(leader, "k", Text(200, i));
+  cluster->disk(behind).delay = 1000;
+  ASSERT_TRUE(cluster->Start(behind).ok());
+  const State& follower = cluster->driver(behind).state();
+  const State& state = cluster->driver(leader).state();
+  for (int i = 0; i < 2000 && follower.log.last_index() + 3 < state.log.last_index(); ++i)
+    Put(leader, "k", Text(200, i));
+  EXPECT_GE(follower.log.last_index() + 3, state.log.last_index());
+  // The leader compacts its log as usual once nobody needs it.
+  cluster->clock().Advance(10'000'000);
+  for (int i = 0; i < 10; ++i) Put(leader, "k", Text(200, i));
+  cluster->clock().Advance(100'000);
+  EXPECT_GE(state.log.base_index() + 10, state.log.last_index());
+}
+
 // Notes what is asked of it.
 class NotingMachine final : public StateMachine {
  public:

@@ -17,6 +17,9 @@ namespace {
 constexpr int kUnusedMax = 20;
 // The log does not grow longer than the image for it, nor than this.
 constexpr uint64_t kLogBytesMax = uint64_t{8} << 30;
+// If that proves too short for a small image, the log may grow to this size. Groups that share a disk get less.
+constexpr uint64_t kGrownLogBytesMax = uint64_t{64} << 20;
+constexpr uint64_t kGrownSharedLogBytesMax = uint64_t{1} << 20;
 
 absl::Status NotifyRestored(StateMachine& machine) {
   return CatchExceptions("OnRestored", [&machine] {
@@ -149,17 +152,39 @@ void Snapshotter::WriteImage(LogPosition last_included, const ConfigurationEntry
                        }));
 }
 
-bool Snapshotter::NeedsLog() const {
-  // A snapshot that only lists data is cheap to send again, and a peer that cannot install it must not hold up the next.
-  if (!host_.machine.snapshots_are_complete()) return false;
+bool Snapshotter::NeedsLog() const { return is_needed_ && bytes_since_image_ < LogBytesMax(); }
+
+uint64_t Snapshotter::LogBytesMax() const {
   const auto& image = host_.snapshots.current();
-  return is_needed_ && image.has_value() && bytes_since_image_ < std::min(image->bytes, kLogBytesMax);
+  if (!image.has_value()) return 0;
+  // A snapshot that only lists data is cheap to send again, and a peer that cannot install it must not hold up the next.
+  if (!host_.machine.snapshots_are_complete()) return grown_log_bytes_;
+  return std::clamp(image->bytes, grown_log_bytes_, kLogBytesMax);
+}
+
+void Snapshotter::NoteTransfer(Index image_index, Index match_index) {
+  if (image_index <= sent_index_) return;
+  const Index previous = std::exchange(sent_index_, image_index);
+  const auto& image = host_.snapshots.current();
+  if (previous == 0 || match_index < previous || !image.has_value()) return;
+  grown_log_bytes_ = std::min(2 * std::max(image->bytes, grown_log_bytes_),
+                              host_.shared != nullptr ? kGrownSharedLogBytesMax : kGrownLogBytesMax);
+}
+
+void Snapshotter::ReleaseLog() {
+  is_needed_ = false;
+  sent_index_ = grown_log_bytes_ = 0;
+}
+
+void Snapshotter::StopSending() {
+  ReleaseLog();
+  has_failed_peer_ = false;
 }
 
 void Snapshotter::Retain(const std::vector<LogPosition>& in_use) {
   host_.snapshots.Retain(in_use);
   unused_ = in_use.empty() ? unused_ + 1 : 0;
-  if (unused_ > kUnusedMax) is_needed_ = false;
+  if (unused_ > kUnusedMax) ReleaseLog();
 }
 
 void Snapshotter::EndTaking(LogPosition last_included, const absl::StatusOr<uint64_t>& bytes) {
