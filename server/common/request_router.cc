@@ -131,8 +131,13 @@ void RequestRouter::OnTimeout() {
     deadlines_.pop_front();
     const auto at = open_.find(id);
     if (at == open_.end()) continue;
+    Open& open = at->second;
+    if (!open.waits && ++open.timeouts * Pieces::kPieceBytes < open.request.body.size()) {
+      deadlines_.emplace_back(now + options_.timeout_micros, id);
+      continue;
+    }
     // Report kNoLeader if the request was still waiting for a leader, because it has then certainly had no effect.
-    Fail(id, at->second.waits ? RequestError::kNoLeader : RequestError::kTimeout);
+    Fail(id, open.waits ? RequestError::kNoLeader : RequestError::kTimeout);
   }
   SetTimeout();
 }

@@ -54,6 +54,8 @@ class RequestRouter {
   };
 
   struct Options {
+    // A request that a leader may be working on gets this time again for each further Pieces::kPieceBytes of its body,
+    // because a slow link needs longer for it.
     int64_t timeout_micros = 0;
     Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax};
     size_t batch_max = 1000;  // One event loop iteration retries or fails at most this many requests.
@@ -92,6 +94,7 @@ class RequestRouter {
     const RpcControl* caller;
     NodeId sent_to;  // Names the peer that the request was forwarded to, or is kNoNode.
     bool waits = false;
+    size_t timeouts = 0;  // Counts how often the timeout has passed.
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }

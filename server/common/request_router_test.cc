@@ -1,0 +1,66 @@
+#include "server/common/request_router.h"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+
+#include "runtime/memory/memory_clock.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kTimeoutMicros = 1'000'000;
+
+// The fixture is a follower whose leader never replies.
+class RequestRouterTest : public testing::Test, public Consensus, public SideChannel, public RequestRouter::Protocol {
+ protected:
+  RequestRouterTest() { router_.Attach(*this, *this, /*start=*/1); }
+
+  // Returns after how many timeouts a command of `bytes` ends with `error`, or 0 if it does not.
+  int CountTimeouts(size_t bytes, RequestError error) {
+    std::optional<RpcStatus> result;
+    router_.Route({.body = std::string(bytes, 'x')}, nullptr,
+                  [&result](const RpcStatus& status, const SharedBytes&) { result = status; });
+    int timeouts = 0;
+    for (; timeouts < 100 && !result.has_value(); ++timeouts) clock_.Advance(kTimeoutMicros);
+    return result.has_value() && result->text == StatusOfError(error).text ? timeouts : 0;
+  }
+
+  State follower_;
+
+ private:
+  static RpcStatus StatusOfError(RequestError error) {
+    return {RpcCode::kUnavailable, std::to_string(static_cast<int>(error))};
+  }
+
+  absl::StatusOr<RequestId> Propose(SharedBytes, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> Read(std::string, ReadLevel, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
+  const State& state() const override { return follower_; }
+  void Send(NodeId, std::string) override {}
+  SharedBytes EncodeCommand(const LeaderRequest&) override { return {}; }
+  LeaderReply AdmitReply(uint32_t, SharedBytes, RequestRouter::ReplyRoute, uint64_t) override { return {}; }
+  std::optional<LeaderReply> RefuseForwarded(uint32_t) override { return std::nullopt; }
+  void CallForwarded(const LeaderRequest&, RequestRouter::CallDone) override {}
+
+  MemoryClock clock_;
+  RequestRouter router_{clock_, clock_, *this, {.timeout_micros = kTimeoutMicros, .status_of = StatusOfError}};
+};
+
+TEST_F(RequestRouterTest, ALongRequestGetsTheTimeoutForEachPiece) {
+  follower_.leader = {2, 0};
+  EXPECT_EQ(CountTimeouts(0, RequestError::kTimeout), 1);
+  EXPECT_EQ(CountTimeouts(Pieces::kPieceBytes, RequestError::kTimeout), 1);
+  EXPECT_EQ(CountTimeouts(3 * Pieces::kPieceBytes + 1, RequestError::kTimeout), 4);
+}
+
+TEST_F(RequestRouterTest, ALongRequestWaitsNoLongerForALeader) {
+  EXPECT_EQ(CountTimeouts(3 * Pieces::kPieceBytes + 1, RequestError::kNoLeader), 1);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
