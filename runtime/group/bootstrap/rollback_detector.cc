@@ -17,6 +17,8 @@ constexpr uint64_t kBytesMax = 1 << 20;
 constexpr int kPollsPerSave = 10;
 // A node remembers at most this many nodes besides the members of its configuration.
 constexpr size_t kOutsidersMax = 64;
+// A run that begins with this extent continues whatever a peer has seen before it.
+constexpr roster::Extent kCoversEveryPosition{UINT64_MAX, UINT64_MAX};
 
 // The first byte of a message is its kind. Earlier releases ignore the first two kinds.
 constexpr char kRosterRequest = 'R';  // The payload is the sender's roster. The receiver answers with its own.
@@ -100,7 +102,7 @@ void RollbackDetector::Guard(const Guarded& guarded) {
   // If the operator accepts that this node may have forgotten, the peers must not hold its earlier runs against it.
   if (may_vote_twice_) roster_.runs.clear();
   nonce_ = std::max<uint64_t>(1, guarded.entropy.Draw());
-  roster::BeginRun(roster_, nonce_, may_vote_twice_ ? roster::Extent{UINT64_MAX, UINT64_MAX} : *at_start_);
+  roster::BeginRun(roster_, nonce_, may_vote_twice_ ? kCoversEveryPosition : *at_start_);
   // A new replica on a shared log has nothing to forget, so it saves its roster only when it meets a peer.
   unsaved_ = unsaved_ || host_.store == nullptr || state.current_term != 0;
   if (!may_vote_twice_) patience_timer_.Set(guarded.patience_micros, [] {});
