@@ -12,6 +12,9 @@
 namespace lockstep::sim::member {
 
 inline constexpr const char* kDataDirectory = "data";
+inline constexpr const char* kLogPath = "data/member/log";
+inline constexpr const char* kRosterPath = "data/member/testimonies";
+inline constexpr const char* kRefusalPath = "data/member/refused";
 // Every simulated host has this file, outside its simulated disk.
 inline constexpr const char* kJwtKeyPath = "/etc/jwt.pem";
 inline constexpr const char* kTrustedOrigin = "http://console.example";

@@ -78,6 +78,8 @@ enum class Goal : uint8_t {
   kGeneratedCallDenied,
   kStalledClientEvicted,
   kStalledClientPaused,
+  kOlderLogRefused,
+  kOlderRosterDeleted,
 };
 
 // These are the names of the coverage goals, in the order of the enumeration above.
@@ -147,8 +149,10 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "generated call denied",
     "stalled client evicted",
     "stalled client paused",
+    "older log refused under faults",
+    "older roster deleted",
 });
-static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kStalledClientPaused) + 1);
+static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kOlderRosterDeleted) + 1);
 
 // This lists the names of all coverage goals: those above, followed by those of the ZooKeeper clients.
 inline constexpr auto kGoalNames = [] {

@@ -52,6 +52,8 @@ Host::~Host() { Retire(); }
 void Host::Retire() {
   cluster_ = nullptr;
   damage_.reset();
+  older_log_.reset();
+  has_older_roster_ = has_refused_roster_ = false;
   unopened_tables_.clear();
   if (process_ != nullptr) Crash();
   CancelStart();
@@ -122,24 +124,45 @@ bool Host::has_guest() const { return program_->guest != nullptr; }
 
 // ---- Starting and ending processes.
 
-void Host::Start() {
-  if (next_damage_ != nullptr) {
-    damage_ = std::exchange(next_damage_, nullptr)(*disk_);
-    failed_starts_ = 0;
-    if (damage_.has_value()) {
-      world_.Inject(damage_->fault(), FaultPhase::kOnce, {number_, 0});
-      context_.Log(number_, damage_->description());
-      // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
-      context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
-    }
+void Host::DoDamage() {
+  auto newest = std::make_shared<MemoryDisk>(disk_->Clone());
+  damage_ = std::exchange(next_damage_, nullptr)(*disk_);
+  failed_starts_ = 0;
+  if (!damage_.has_value()) return;
+  world_.Inject(damage_->fault(), FaultPhase::kOnce, {number_, 0});
+  context_.Log(number_, damage_->description());
+  if (MayShortenLog(*damage_, *disk_)) {
+    older_log_.emplace(context_, std::move(newest));
+    return;
   }
+  has_older_roster_ = has_older_roster_ || (damage_->fault() == Fault::kOlderCopy && damage_->path() == kRosterPath);
+  // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
+  context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
+}
+
+void Host::UndoDamage() {
+  context_.Log(number_, "the original files are put back");
+  if (older_log_.has_value()) {
+    if (disk_->Exists(kRefusalPath)) context_.Reach(Goal::kOlderLogRefused);
+    disk_ = older_log_->newest();
+    older_log_.reset();
+  } else {
+    context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
+    if (damage_->fault() != Fault::kLostFile) Erase(*disk_, damage_->path());
+    damage_->Undo(*disk_);
+  }
+  damage_.reset();
+}
+
+void Host::Start() {
+  if (next_damage_ != nullptr) DoDamage();
   restore_.DrawRepetition(*disk_);
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, *this, SettingsOf(context_, number_, *cluster_, line_));
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
   const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
   if (!damage_.has_value()) process()->DrawStartupFaults(rewrites_directory);
-  if (expectation_ == Expectation::kRefusal) process()->MarkAsForgetful();
+  if (is_forgetful()) process()->MarkAsForgetful();
   process_->tasks().RunAfter(0, [this] {
     if (!restore_.is_due()) return RunServer();
     restore_.Run(*process(), *disk_, program_->settings, program_->log);
@@ -167,6 +190,7 @@ void Host::RunServer() {
 void Host::OnStarted() {
   process_->EndStartup();
   if (context_.tuning.slice_units != 0) store()->work().SetSlice(context_.tuning.slice_units);
+  if (older_log_.has_value()) return;
   const runtime::Settings& settings = program_->settings;
   const runtime::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
@@ -184,6 +208,8 @@ void Host::OnStarted() {
   CheckIdentity(record.cluster_id);
   node_id_ = record.self;
   restore_.End();
+  // Such a start has removed the disk engine's files.
+  if (is_forcing_ || !settings.keeps_on_disk) unopened_tables_.clear();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
     // Operators sometimes forget to remove --force-new-cluster afterwards.
@@ -207,7 +233,7 @@ void Host::CheckIdentity(uint64_t cluster_id) {
 }
 
 void Host::OnReady() {
-  if (expectation_ == Expectation::kRefusal) {
+  if (is_forgetful()) {
     return Fail("ForgetfulMemberRefused", "a member whose directory lacks what it had acknowledged is ready");
   }
   is_ready_ = was_ready_ = true;
@@ -231,6 +257,8 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
+  } else if (has_older_roster_ && absl::StrContains(why.message(), "has seen this member run on another copy")) {
+    has_refused_roster_ = true;
   } else if (!unopened_tables_.empty() && (absl::IsDataLoss(why) || absl::StrContains(why.message(), "Corruption"))) {
     has_refused_table_ = true;
   } else if (!process_->IsInjectedIoError(why)) {
@@ -239,6 +267,10 @@ void Host::OnFailure(const absl::Status& why) {
 }
 
 void Host::RunNextTask() {
+  if (older_log_.has_value() && older_log_->IsOver(*this)) {
+    failed_starts_ = kStartsWithDamage;
+    return process_->Kill();
+  }
   try {
     process_->tasks().RunNext();
   } catch (const ProcessExit&) {
@@ -261,7 +293,7 @@ void Host::MaybeLinger() {
 }
 
 void Host::Observe() {
-  if (expectation_ == Expectation::kRefusal) return;
+  if (is_forgetful()) return;
   const State& now = *state();
   if (now.incoming.has_value() && receiving_callback_ != nullptr) {
     context_.tasks.RunAfter(0, std::exchange(receiving_callback_, nullptr));
@@ -323,12 +355,12 @@ bool Host::OnEnded(bool has_crashed) {
     context_.Reach(is_forcing_ ? Goal::kForceInterrupted : Goal::kStartInterrupted);
     if (used_disk_engine_ == !line_.uses_disk_engine) context_.Reach(Goal::kSwitchInterrupted);
   }
-  if (damage_.has_value() && failed_starts_ == kStartsWithDamage) {
-    context_.Log(number_, "the original files are put back");
-    context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
-    if (damage_->fault() != Fault::kLostFile) Erase(*disk_, damage_->path());
-    damage_->Undo(*disk_);
-    damage_.reset();
+  if (damage_.has_value() && failed_starts_ == kStartsWithDamage) UndoDamage();
+  if (std::exchange(has_refused_roster_, false)) {
+    context_.Log(number_, "the older roster is deleted, as the manual says");
+    context_.Reach(Goal::kOlderRosterDeleted);
+    for (const char* path : {kRosterPath, kRefusalPath}) Erase(*disk_, path);
+    has_older_roster_ = false;
   }
   if (std::exchange(has_refused_table_, false)) {
     for (const Damage& table : std::exchange(unopened_tables_, {})) table.Undo(*disk_);

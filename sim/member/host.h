@@ -18,6 +18,7 @@
 #include "runtime/memory/memory_files.h"
 #include "sim/member/command_line.h"
 #include "sim/member/context.h"
+#include "sim/member/older_log.h"
 #include "sim/member/restore_command.h"
 #include "sim/process/damage.h"
 #include "sim/process/supervisor.h"
@@ -68,7 +69,8 @@ class Host final : public Supervisor {
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
   // Damages the data directory before the next start. After two failed starts the damage is undone. Unless it
-  // `must_be_refused`, the member may start, provided that it then keeps every guarantee.
+  // `must_be_refused`, the member may start, provided that it then keeps every guarantee. OlderLog describes what
+  // happens if the damage shortens the log.
   void DamageNextStart(DamageMaker make, bool must_be_refused) {
     next_damage_ = std::move(make);
     must_refuse_damage_ = must_be_refused;
@@ -117,6 +119,8 @@ class Host final : public Supervisor {
   bool was_ready() const { return was_ready_; }
   bool has_exited_as_expected() const { return has_exited_as_expected_; }
   Expectation expectation() const { return expectation_; }
+  // Returns true if the directory may lack what the member has promised, so that the member must not take part.
+  bool is_forgetful() const { return expectation_ == Expectation::kRefusal || older_log_.has_value(); }
   // Returns true if the last successful start had --force-new-cluster. The next start would then ignore that flag.
   bool was_started_with_force() const { return was_started_with_force_; }
   // Returns the member's Raft id. Requires: was_ready().
@@ -130,6 +134,8 @@ class Host final : public Supervisor {
   void Start() override;
   void StopProgram() override;
   bool OnEnded(bool has_crashed) override;
+  void DoDamage();
+  void UndoDamage();
   void RunServer();
   void OnStarted();
   void OnReady();
@@ -152,6 +158,10 @@ class Host final : public Supervisor {
   RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
+  std::optional<OlderLog> older_log_;  // This is set if `damage_` may have shortened the log.
+  // An older roster looks like an older directory to a peer that has seen a later run.
+  bool has_older_roster_ = false;
+  bool has_refused_roster_ = false;
   // RocksDB checks a table file when it first opens it, so a member may refuse these after its start.
   std::vector<Damage> unopened_tables_;
   bool has_refused_table_ = false;

@@ -3,24 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/storage/wal/record.h"
-#include "runtime/storage/wal/replay.h"
 #include "sim/member/bad_requests.h"
 #include "sim/member/process.h"
 #include "sim/member/stalled_client.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim::member {
-namespace {
-
-// An unused segment names no owner. In the place of a used one, it makes the log an older copy of itself.
-bool IsUnusedSegment(const runtime::MemoryDisk& disk, const std::string& path) {
-  if (path.find("/log/log-") == std::string::npos) return false;
-  const auto header = runtime::DecodeSegmentHeader(disk.Content(path).substr(0, runtime::kSegmentHeaderBytes));
-  return !header.ok() || !path.ends_with(runtime::SegmentName(header->segment));
-}
-
-}  // namespace
 
 Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth,
                  ZooKeeperClients& zookeeper, ClientComputer& clients)
@@ -110,9 +98,7 @@ void Nemesis::InjectDirectoryFaults() {
   damage(Fault::kForeignCopy, [=, this](MemoryDisk& disk) -> std::optional<Damage> {
     const Host* const peer = fleet_.PickListeningMember();
     if (peer == nullptr) return std::nullopt;
-    const std::string path = draw_path(peer->disk());
-    if (IsUnusedSegment(peer->disk(), path)) return std::nullopt;
-    return Damage::CopyFrom(context_, Fault::kForeignCopy, path, disk, peer->disk());
+    return Damage::CopyFrom(context_, Fault::kForeignCopy, draw_path(peer->disk()), disk, peer->disk());
   });
   const auto clone_peer = [this](MemoryDisk& disk) -> std::optional<Damage> {
     const Host* const peer = fleet_.PickListeningMember();
@@ -124,8 +110,8 @@ void Nemesis::InjectDirectoryFaults() {
     return Damage::CopyFrom(context_, Fault::kForeignCopy, kDataDirectory, disk, peer->disk());
   };
   damage(Fault::kForeignCopy, clone_peer, /*must_be_refused=*/true);
-  if (world_.Strikes(Fault::kOlderCopy)) operator_.CopyDirectory();
   if (world_.Strikes(Fault::kOlderCopy)) operator_.RollBackPart();
+  if (world_.faults_on && context_.has_fault(Fault::kOlderCopy)) operator_.CopyDirectory();
 }
 
 void Nemesis::StartProcedures() {

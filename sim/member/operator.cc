@@ -347,22 +347,27 @@ void Operator::ForceNewCluster() {
 
 // ---- Restarting a member on an older copy of its data directory.
 
+bool Operator::HasCopy(const Host& host) {
+  const auto copy = copies_.find(host.number());
+  return fleet_.IsMember(host) && copy != copies_.end() && copy->second.generation == host.generation();
+}
+
 void Operator::CopyDirectory() {
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
-  if (host == nullptr || (copy_.host != nullptr && copy_.host->generation() == copy_.generation)) return;
-  copy_ = {host, host->generation(), host->state()->log.last_index(),
-           std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
+  if (host == nullptr || HasCopy(*host)) return;
+  copies_[host->number()] = {host, host->generation(), host->state()->log.last_index(),
+                             std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
   context_.Log(host->number(), "the directory is copied");
 }
 
 void Operator::RollBackPart() {
-  Host* const host = copy_.host;
-  if (host == nullptr || host->generation() != copy_.generation || !fleet_.IsMember(*host) || !host->is_ready()) return;
-  const std::string path = DrawPath(context_, FilesAt(*copy_.disk, kDataDirectory), 1);
-  for (const char* promises : {"/member/log", "/member/testimonies"}) {
-    if (Overlap(path, absl::StrCat(kDataDirectory, promises))) return;
-  }
-  const auto roll_back = [this, path, older = copy_.disk](runtime::MemoryDisk& disk) {
+  Host* const host = fleet_.Pick([this](const Host& any) { return HasCopy(any) && any.is_ready(); });
+  if (host == nullptr) return;
+  const std::shared_ptr<runtime::MemoryDisk> older = copies_[host->number()].disk;
+  // The whole directory and the roster are drawn more often, because only a peer can tell that they are older.
+  const std::string any = DrawPath(context_, FilesAt(*older, kDataDirectory), 1);
+  const auto path = context_.Pick<std::string>({any, any, kDataDirectory, kRosterPath});
+  const auto roll_back = [this, path, older](runtime::MemoryDisk& disk) {
     return Damage::CopyFrom(context_, Fault::kOlderCopy, path, disk, *older);
   };
   host->DamageNextStart(roll_back, /*must_be_refused=*/false);
@@ -370,7 +375,7 @@ void Operator::RollBackPart() {
 }
 
 bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
-  if (copy.host == nullptr || copy.host->generation() != copy.generation || !fleet_.IsMember(*copy.host)) return false;
+  if (!HasCopy(*copy.host)) return false;
   const auto knows_more = [&copy](const Host* leader) {
     const State* const state = leader->state();
     if (!leader->is_listening() || state->role != Role::kLeader || state->commit_index <= copy.last_index) return false;
@@ -384,12 +389,15 @@ bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
 }
 
 void Operator::TryOlderCopy() {
-  if (!LeaderKnowsNewerState(copy_)) return;
-  const Term term = copy_.host->state() == nullptr ? 0 : copy_.host->state()->current_term;
+  const Host* const chosen = fleet_.Pick([this](const Host& any) { return HasCopy(any); });
+  if (chosen == nullptr) return;
+  const OlderCopy& copy = copies_[chosen->number()];
+  if (!LeaderKnowsNewerState(copy)) return;
+  const Term term = chosen->state() == nullptr ? 0 : chosen->state()->current_term;
   procedure_.Sleep(kPositionSampleMicros);
-  procedure_.Do([this, term] {
-    Host& host = *copy_.host;
-    if (!LeaderKnowsNewerState(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
+  procedure_.Do([this, &copy, term] {
+    Host& host = *copy.host;
+    if (!LeaderKnowsNewerState(copy) || host.state() == nullptr || host.state()->current_term != term) return;
     world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
     // Any one member that has seen the newer state must be enough.
     const Host* const witness = fleet_.Pick([&](const Host& any) { return fleet_.IsMember(any) && &any != &host; });
@@ -398,7 +406,7 @@ void Operator::TryOlderCopy() {
       other->SetHeldDown(true);
       other->Stop();
     }
-    ExpectRefusal(host, copy_.disk, Goal::kOlderCopyRefused);
+    ExpectRefusal(host, copy.disk, Goal::kOlderCopyRefused);
     procedure_.Do([this] {
       for (Host& other : fleet_.all()) other.SetHeldDown(false);
     });

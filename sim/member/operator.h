@@ -40,11 +40,11 @@ class Operator {
   void Restore();
   void ForceNewCluster();
 
-  // Saves a copy of a member's data directory, on which TryOlderCopy later restarts that member.
+  // Saves a copy of the data directory of some member that has none yet.
   void CopyDirectory();
-  // Restarts that member with any one file or directory from the copy, other than those that hold its promises.
+  // Restarts a member with any one file or directory from its copy, or on the whole copy.
   void RollBackPart();
-  // Appends steps that restart a member on the copy made by CopyDirectory, and check that the member refuses to run.
+  // Appends steps that restart a member on its copy, and check that the member refuses to run.
   // That is guaranteed only if a member that has seen the newer state is reachable, so call this after the faults have
   // ended. Requires: procedure().is_idle().
   void TryOlderCopy();
@@ -87,6 +87,7 @@ class Operator {
   void Settle();
   // Starts `host` on `disk`, waits until it has stopped, and puts its own disk back.
   void ExpectRefusal(Host& host, std::shared_ptr<runtime::MemoryDisk> disk, Goal goal);
+  bool HasCopy(const Host& host);
   bool LeaderKnowsNewerState(const OlderCopy& copy);
 
   Context& context_;
@@ -97,7 +98,7 @@ class Operator {
   Procedure backup_;
   const bool is_hasty_ = world_.choices.Below(2) != 0;
   bool is_change_acknowledged_ = false;  // The procedure only waits until all members know a membership change.
-  OlderCopy copy_;
+  std::map<uint32_t, OlderCopy> copies_;  // The key is the server's number.
 };
 
 }  // namespace lockstep::sim::member

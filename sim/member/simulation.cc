@@ -79,7 +79,7 @@ class Simulation {
     careless_.Stop();
     locks_.Finish();
     typed_.Stop();
-    zookeeper_.Stop();
+    if (world_.choices.Below(2) == 0) zookeeper_.Stop();
     const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {

@@ -133,7 +133,7 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
        {Goal::kSwitchedToDisk, Goal::kSwitchedToMemory, Goal::kSwitchInterrupted}},
       {{Fault::kLostFile, Fault::kTruncatedFile}, {Goal::kDamageRefused}},
       {{Fault::kForeignCopy}, {Goal::kForeignCopyRefused}},
-      {{Fault::kOlderCopy}, {Goal::kOlderCopyRefused}},
+      {{Fault::kOlderCopy}, {Goal::kOlderCopyRefused, Goal::kOlderLogRefused, Goal::kOlderRosterDeleted}},
       {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced, Goal::kJoinRetried}},
       {{Fault::kRestore},
        {Goal::kRestoredTogether, Goal::kInheritedKeysRead, Goal::kEtcdImported, Goal::kDamagedBackupRefused,

@@ -19,14 +19,11 @@ constexpr std::string_view kRequest = "GET /metrics HTTP/1.1\r\nHost: member\r\n
 constexpr size_t kBytesPerRound = 32 << 10;
 constexpr int64_t kRoundMicros = 2'000;
 constexpr int kPausedRoundsMax = 20;
-// After it has refused a request, a member reads and discards as much as the largest body, so that its error arrives.
-constexpr size_t kDiscardedBytesMax = 4 << 20;
 
 // Pipe holds the state that the client and the member's end of the connection share.
 struct Pipe {
   runtime::ConnectionHandler* handler = nullptr;  // The handler is null once the member has closed the connection.
   bool is_paused = false;
-  bool may_be_refused = false;  // The member has been short of memory while it read a request.
   int paused_rounds = 0;
   size_t request_bytes = 0;
   size_t responses = 0;
@@ -90,11 +87,10 @@ void AwaitRefusal(Context& context, Process& process, NodeId node, const std::sh
 void RunRound(Context& context, Process& process, NodeId node, const std::shared_ptr<Pipe>& pipe) {
   if (pipe->handler == nullptr) return;
   const size_t unanswered_bytes = pipe->request_bytes - pipe->responses * kRequest.size();
-  if (pipe->response_bytes + unanswered_bytes > kClientBufferBytes + (pipe->may_be_refused ? kDiscardedBytesMax : 0)) {
+  if (pipe->response_bytes + unanswered_bytes > kClientBufferBytes) {
     return AwaitRefusal(context, process, node, pipe, pipe->responses + 2, kPausedRoundsMax);
   }
   if (!pipe->is_paused) {
-    pipe->may_be_refused = pipe->may_be_refused || IsMemoryShort(context);
     Send(*pipe);
   } else if (++pipe->paused_rounds == kPausedRoundsMax) {
     context.Reach(Goal::kStalledClientPaused);

@@ -88,6 +88,7 @@ class ZooKeeperClients::Parts {
   std::map<uint32_t, Progress> progress_;   // The key is the server's number.
   std::vector<std::string> first_log_;      // Holds the commands of the first cluster.
   Index first_log_end_ = 0;
+  bool is_stopped_ = false;
   zk::RequestGenerator generator_;
   std::deque<zk::RandomClient> clients_;
   std::deque<zk::LockClient> lock_clients_;
@@ -146,7 +147,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
   // but what it applies has no effect. A member that is expected to refuse to start does not have the cluster's
   // state.
   if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
-      host.expectation() == Host::Expectation::kRefusal) {
+      host.is_forgetful()) {
     return;
   }
   ClusterRecord& cluster = *host.cluster();
@@ -237,6 +238,7 @@ void ZooKeeperClients::Parts::StartStalledClient(const Host& host) {
 }
 
 void ZooKeeperClients::Parts::Stop() {
+  if (std::exchange(is_stopped_, true)) return;
   visit_timer_.Stop();
   for (zk::RandomClient& client : clients_) client.Stop();
   for (zk::LockClient& client : lock_clients_) client.Stop();
@@ -263,7 +265,10 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   }
   const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
   const auto silent = std::make_shared<std::set<znodes::SessionId>>();
-  recovery.Do([&ledger, silent] { *silent = ledger.tree().sessions(); });
+  recovery.Do([this, &ledger, silent] {
+    Stop();
+    *silent = ledger.tree().sessions();
+  });
   recovery.Await("the silent ZooKeeper sessions expire beside live ones", [this, &ledger, silent] {
     for (const zk::Session& survivor : survivors_) silent->erase(survivor.id());
     return std::ranges::none_of(*silent,

@@ -17,7 +17,8 @@ class ZooKeeperClients {
   ZooKeeperClients(Context& context, Fleet& fleet);
   ~ZooKeeperClients();
 
-  // The clients run from Start until Stop. Some leave their sessions to expire.
+  // The clients run from Start until Stop, or until PlanRecovery's steps stop them. Some leave their sessions to
+  // expire.
   void Start();
   void Stop();
   // Returns true if the process on `host` listens for ZooKeeper's clients.

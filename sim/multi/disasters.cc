@@ -34,21 +34,26 @@ bool Recovery::SurviveDisaster() {
   (this->*disaster)(host);
   int64_t relapse_micros = 0;
   if (!steps_.is_idle() && world_.choices.Below(4) != 0) {
-    relapse_micros = world_.choices.Between(1, kRelapseTimeouts * context_.election_micros());
-    nemesis_.Relapse(relapse_micros);
-    workload_.Start();
+    relapse_micros = Relapse(/*has_clients=*/true);
     context_.Reach(Goal::kDisasterUnderFaults);
-    // The clients can write faster than snapshots of tiny chunks are sent.
-    context_.tasks.RunAfter(relapse_micros, [this] { workload_.Stop(); });
-    AwaitEndOfRelapse();
   }
   return Finish("DisasterSurvived", relapse_micros + world_.scenario.liveness_bound_micros) && Serve() &&
          ReadObjectsOnAllReplicas();
 }
 
+// Lets the faults return now, and returns for how long. The clients go on until the steps queued so far are done too.
+int64_t Recovery::Relapse(bool has_clients) {
+  const int64_t micros = world_.choices.Between(1, kRelapseTimeouts * context_.election_micros());
+  nemesis_.Relapse(micros);
+  if (has_clients) workload_.Start();
+  AwaitEndOfRelapse();
+  return micros;
+}
+
 void Recovery::AwaitEndOfRelapse() {
-  steps_.Await("the faults end, and the clients stop",
-               [this] { return !world_.faults_on && world_.now >= nemesis_.calm_micros() && workload_.is_quiet(); });
+  steps_.Await("the faults end", [this] { return !world_.faults_on && world_.now >= nemesis_.calm_micros(); });
+  steps_.Do([this] { workload_.Stop(); });
+  steps_.Await("the clients stop", [this] { return workload_.is_quiet(); });
 }
 
 void Recovery::Administer(const std::string& what, const AdminCommand::Call& call) {

@@ -22,6 +22,8 @@ constexpr int64_t kLoadTimeouts = 5;
 constexpr int64_t kStallTimeouts = 60;
 // The replicas report their log positions to each other once per election timeout. This many cover a report.
 constexpr int64_t kReportTimeouts = 3;
+// Within this many more, the receivers have stored the report.
+constexpr int64_t kStoreTimeouts = 7;
 // To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
 // files.
 constexpr size_t kRotStride = 37;
@@ -379,7 +381,8 @@ void Recovery::RecreateReplicas(Host& host) {
 bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   Host& host = hosts_[copy.process.number - 1];
   Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
-  steps_.Sleep(kReportTimeouts * context_.election_micros());
+  const bool meets_faults = world_.choices.Below(2) != 0;
+  steps_.Sleep((kReportTimeouts + (meets_faults ? kStoreTimeouts : 0)) * context_.election_micros());
   if (!Finish("Liveness")) return false;
   std::map<GroupId, std::pair<NodeId, Index>> acknowledged;
   for (const GroupRecord* group : context_.OpenGroups()) {
@@ -401,16 +404,21 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
     const runtime::Group* const replica = host.FindWorking(group->id);
     return group->voters.size() < 3 || (replica != nullptr && replica->state().configuration().voters.size() == 1);
   });
+  const bool has_sole_voter = std::ranges::any_of(context_.groups, [&host](const auto& group) {
+    const runtime::Group* const replica = host.FindWorking(group.first);
+    return replica != nullptr && replica->state().configuration().voters.size() == 1;
+  });
+  const int64_t relapse_micros = meets_faults ? Relapse(/*has_clients=*/!is_emptied && !has_sole_voter) : 0;
   for (const auto& [id, before] : acknowledged) {
     const runtime::Group* const replica = host.FindWorking(id);
     if (replica != nullptr && replica->state().id == before.first &&
         replica->state().log.last_index() < before.second) {
       steps_.Await(absl::StrCat("group ", id, ": the older copy stops"),
-                   [&host, group = id] { return host.FindWorking(group) == nullptr; });
+                   [&host, group = id] { return host.groups() != nullptr && host.FindWorking(group) == nullptr; });
       steps_.Do([this] { context_.Reach(Goal::kOlderCopyRefused); });
     }
   }
-  if (!Finish("OlderCopyRefused")) return false;
+  if (!Finish("OlderCopyRefused", relapse_micros + world_.scenario.liveness_bound_micros)) return false;
   for (GroupRecord* group : unaffected) PlanWriteAndRead(*group);
   return Finish("Liveness");
 }

@@ -55,6 +55,7 @@ class Recovery {
 
   // The following methods are defined in disasters.cc.
   bool SurviveDisaster();
+  int64_t Relapse(bool has_clients);
   void AwaitEndOfRelapse();
   void ReplaceProcess(Host& host);
   void RebuildReplicas(Host& host);

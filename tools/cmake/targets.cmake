@@ -901,32 +901,32 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
     sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
     sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
-    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h
-    sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc
-    sim/member/process.h sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc
-    sim/member/rpc_response.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc
-    sim/member/stalled_client.h sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc
-    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
-    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
-    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
-    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h
-    sim/multi/disasters.cc sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
-    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
-    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
-    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h
-    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
-    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/older_log.cc sim/member/older_log.h
+    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
+    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
+    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_backlog.cc
+    sim/member/typed_backlog.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
+    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
+    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
+    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
+    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
+    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
+    sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc
+    sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
+    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
+    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
+    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
+    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
+    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
+    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
+    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
     sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
     sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
     sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
@@ -1328,24 +1328,24 @@ lockstep_library(lockstep.sim.multi.multi
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc host.cc
-    http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc operator.cc outages.cc
-    procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc stalled_client.cc typed_backlog.cc
-    typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc typed_registers.cc visitors.cc
-    watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
+    http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc older_log.cc
+    operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc stalled_client.cc
+    typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc
+    typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
-    lockstep.runtime.crc32c lockstep.runtime.group.group lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.protos.protos lockstep.runtime.recording.recording
-    lockstep.runtime.runtime lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
-    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.service.service lockstep.server.http.http
-    lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
-    lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
-    lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process
-    lockstep.sim.rocks.rocks lockstep.sim.service.disk_application lockstep.sim.service.request_generator
-    lockstep.sim.service.service lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2
-    pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.group
+    lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.protos.protos
+    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.runtime.storage.wal.wal
+    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.gateway.json_gateway
+    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.kv.kv
+    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.settings
+    lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner lockstep.sim.full.wires
+    lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
+    lockstep.sim.service.disk_application lockstep.sim.service.request_generator lockstep.sim.service.service
+    lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
