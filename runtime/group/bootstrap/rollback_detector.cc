@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 
@@ -17,6 +18,8 @@ constexpr uint64_t kBytesMax = 1 << 20;
 constexpr int kPollsPerSave = 10;
 // A node remembers at most this many nodes besides the members of its configuration.
 constexpr size_t kOutsidersMax = 64;
+// A node keeps this many of its runs once every member has checked it. Until then, any run may be the proof of a loss.
+constexpr size_t kCheckedRunsMax = 16;
 // A run that begins with this extent continues whatever a peer has seen before it.
 constexpr roster::Extent kCoversEveryPosition{UINT64_MAX, UINT64_MAX};
 
@@ -204,6 +207,11 @@ void RollbackDetector::LearnAsLeader() {
 
 void RollbackDetector::Prune() {
   const State& state = host_.state();
+  const auto has_checked = [&](NodeId member) { return member == state.id || contacts_[member].was_admitted; };
+  std::vector<roster::Run>& runs = roster_.runs;
+  if (runs.size() > kCheckedRunsMax && std::ranges::all_of(state.configuration().Members(), has_checked)) {
+    runs.erase(runs.begin(), runs.end() - kCheckedRunsMax);
+  }
   if (std::max(roster_.members.size(), contacts_.size()) <= kOutsidersMax) return;
   const size_t size_max = state.configuration().Members().size() + kOutsidersMax;
   const auto trim = [&](auto& nodes) {

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kFormatLine = "lockstep roster, format 2\n";
 constexpr const char* kReplaceAdvice = " from the cluster and add it again, as after the loss of a disk";
-constexpr size_t kRunsMax = 16;
+constexpr size_t kRunsMax = 1024;
 
 bool AreSame(Identity a, Identity b) { return a.value != 0 && a.value == b.value; }
 

@@ -44,12 +44,12 @@ TEST(RosterTest, OldRunsAreDroppedWithoutStoppingTheirNode) {
   BeginRun(mine, 5, {1, 1});
   mine.runs.back().id.nonce = 5;
   const Roster theirs{.members = {{{1, 0}, {.sighting = {mine.runs.back().id, {1, 9, 9}}}}}};
-  for (uint64_t nonce = 0; nonce < 100; ++nonce) {
+  for (uint64_t nonce = 0; nonce < 2000; ++nonce) {
     BeginRun(mine, 5, {1, 9});
     mine.runs.back().id.nonce = nonce;
     ASSERT_EQ(Compare({1, 0}, mine, {1, 9}, {1, 9}, {2, 0}, theirs), absl::OkStatus());
   }
-  EXPECT_LT(mine.runs.size(), 20U);
+  EXPECT_EQ(mine.runs.size(), 1024U);
 }
 
 TEST(RosterTest, ANewSeriesOfRunsMustBeginWithAllThatAnotherHasShown) {
