@@ -37,7 +37,8 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   const auto lock = env.LockDirectory(directory);
   if (!lock.ok()) return lock.status();
   const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
-                                     .segment_bytes = settings.segment_bytes};
+                                     .segment_bytes = settings.segment_bytes,
+                                     .may_be_refused = settings.forces_new_cluster};
   return SaveSnapshot(**files, env.entropy(), options, machine);
 }
 
