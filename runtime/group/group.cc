@@ -254,9 +254,14 @@ absl::Status Group::StartDriver() {
   RollbackDetector::Host detector{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_};
   if (host_.shared != nullptr) detector.poll_micros = options_.member_poll_micros;
   detector.poll_micros = std::min(detector.poll_micros, (options.election_timeout_micros + 1) / 2);
+  const auto report = [this](const absl::Status& news) {
+    // A member that has forgotten may have helped the others to diverge before it was found out.
+    if (absl::IsDataLoss(news) && comparison_ != nullptr) comparison_->RequestRound();
+    relay_->OnFounding(news);
+  };
   rollback_detector_ = std::make_unique<RollbackDetector>(
       detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
-                                            .news = [this](const absl::Status& news) { relay_->OnFounding(news); }});
+                                            .news = report});
   const absl::Status bound =
       snapshots_->Bind([this] { return rollback_detector_->Origin(options_.id, founder_->record()); });
   if (!bound.ok()) {

@@ -174,6 +174,41 @@ TEST_F(IdentityTest, RestartsDoNotHideAnOlderCopyAndTheNewestFilesStillStart) {
   }
 }
 
+TEST_F(IdentityTest, RestartsBesideAnUninformedPeerDoNotHideAnOlderCopy) {
+  Bootstrap();
+  LosePower(3);
+  const MemoryDisk older = disks_[2].Durable();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  LosePower(1);
+  LosePower(2);
+  disks_[2] = older.Clone();
+  Start(3);
+  for (int run = 0; run < 30; ++run) {
+    Start(2);
+    clock_.Advance(10 * kSecond);
+    ASSERT_EQ(Put(At(2).state().role == Role::kLeader ? 2 : 3), absl::OkStatus());
+  }
+  Start(1);
+  clock_.Advance(kSecond);
+  ExpectStopped(2, "older copy");
+}
+
+TEST_F(IdentityTest, TheOthersCompareTheirStatesWhenAnOlderCopyStops) {
+  options_.state_check_micros = 3600 * kSecond;
+  Bootstrap();
+  const MemoryDisk older = disks_[2].Durable();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(30 * kSecond);
+  const uint64_t passed = At(1).status().state_checks_passed;
+  LosePower(2);
+  disks_[2] = older.Clone();
+  Start(2);
+  clock_.Advance(30 * kSecond);
+  ExpectStopped(2, "older copy");
+  EXPECT_GT(At(1).status().state_checks_passed, passed);
+}
+
 TEST_F(IdentityTest, AnEmptiedSoleFounderStopsBeforeItLeadsHoweverLongItWasDown) {
   options_.driver.election_timeout_micros = kSecond / 4;
   StartSoleFounder();

@@ -89,6 +89,8 @@ void StateComparison::Compare(AnswerDone done) {
   done_ = std::move(done);
 }
 
+void StateComparison::RequestRound() { requests_left_ = kFirstRoundRequests; }
+
 void StateComparison::Poll() {
   poll_timer_.Set(host_.options.member_poll_micros, [this] { Poll(); });
   const State& state = host_.driver.state();

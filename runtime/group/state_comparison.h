@@ -31,6 +31,8 @@ class StateComparison {
 
   // Begins a comparison of all members' states; see Group::CompareStates. `done` runs once, after this call returns.
   void Compare(AnswerDone done);
+  // Asks for a comparison as soon as there is a leader, as after a start. Does nothing if periodic ones are off.
+  void RequestRound();
 
   // NodeStatus reports the next two values as `diverged` and `state_checks_passed`.
   const absl::Status& diverged() const { return diverged_; }

@@ -28,6 +28,10 @@ def committed_at(member, other):
     return int(found[2]) if found else 0
 
 
+def checks_passed(member):
+    return int(re.search(rb'^lockstep_state_checks_passed_total (\d+)', member.fetch('/metrics')[1], re.MULTILINE)[1])
+
+
 class IdentityTest(MemberTest):
     def expect_exit(self, member, why):
         wait_for(lambda: not member.is_running(), 'the member to stop')
@@ -58,6 +62,30 @@ class IdentityTest(MemberTest):
         leader.launch()
         self.expect_exit(leader, 'these files are an older copy')
         self.assertEqual(other.start().contents()['paid'], b'yes')
+
+    def test_an_older_copy_starts_a_comparison_and_can_still_be_the_survivor(self):
+        members = [self.member('disk', number, [1, 2, 3], ['--corrupt-check-time=0']) for number in (1, 2, 3)]
+        leader = self.start_all(members)
+        older, other = (member for member in members if member is not leader)
+        leader.fill(5)
+        self.assertEqual(older.count(), 5)
+        older.stop()
+        shutil.copytree(older.directory, self.scratch / 'copy')
+        older.start()
+        leader.fill(50, 'later')
+        for member in leader, other:
+            wait_for(lambda: committed_at(member, older) > 55, 'the position to be stored')
+        older.kill()
+        shutil.rmtree(older.directory)
+        (self.scratch / 'copy').rename(older.directory)
+        passed = checks_passed(leader)
+        older.launch()
+        self.expect_exit(older, 'these files are an older copy')
+        wait_for(lambda: checks_passed(leader) > passed, 'a comparison of the states')
+        leader.kill()
+        other.kill()
+        older.flags = ['--force-new-cluster']
+        self.assertEqual(older.start().count(), 5)
 
     def test_a_sole_founder_that_lost_its_disk_stops(self):
         founder = self.member('memory', flags=['--election-timeout=1000']).start()

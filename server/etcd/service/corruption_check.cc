@@ -40,8 +40,18 @@ bool CorruptionCheck::IsPossible() const {
          context_.consensus->state().configuration().Members().size() > 1;
 }
 
-void CorruptionCheck::Propose() {
-  context_.submitter.Submit({}, kvsm::CommandKind::kCheckState, "", [](const RpcStatus&, const kvsm::Reply&) {});
+void CorruptionCheck::Propose(int retries) {
+  const auto done = [this, retries](const RpcStatus& status, const kvsm::Reply&) {
+    if (!status.ok() && retries > 0) Propose(retries - 1);
+  };
+  context_.submitter.Submit({}, kvsm::CommandKind::kCheckState, "", done);
+}
+
+void CorruptionCheck::Request() {
+  constexpr int kRetries = 8;
+  context_.scheduler.RunAfter(0, [this] {
+    if (context_.consensus != nullptr && IsPossible()) Propose(kRetries);
+  });
 }
 
 void CorruptionCheck::OnCaughtUp() {

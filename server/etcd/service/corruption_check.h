@@ -7,7 +7,7 @@
 // A member proposes a check when it has caught up after its start. It serves keys only once a majority has reported the
 // same hash, or two election timeouts have passed without a result. If hashing is slow, the members first compare a
 // summary, which is a quick checksum of the state's metadata (kvsm/state_hasher.h), and compare the full hashes later.
-// The leader also proposes a check periodically.
+// The leader also proposes a check periodically, and so does any member that finds a peer to be an older copy.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_CORRUPTION_CHECK_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_CORRUPTION_CHECK_H_
 
@@ -30,6 +30,8 @@ class CorruptionCheck {
 
   // Called once, when the member has caught up after its start.
   void OnCaughtUp();
+  // Proposes a check in a later task, and again if a change of the leader may have lost the proposal.
+  void Request();
   // Called right after the kCheckState command at `index` was applied, in the same event loop iteration.
   void OnCheckApplied(Index index);
   void OnReport(NodeId source, const proto::StateReport& report);
@@ -46,7 +48,7 @@ class CorruptionCheck {
   using Groups = std::map<uint64_t, std::set<NodeId>>;
 
   bool IsPossible() const;
-  void Propose();
+  void Propose(int retries = 0);
   void SchedulePeriodicCheck();
 
   void ScheduleSlice();

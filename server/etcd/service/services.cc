@@ -178,6 +178,8 @@ void Services::OnRoleChanged() {
   if (parts_->leader_changed) parts_->tell_leader.Set(0, [this] { parts_->ReportLeader(); });
 }
 
+void Services::CompareStates() { parts_->corruption.Request(); }
+
 void Services::Compact(int64_t revision) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(revision);

@@ -57,6 +57,8 @@ class Services {
   void OnRoleChanged();
   // Compacts of this node's own accord.
   void Compact(int64_t revision);
+  // Starts a corruption check soon. May come from the driver's observer.
+  void CompareStates();
   // What another node's services sent over the side channel.
   void ReceiveFromPeer(NodeId source, std::string_view bytes);
   // `changed` hears, later, that the table of members may have changed: where they are reached, who has left.

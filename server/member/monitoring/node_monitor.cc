@@ -46,6 +46,12 @@ void NodeMonitor::OnStorage(const absl::Status& status) {
   log_.Error("disk error", {{"why", std::string(status.message())}});
 }
 
+void NodeMonitor::OnFounding(const absl::Status& status) {
+  // A member that has forgotten may have helped the others to diverge before it was found out.
+  if (absl::IsDataLoss(status)) services_.CompareStates();
+  founding_.OnFounding(status);
+}
+
 void NodeMonitor::OnStopped(const absl::Status& status) {
   env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { stopped_(status); }));
 }

@@ -34,7 +34,7 @@ class NodeMonitor final : public NodeObserver {
   void OnRoleChanged(const effect::RoleChanged& changed) override;
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
   void OnStorage(const absl::Status& status) override;
-  void OnFounding(const absl::Status& status) override { founding_.OnFounding(status); }
+  void OnFounding(const absl::Status& status) override;
   void OnStopped(const absl::Status& status) override;
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;

@@ -10,9 +10,13 @@ void ServiceMonitor::OnAlarm(uint64_t member, const std::string& type, bool is_a
   const std::string id = absl::StrCat(absl::Hex(member));
   const std::string name = member == 0 ? "unknown" : book_.NameOf(NodeOf(member));
   if (!is_active) return log_.Info("alarm cleared", {{"alarm", type}, {"member", id}, {"name", name}});
+  const char* const corruption_remedy =
+      member != 0 ? "replace the member, then run 'etcdctl alarm disarm'"
+                  : "no majority has the same state: compare the members with 'etcdctl endpoint hashkv --cluster' and "
+                    "replace those that are wrong, or restore a backup";
   const char* const remedy =
       type == "CORRUPT"
-          ? "replace the member, then run 'etcdctl alarm disarm'"
+          ? corruption_remedy
           : "delete znodes, delete keys and compact, or raise --quota-backend-bytes, then run "
             "'etcdctl alarm disarm'. An embedded server has ServerOptions::quota_bytes, and disarms the alarm itself";
   log_.Warn("alarm raised", {{"alarm", type}, {"member", id}, {"name", name}, {"remedy", remedy}});
