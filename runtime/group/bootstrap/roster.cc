@@ -107,9 +107,8 @@ AcknowledgedPosition PositionOf(const State& state) {
 }
 
 void Adopt(Roster& roster, NodeId self, Identity identity) {
-  // A stored roster with runs has its owner's identity, and never its position.
-  const Entry stored = std::exchange(roster.members[self], {identity, {}, {}});
-  if (roster.runs.empty() || (stored.identity.value != 0 && stored.heard == AcknowledgedPosition())) return;
+  roster.members[self] = {identity, {}, {}};
+  if (std::exchange(roster.owner, self) == self || roster.runs.empty()) return;
   roster.runs.clear();
   for (auto& [node, entry] : roster.members) entry.seen = {};
 }
@@ -204,6 +203,8 @@ std::string Encode(const Roster& roster) {
                       position.index, " ", position.committed, "\n");
     }
   }
+  if (roster.owner != kNoNode)
+    absl::StrAppend(&text, "owner ", roster.owner.number, " ", roster.owner.incarnation, "\n");
   for (const auto& [id, at_start] : roster.runs) {
     absl::StrAppend(&text, "run ", id.series, " ", id.number, " ", id.nonce, " ", at_start.term, " ",
                     at_start.last_index, "\n");
@@ -225,6 +226,10 @@ absl::StatusOr<Roster> Decode(std::string_view text) {
       entry.sighting = {{s[0], s[1], s[2]}, {s[3], s[4], s[5]}};
     }
     is_intact = n[0] <= UINT32_MAX && n[1] <= UINT32_MAX && roster.members.emplace(node, entry).second;
+  }
+  if (std::array<uint64_t, 2> n{}; TakeLine(rest, "owner", n)) {
+    roster.owner = {static_cast<uint32_t>(n[0]), static_cast<uint32_t>(n[1])};
+    is_intact = is_intact && n[0] <= UINT32_MAX && n[1] <= UINT32_MAX;
   }
   for (std::array<uint64_t, 5> n{}; TakeLine(rest, "run", n);)
     roster.runs.push_back({{n[0], n[1], n[2]}, {n[3], n[4]}});

@@ -86,6 +86,7 @@ struct Roster {
   // The owner has an entry too. In a handshake, that entry has a position once the owner has admitted the receiver.
   std::map<NodeId, Entry> members;
   std::vector<Run> runs;  // Holds the owner's latest runs, oldest first. A handshake omits them.
+  NodeId owner;           // A handshake omits the owner too.
 
   // Returns the entry of `node`, or an empty one.
   Entry Find(NodeId node) const;

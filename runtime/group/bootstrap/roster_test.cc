@@ -18,7 +18,8 @@ TEST(RosterTest, EveryDamagedByteIsNoticed) {
   const Roster roster{7,
                       true,
                       {{{1, 2}, {{UINT64_MAX, true}, {3, 4, 5}, {6, 7, 8}, {{9, 1, 2}, {3, 4, 5}}}}, {{2, 0}, {}}},
-                      {{{1, 2, 3}, {4, 5}}}};
+                      {{{1, 2, 3}, {4, 5}}},
+                      {1, 2}};
   const std::string text = Encode(roster);
   EXPECT_EQ(Decode(text).value_or(Roster()), roster);
   for (size_t at = 1; at < text.size(); ++at) {
@@ -198,6 +199,14 @@ TEST(AdoptTest, AnotherMembersRosterStopsNoHealthyPeer) {
   const Roster healthy{.members = {{kHealthy, {{33}}}}};
   EXPECT_EQ(Compare(kHealthy, healthy, /*before=*/{1, 10}, /*now=*/{1, 20}, kCopier, stored), absl::OkStatus());
   EXPECT_TRUE(absl::IsDataLoss(Compare(kHealthy, healthy, {1, 10}, {1, 15}, kCopier, stored)));
+}
+
+TEST(AdoptTest, TheRunsOfAMemberThatKnewNoPositionOfTheCopierAreDropped) {
+  Roster stored{.members = {{{2, 0}, {{22}}}}};
+  Adopt(stored, {1, 0}, {11});
+  BeginRun(stored, /*series=*/7, {});
+  Adopt(stored, {2, 0}, {22});
+  EXPECT_TRUE(stored.runs.empty());
 }
 
 }  // namespace
