@@ -18,8 +18,8 @@ constexpr int kUnusedMax = 20;
 // The log does not grow longer than the image for it, nor than this.
 constexpr uint64_t kLogBytesMax = uint64_t{8} << 30;
 // If that proves too short for a small image, the log may grow to this size. Groups that share a disk get less.
-constexpr uint64_t kGrownLogBytesMax = uint64_t{64} << 20;
-constexpr uint64_t kGrownSharedLogBytesMax = uint64_t{1} << 20;
+constexpr uint64_t kExtendedLogBytes = uint64_t{64} << 20;
+constexpr uint64_t kExtendedSharedLogBytes = uint64_t{1} << 20;
 
 absl::Status NotifyRestored(StateMachine& machine) {
   return CatchExceptions("OnRestored", [&machine] {
@@ -157,23 +157,22 @@ bool Snapshotter::NeedsLog() const { return is_needed_ && bytes_since_image_ < L
 uint64_t Snapshotter::LogBytesMax() const {
   const auto& image = host_.snapshots.current();
   if (!image.has_value()) return 0;
+  const uint64_t extended = host_.shared != nullptr ? kExtendedSharedLogBytes : kExtendedLogBytes;
+  const uint64_t least = extends_log_ ? extended : 0;
   // A snapshot that only lists data is cheap to send again, and a peer that cannot install it must not hold up the next.
-  if (!host_.machine.snapshots_are_complete()) return grown_log_bytes_;
-  return std::clamp(image->bytes, grown_log_bytes_, kLogBytesMax);
+  if (!host_.machine.snapshots_are_complete()) return least;
+  return std::clamp(image->bytes, least, kLogBytesMax);
 }
 
 void Snapshotter::NoteTransfer(Index image_index, Index match_index) {
   if (image_index <= sent_index_) return;
-  const Index previous = std::exchange(sent_index_, image_index);
-  const auto& image = host_.snapshots.current();
-  if (previous == 0 || match_index < previous || !image.has_value()) return;
-  grown_log_bytes_ = std::min(2 * std::max(image->bytes, grown_log_bytes_),
-                              host_.shared != nullptr ? kGrownSharedLogBytesMax : kGrownLogBytesMax);
+  extends_log_ = extends_log_ || (sent_index_ != 0 && match_index >= sent_index_);
+  sent_index_ = image_index;
 }
 
 void Snapshotter::ReleaseLog() {
-  is_needed_ = false;
-  sent_index_ = grown_log_bytes_ = 0;
+  is_needed_ = extends_log_ = false;
+  sent_index_ = 0;
 }
 
 void Snapshotter::StopSending() {
