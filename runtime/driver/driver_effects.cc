@@ -110,6 +110,11 @@ void Driver::Do(effect::Send& send) {
     // A leader's vote is durable: it need not wait for it.
     LOCKSTEP_CHECK(send.after == 0);
     if (host_.sender.DefersCatchUp(send.message.dest)) return;
+    // A transfer that starts over uses the newest snapshot. The peer may have refused an older one because it is
+    // damaged, and the store verifies only the newest.
+    if (chunk->offset == 0 && chunk->last_included != state_.snapshot.last_included) {
+      return Enqueue(input::PeerUnreachable{send.message.dest});
+    }
     // It may have come here as files that not every other member can use.
     const std::string form = chunk->offset == 0 ? host_.snapshots.checkpoint_form() : std::string();
     const bool is_foreign = !form.empty() && !Takes(send.message.dest, form);

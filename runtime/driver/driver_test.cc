@@ -257,6 +257,31 @@ TEST_F(DriverTest, AFollowerCatchesUpAlthoughItsSnapshotIsSmallerThanTheWritesOf
   EXPECT_GE(state.log.base_index() + 10, state.log.last_index());
 }
 
+TEST_F(DriverTest, ADamagedSnapshotThatHasBeenReplacedIsNotSentAgain) {
+  core.snapshot_interval_entries = 20;
+  core.snapshot_trailing_entries = 0;
+  core.snapshot_chunk_bytes = 20;
+  uint32_t leader = Start(3);
+  const uint32_t behind = Other(leader);
+  cluster->LosePower(behind);
+  leader = cluster->AwaitLeader();
+  for (int i = 0; i < 25; ++i) Put(leader, "k", Text(200, i));
+  cluster->clock().Advance(100'000);
+  MemoryDisk& disk = cluster->content(leader);
+  for (const std::string& path : disk.Paths()) {
+    if (path.starts_with("snapshots/snapshot-")) disk.Damage(path, disk.Content(path).size() / 2, 1);
+  }
+  cluster->disk(behind).delay = 20'000;
+  ASSERT_TRUE(cluster->Start(behind).ok());
+  const State& follower = cluster->driver(behind).state();
+  for (int i = 0; i < 1000 && !follower.incoming.has_value(); ++i) cluster->clock().Advance(1000);
+  ASSERT_TRUE(follower.incoming.has_value());
+  const Index damaged = follower.incoming->last_included.index;
+  for (int i = 0; i < 25; ++i) Put(leader, "k", Text(200, i));
+  ASSERT_GT(cluster->driver(leader).state().snapshot.last_included.index, damaged);
+  ExpectAllEqual();
+}
+
 // Notes what is asked of it.
 class NotingMachine final : public StateMachine {
  public:

@@ -1,6 +1,7 @@
 #include "runtime/storage/snapshots/file_snapshot_store.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
@@ -466,8 +467,10 @@ std::shared_ptr<const File> FileSnapshotStore::FileOf(LogPosition last_included)
 void FileSnapshotStore::ReadNow(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) {
   const std::shared_ptr<const File> file = FileOf(last_included);
   const bool current = current_.has_value() && current_->last_included == last_included;
-  // An image that has to be sent again may have been refused because it is damaged here. It is read whole, once.
-  const bool verify = current && offset == 0 && ++transfers_begun_ == 2;
+  // An image that has to be sent again may have been refused because it is damaged here. It is read whole before its
+  // second, fourth and eighth transfer, and so on.
+  const bool verify =
+      current && offset == 0 && ++transfers_begun_ > 1 && std::has_single_bit(static_cast<uint64_t>(transfers_begun_));
   auto chunk = std::make_shared<Payload>();
   files_.RunInBackground(
       [&files = files_, verify, file, checkpoint = current ? checkpoint_ : nullptr, path = PathOf(last_included),

@@ -420,6 +420,13 @@ TEST_F(SnapshotStoreTest, ADamagedOneIsNotSentAgainAndAgain) {
   EXPECT_EQ(again.code(), absl::StatusCode::kDataLoss) << again;
 }
 
+TEST_F(SnapshotStoreTest, DamageAfterTheSecondTransferIsNoticedToo) {
+  const auto taken = *node.Take(7, std::make_unique<TextSource>(Text(200'000, 'a')));
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(node.ReadChunk(taken.last_included, 0, 10).ok());
+  node.disk.Damage("snapshots/" + node.files->List("snapshots")->at(0), 150'000, 1);
+  EXPECT_EQ(node.ReadChunk(taken.last_included, 0, 10).status().code(), absl::StatusCode::kDataLoss);
+}
+
 TEST_F(SnapshotStoreTest, AFailureKeepsTheLastOne) {
   ASSERT_TRUE(node.Take(7, std::make_unique<TextSource>("old")).ok());
   EXPECT_EQ(node.Take(8, std::make_unique<FailingSource>()).status().code(), absl::StatusCode::kAborted);
