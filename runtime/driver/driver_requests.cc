@@ -88,8 +88,11 @@ void Driver::Cancel(RequestId id) {
 
 void Driver::TakeSnapshot() {
   const Index applied = applier_.applied();
+  // The core ignores a snapshot of entries that it does not know to be applied, yet the store would drop the last one.
+  const bool is_ahead_of_core = !applier_.idle() && applied > state_.applied_index;
   // Of a state within a command there is none: once that is whole.
-  wants_snapshot_ = !applier_.is_whole() || (exporter_.is_running() && host_.machine.durable() == nullptr);
+  wants_snapshot_ =
+      !applier_.is_whole() || is_ahead_of_core || (exporter_.is_running() && host_.machine.durable() == nullptr);
   const bool possible = stopped_.ok() && !wants_snapshot_ && !snapshotter_.taking() && !snapshotter_.restoring() &&
                         applied > state_.snapshot.last_included.index && applied >= state_.log.base_index();
   if (!possible) return;

@@ -282,6 +282,23 @@ TEST_F(DriverTest, ADamagedSnapshotThatHasBeenReplacedIsNotSentAgain) {
   ExpectAllEqual();
 }
 
+// The request arrives between the slices of one batch of entries.
+TEST_F(DriverTest, ASnapshotThatIsRequestedWithinABatchBecomesTheCores) {
+  const uint32_t leader = Start(1);
+  cluster->options.apply_commands_max = 1;
+  for (int i = 0; i < 200; ++i) Put(leader, "k", "v");
+  cluster->Stop(leader);
+  cluster->disk(leader).delay = 0;
+  ASSERT_TRUE(cluster->Start(leader).ok());
+  Driver& driver = cluster->driver(leader);
+  for (int i = 0; i < 100'000 && cluster->machine(leader).map().empty(); ++i) cluster->clock().RunNext();
+  for (int i = 0; i < 10; ++i) cluster->clock().RunNext();
+  ASSERT_EQ(driver.state().applied_index, 0U);
+  driver.TakeSnapshot();
+  cluster->clock().Advance(1'000'000);
+  EXPECT_GT(driver.state().snapshot.last_included.index, 0U);
+}
+
 // Notes what is asked of it.
 class NotingMachine final : public StateMachine {
  public:
