@@ -427,6 +427,20 @@ TEST_F(SnapshotStoreTest, DamageAfterTheSecondTransferIsNoticedToo) {
   EXPECT_EQ(node.ReadChunk(taken.last_included, 0, 10).status().code(), absl::StatusCode::kDataLoss);
 }
 
+TEST_F(SnapshotStoreTest, AStartKeepsBothSnapshotsOfOneIndex) {
+  ASSERT_TRUE(node.Take(7, std::make_unique<TextSource>("own")).ok());
+  const std::string own = "snapshots/" + node.files->List("snapshots")->at(0);
+  Node twin(clock);
+  twin.store->Take({7, 1}, {1, Members(3)}, std::make_unique<TextSource>("foreign"), [](const auto&) {});
+  clock.Advance(1'000'000);
+  const std::string foreign = "snapshots/" + twin.files->List("snapshots")->at(0);
+  node.Close();
+  node.disk.SetContent(foreign, twin.disk.Content(foreign));
+  node.Open();
+  EXPECT_TRUE(node.disk.Exists(own));
+  EXPECT_TRUE(node.disk.Exists(foreign));
+}
+
 TEST_F(SnapshotStoreTest, AFailureKeepsTheLastOne) {
   ASSERT_TRUE(node.Take(7, std::make_unique<TextSource>("old")).ok());
   EXPECT_EQ(node.Take(8, std::make_unique<FailingSource>()).status().code(), absl::StatusCode::kAborted);
