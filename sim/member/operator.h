@@ -97,7 +97,7 @@ class Operator {
   Procedure procedure_;
   Procedure backup_;
   const bool is_hasty_ = world_.choices.Below(2) != 0;
-  bool is_change_acknowledged_ = false;  // The procedure only waits until all members know a membership change.
+  bool is_change_acknowledged_ = false;   // The procedure only waits until all members know a membership change.
   std::map<uint32_t, OlderCopy> copies_;  // The key is the server's number.
 };
 
