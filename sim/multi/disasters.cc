@@ -18,6 +18,8 @@ namespace {
 
 // The faults return for up to this many election timeouts.
 constexpr int64_t kRelapseTimeouts = 12;
+// The clients go on for at most this many more. They can write faster than a lagging replica receives entries.
+constexpr int64_t kLoadedRepairTimeouts = 100;
 
 NodeId VoterOn(const GroupRecord& group, const Host& host) {
   const auto voter = std::ranges::find(group.voters, host.number(), &NodeId::number);
@@ -46,6 +48,7 @@ int64_t Recovery::Relapse(bool has_clients) {
   const int64_t micros = world_.choices.Between(1, kRelapseTimeouts * context_.election_micros());
   nemesis_.Relapse(micros);
   if (has_clients) workload_.Start();
+  context_.tasks.RunAfter(micros + kLoadedRepairTimeouts * context_.election_micros(), [this] { workload_.Stop(); });
   AwaitEndOfRelapse();
   return micros;
 }
