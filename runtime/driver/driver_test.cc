@@ -34,6 +34,18 @@ class DriverTest : public testing::Test {
 
   Options core;
   std::unique_ptr<MemoryCluster> cluster;
+
+  // Overwrites one key while a follower is down, with snapshots of many chunks. Returns the leader and that follower.
+  std::pair<uint32_t, uint32_t> WriteWithoutAFollower(uint64_t snapshot_interval, int writes) {
+    core.snapshot_interval_entries = snapshot_interval;
+    core.snapshot_trailing_entries = 0;
+    core.snapshot_chunk_bytes = 20;
+    const uint32_t behind = Other(Start(3));
+    cluster->LosePower(behind);
+    const uint32_t leader = cluster->AwaitLeader();
+    for (int i = 0; i < writes; ++i) Put(leader, "k", Text(200, i));
+    return {leader, behind};
+  }
 };
 
 TEST_F(DriverTest, OneNodeAnswersOnceItsDiskHasIt) {
@@ -235,14 +247,7 @@ TEST_F(DriverTest, AFollowerCatchesUpWhileWritesContinue) {
 
 // The state is smaller than what clients write while the follower installs it.
 TEST_F(DriverTest, AFollowerCatchesUpAlthoughItsSnapshotIsSmallerThanTheWritesOfOneTransfer) {
-  core.snapshot_interval_entries = 5;
-  core.snapshot_trailing_entries = 0;
-  core.snapshot_chunk_bytes = 20;
-  uint32_t leader = Start(3);
-  const uint32_t behind = Other(leader);
-  cluster->LosePower(behind);
-  leader = cluster->AwaitLeader();
-  for (int i = 0; i < 20; ++i) Put(leader, "k", Text(200, i));
+  const auto [leader, behind] = WriteWithoutAFollower(/*snapshot_interval=*/5, /*writes=*/20);
   cluster->disk(behind).delay = 1000;
   ASSERT_TRUE(cluster->Start(behind).ok());
   const State& follower = cluster->driver(behind).state();
@@ -258,14 +263,7 @@ TEST_F(DriverTest, AFollowerCatchesUpAlthoughItsSnapshotIsSmallerThanTheWritesOf
 }
 
 TEST_F(DriverTest, ADamagedSnapshotThatHasBeenReplacedIsNotSentAgain) {
-  core.snapshot_interval_entries = 20;
-  core.snapshot_trailing_entries = 0;
-  core.snapshot_chunk_bytes = 20;
-  uint32_t leader = Start(3);
-  const uint32_t behind = Other(leader);
-  cluster->LosePower(behind);
-  leader = cluster->AwaitLeader();
-  for (int i = 0; i < 25; ++i) Put(leader, "k", Text(200, i));
+  const auto [leader, behind] = WriteWithoutAFollower(/*snapshot_interval=*/20, /*writes=*/25);
   cluster->clock().Advance(100'000);
   MemoryDisk& disk = cluster->content(leader);
   for (const std::string& path : disk.Paths()) {
