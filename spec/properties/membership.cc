@@ -203,6 +203,12 @@ bool CheckStartConfiguration(Watch& watch, NodeShadow& node, const State& state,
     const Electorate founders = history.ElectorateOf(base.configuration);
     history.configurations().push_back({base.index, ContentOf(base.configuration), founders});
     watch.founders = founders.voters() | founders.learners;
+    // The log can reach back behind the snapshot, whose entries count as committed from the start.
+    for (const ConfigurationEntry& entry : state.log.configurations()) {
+      if (entry.index <= base.index || entry.index > state.snapshot.last_included.index) continue;
+      history.configurations().push_back(
+          {entry.index, ContentOf(entry.configuration), history.ElectorateOf(entry.configuration)});
+    }
   }
   const Index expected = LastConfigurationEntry(state.log, state.log.configurations().front().index);
   const std::optional<uint64_t> content = ContentAt(history, state.log, in_effect.index);

@@ -49,6 +49,22 @@ TEST(MonitorTest, AHaltedNodeStillAnswersRequests) {
   EXPECT_EQ(scene.monitor().open_requests({3, 0}), 0u);
 }
 
+// The survivor of a forced restart starts like this.
+TEST(MonitorTest, AFirstStartAdoptsTheConfigurationsBetweenTheLogsBaseAndTheSnapshot) {
+  Scene scene;
+  scene.Elect(1, 2);
+  scene.Replicate(1, 2);
+  Configuration members = scene.At(1).configuration();
+  members.learners.insert({4, 0});
+  scene.AppendConfiguration(1, members);
+  State state = scene.Disk(1);
+  state.snapshot = {{2, state.current_term}, state.log.configuration(), 100};
+  state.commit_index = state.apply_index = state.applied_index = state.storage.durable_index = 2;
+  Monitor monitor;
+  ASSERT_TRUE(monitor.Started(1, {state.current_term, state.voted_for, state.snapshot, state.log}, state, {}));
+  EXPECT_EQ(monitor.committed_configuration_index(), 2u);
+}
+
 TEST(MonitorTest, TwoLivesOfADiskDoNotRunTogether) {
   Scene scene;
   State other;
