@@ -167,8 +167,8 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     const bool ours = ParseName(name.substr(0, name.find('.'))).has_value() || name.ends_with(kPartSuffix);
     if (!ours || (newest.has_value() && name == NameOf(*newest)) || path.starts_with(parts)) continue;
     const auto position = ParseName(name.substr(0, name.find('.')));
-    // Of two snapshots with one index, one is another cluster's, and only Bind can tell which.
-    if (position.has_value() && position != newest) {
+    // The newest snapshot may be another cluster's, and only Bind can tell.
+    if (position.has_value()) {
       others_.emplace_back(position->index, path);
       continue;
     }

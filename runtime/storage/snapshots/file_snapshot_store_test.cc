@@ -295,6 +295,24 @@ TEST_F(CheckpointTest, AStartWithoutTheListKeepsTheFiles) {
   EXPECT_EQ(other.Files(), texts);
 }
 
+TEST_F(CheckpointTest, AStartWithAForeignImageOfTheSameNameKeepsTheFiles) {
+  node.SendTo(other, offered, 5000);
+  ASSERT_TRUE(other.Install(offered).ok());
+  RunAll();
+  other.Close();
+  Node twin(clock);
+  ASSERT_TRUE(twin.Take(7, std::make_unique<TextSource>("foreign")).ok());
+  const std::string path = "snapshots/snapshot-0000000000000007-0000000000000002";
+  const std::string list = other.disk.Content(path);
+  other.disk.SetContent(path, twin.disk.Content(path));
+  other.Open();
+  RunAll();
+  other.Close();
+  other.disk.SetContent(path, list);
+  other.Open();
+  EXPECT_EQ(other.Files(), texts);
+}
+
 // An interrupted installation leaves files behind, and a second installation of that checkpoint reuses their names.
 TEST_F(CheckpointTest, ARepeatedInstallationKeepsItsFiles) {
   node.SendTo(other, offered, 5000);
