@@ -7,6 +7,12 @@ namespace {
 
 std::string NameOf(uint32_t server) { return absl::StrCat("m", server); }
 
+// Returns true while the members are short of memory, which is a third of the time in a run whose clients stall.
+bool IsMemoryShort(const Context& context) {
+  const World& world = context.world;
+  return world.faults_on && context.has_fault(Fault::kStalledClient) && world.now / context.election_micros() % 6 >= 4;
+}
+
 }  // namespace
 
 std::string PeerUrl(uint32_t server) { return "http://" + StackWires::Address(server); }
@@ -23,11 +29,6 @@ std::string MetricsAddress(uint32_t server) { return StackWires::HostName(server
 
 bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine& line) {
   return (context.tuning.zookeeper_servers & Only(server)) != 0 && !line.is_old_release;
-}
-
-bool IsMemoryShort(const Context& context) {
-  const World& world = context.world;
-  return world.faults_on && context.has_fault(Fault::kStalledClient) && world.now / context.election_micros() % 6 >= 4;
 }
 
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,

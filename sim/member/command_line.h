@@ -39,9 +39,6 @@ bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
                              const CommandLine& line);
 
-// Returns true while the members are short of memory, which is a third of the time in a run whose clients stall.
-bool IsMemoryShort(const Context& context);
-
 }  // namespace lockstep::sim::member
 
 #endif  // LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "sim/member/run.h"
-#include "sim/multi/goals.h"
 #include "sim/recording/record.h"
 #include "sim/recording/recorded_check.h"
 #include "sim/swarm.h"
@@ -41,11 +40,6 @@ TEST_P(GroupTracesTest, ATraceHasEveryStepWithItsGroupAndServer) {
     EXPECT_GT(operations, 0U);
     const auto check = CheckRecordedSteps(path);
     ASSERT_EQ(check.status(), absl::OkStatus());
-    // Steps after a forced restart of a group are neither checked nor traced (docs/coverage.md).
-    if (GetParam() == Stack::kMulti && result->counters.service[static_cast<size_t>(multi::Goal::kRestartForced)] > 0) {
-      groups.clear();
-      continue;
-    }
     EXPECT_EQ(check->steps, result->steps);
     EXPECT_FALSE(check->violation.has_value());
     EXPECT_FALSE(check->history_is_checked);

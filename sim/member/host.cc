@@ -4,24 +4,17 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/state.h"
 #include "nlohmann/json.hpp"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/process.h"
-#include "sim/process/directories.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
-namespace {
 
 using runtime::MemoryDisk;
-
-constexpr int kStartsWithDamage = 2;
-
-}  // namespace
 
 // Program holds the objects that live in one process.
 struct Host::Program {
@@ -43,7 +36,7 @@ struct Host::Program {
 };
 
 Host::Host(Context& context, uint32_t number)
-    : Supervisor(context, number), context_(context), restore_(context, number) {}
+    : Supervisor(context, number), context_(context), restore_(context, number), mistakes_(context, number) {}
 
 Host::~Host() { Retire(); }
 
@@ -51,16 +44,12 @@ Host::~Host() { Retire(); }
 
 void Host::Retire() {
   cluster_ = nullptr;
-  damage_.reset();
-  older_log_.reset();
-  has_older_roster_ = has_refused_roster_ = false;
-  unopened_tables_.clear();
+  mistakes_.Clear();
   if (process_ != nullptr) Crash();
   CancelStart();
   ++generation_;
   disk_ = std::make_shared<MemoryDisk>();
   restore_.End();
-  next_damage_ = nullptr;
   expectation_ = Expectation::kNone;
   has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = false;
   used_disk_engine_.reset();
@@ -83,14 +72,14 @@ void Host::ForceNewCluster(ClusterRecord& cluster) {
   cluster.inherited_zxid = stable_zxid_;
   cluster_ = &cluster;
   line_.forces_new_cluster = is_forcing_ = true;
-  next_damage_ = nullptr;
+  mistakes_.CancelPlan();
   was_ready_ = false;
 }
 
 std::shared_ptr<MemoryDisk> Host::SwapDisk(std::shared_ptr<MemoryDisk> disk) {
   if (process_ != nullptr) Crash();
   ++generation_;
-  next_damage_ = nullptr;
+  mistakes_.CancelPlan();
   has_exited_as_expected_ = false;
   StartSoon(context_.DrawDuration());
   return std::exchange(disk_, std::move(disk));
@@ -124,44 +113,15 @@ bool Host::has_guest() const { return program_->guest != nullptr; }
 
 // ---- Starting and ending processes.
 
-void Host::DoDamage() {
-  auto newest = std::make_shared<MemoryDisk>(disk_->Clone());
-  damage_ = std::exchange(next_damage_, nullptr)(*disk_);
-  failed_starts_ = 0;
-  if (!damage_.has_value()) return;
-  world_.Inject(damage_->fault(), FaultPhase::kOnce, {number_, 0});
-  context_.Log(number_, damage_->description());
-  if (MayShortenLog(*damage_, *disk_)) {
-    older_log_.emplace(context_, std::move(newest));
-    return;
-  }
-  has_older_roster_ = has_older_roster_ || (damage_->fault() == Fault::kOlderCopy && damage_->path() == kRosterPath);
-  // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
-  context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
-}
-
-void Host::UndoDamage() {
-  context_.Log(number_, "the original files are put back");
-  if (older_log_.has_value()) {
-    if (disk_->Exists(kRefusalPath)) context_.Reach(Goal::kOlderLogRefused);
-    disk_ = older_log_->newest();
-    older_log_.reset();
-  } else {
-    context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
-    if (damage_->fault() != Fault::kLostFile) Erase(*disk_, damage_->path());
-    damage_->Undo(*disk_);
-  }
-  damage_.reset();
-}
-
 void Host::Start() {
-  if (next_damage_ != nullptr) DoDamage();
+  // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
+  if (mistakes_.BeforeStart(*disk_)) context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
   restore_.DrawRepetition(*disk_);
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, *this, SettingsOf(context_, number_, *cluster_, line_));
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
   const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
-  if (!damage_.has_value()) process()->DrawStartupFaults(rewrites_directory);
+  if (!mistakes_.damage().has_value()) process()->DrawStartupFaults(rewrites_directory);
   if (is_forgetful()) process()->MarkAsForgetful();
   process_->tasks().RunAfter(0, [this] {
     if (!restore_.is_due()) return RunServer();
@@ -190,16 +150,11 @@ void Host::RunServer() {
 void Host::OnStarted() {
   process_->EndStartup();
   if (context_.tuning.slice_units != 0) store()->work().SetSlice(context_.tuning.slice_units);
-  if (older_log_.has_value()) return;
+  if (mistakes_.has_older_log()) return;
   const runtime::Settings& settings = program_->settings;
   const runtime::MemberRecord& record = program_->server->daemon()->record();
-  const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
-  if (damage_.has_value()) {
-    if (must_refuse_damage_) return Fail("ForeignCopyRefused", "the member has started" + after);
-    context_.Reach(Goal::kDamageTolerated);
-    if (damage_->path().ends_with(".sst")) unopened_tables_.push_back(*std::move(damage_));
-    damage_.reset();
-  }
+  const std::string after = mistakes_.damage().has_value() ? " after " + mistakes_.damage()->description() : "";
+  mistakes_.OnStarted();
   if (expectation_ == Expectation::kRefusal) return;
   if (state()->log.last_index() < stable_index_) {
     Fail("Durability", absl::StrCat("the member had stored the committed entry ", stable_index_,
@@ -208,8 +163,7 @@ void Host::OnStarted() {
   CheckIdentity(record.cluster_id);
   node_id_ = record.self;
   restore_.End();
-  // Such a start has removed the disk engine's files.
-  if (is_forcing_ || !settings.keeps_on_disk) unopened_tables_.clear();
+  if (is_forcing_ || !settings.keeps_on_disk) mistakes_.ForgetTables();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
     // Operators sometimes forget to remove --force-new-cluster afterwards.
@@ -243,8 +197,8 @@ void Host::OnFailure(const absl::Status& why) {
   if (std::exchange(is_exiting_, true)) return;
   context_.Log(number_, "exits: " + why.ToString());
   const bool is_joining = line_.joins && !used_disk_engine_.has_value();
-  if (damage_.has_value()) {
-    ++failed_starts_;
+  if (mistakes_.damage().has_value()) {
+    mistakes_.OnRefused();
   } else if (process_->has_had_full_disk() && state() == nullptr && absl::IsResourceExhausted(why)) {
     context_.Reach(Goal::kFullDiskFailedStart);
   } else if (process()->has_failed_stat() && state() == nullptr) {
@@ -257,20 +211,13 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
-  } else if (has_older_roster_ && absl::StrContains(why.message(), "has seen this member run on another copy")) {
-    has_refused_roster_ = true;
-  } else if (!unopened_tables_.empty() && (absl::IsDataLoss(why) || absl::StrContains(why.message(), "Corruption"))) {
-    has_refused_table_ = true;
-  } else if (!process_->IsInjectedIoError(why)) {
+  } else if (!mistakes_.Explain(why) && !process_->IsInjectedIoError(why)) {
     Fail("UnexpectedExit", why.ToString());
   }
 }
 
 void Host::RunNextTask() {
-  if (older_log_.has_value() && older_log_->IsOver(*this)) {
-    failed_starts_ = kStartsWithDamage;
-    return process_->Kill();
-  }
+  if (mistakes_.EndsOlderLog(*this)) return process_->Kill();
   try {
     process_->tasks().RunNext();
   } catch (const ProcessExit&) {
@@ -355,16 +302,7 @@ bool Host::OnEnded(bool has_crashed) {
     context_.Reach(is_forcing_ ? Goal::kForceInterrupted : Goal::kStartInterrupted);
     if (used_disk_engine_ == !line_.uses_disk_engine) context_.Reach(Goal::kSwitchInterrupted);
   }
-  if (damage_.has_value() && failed_starts_ == kStartsWithDamage) UndoDamage();
-  if (std::exchange(has_refused_roster_, false)) {
-    context_.Log(number_, "the older roster is deleted, as the manual says");
-    context_.Reach(Goal::kOlderRosterDeleted);
-    for (const char* path : {kRosterPath, kRefusalPath}) Erase(*disk_, path);
-    has_older_roster_ = false;
-  }
-  if (std::exchange(has_refused_table_, false)) {
-    for (const Damage& table : std::exchange(unopened_tables_, {})) table.Undo(*disk_);
-  }
+  mistakes_.AfterExit(disk_);
   return !has_exited_as_expected_;
 }
 

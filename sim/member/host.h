@@ -11,16 +11,14 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "core/state.h"
 #include "runtime/memory/memory_files.h"
 #include "sim/member/command_line.h"
 #include "sim/member/context.h"
-#include "sim/member/older_log.h"
+#include "sim/member/file_mistakes.h"
 #include "sim/member/restore_command.h"
-#include "sim/process/damage.h"
 #include "sim/process/supervisor.h"
 
 namespace lockstep::kvsm {
@@ -37,8 +35,6 @@ class Process;
 
 class Host final : public Supervisor {
  public:
-  using DamageMaker = std::function<std::optional<Damage>(runtime::MemoryDisk&)>;
-
   // Expectation says whether the operator expects the member to exit, and why.
   enum class Expectation : uint8_t {
     kNone,
@@ -68,13 +64,7 @@ class Host final : public Supervisor {
   void ForceNewCluster(ClusterRecord& cluster);
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
-  // Damages the data directory before the next start. After two failed starts the damage is undone. Unless it
-  // `must_be_refused`, the member may start, provided that it then keeps every guarantee. OlderLog describes what
-  // happens if the damage shortens the log.
-  void DamageNextStart(DamageMaker make, bool must_be_refused) {
-    next_damage_ = std::move(make);
-    must_refuse_damage_ = must_be_refused;
-  }
+  FileMistakes& mistakes() { return mistakes_; }
   // Sets whether the member is expected to exit, and why. The supervisor does not restart it after an expected exit.
   void Expect(Expectation expectation) { expectation_ = expectation; }
   // Changes to the command line apply from the next start on.
@@ -96,7 +86,7 @@ class Host final : public Supervisor {
 
   // ---- Supervisor.
 
-  bool can_be_stopped() const override { return process_ != nullptr && !damage_.has_value(); }
+  bool can_be_stopped() const override { return process_ != nullptr && !mistakes_.damage().has_value(); }
   bool needs_steady_clock() const override { return has_guest(); }
   bool Leads() override { return state() != nullptr && state()->role == Role::kLeader; }
   void Shutdown() override;
@@ -120,7 +110,7 @@ class Host final : public Supervisor {
   bool has_exited_as_expected() const { return has_exited_as_expected_; }
   Expectation expectation() const { return expectation_; }
   // Returns true if the directory may lack what the member has promised, so that the member must not take part.
-  bool is_forgetful() const { return expectation_ == Expectation::kRefusal || older_log_.has_value(); }
+  bool is_forgetful() const { return expectation_ == Expectation::kRefusal || mistakes_.has_older_log(); }
   // Returns true if the last successful start had --force-new-cluster. The next start would then ignore that flag.
   bool was_started_with_force() const { return was_started_with_force_; }
   // Returns the member's Raft id. Requires: was_ready().
@@ -134,8 +124,6 @@ class Host final : public Supervisor {
   void Start() override;
   void StopProgram() override;
   bool OnEnded(bool has_crashed) override;
-  void DoDamage();
-  void UndoDamage();
   void RunServer();
   void OnStarted();
   void OnReady();
@@ -156,17 +144,7 @@ class Host final : public Supervisor {
   ClusterRecord* cluster_ = nullptr;
   CommandLine line_;
   RestoreCommand restore_;
-  DamageMaker next_damage_;
-  std::optional<Damage> damage_;
-  std::optional<OlderLog> older_log_;  // This is set if `damage_` may have shortened the log.
-  // An older roster looks like an older directory to a peer that has seen a later run.
-  bool has_older_roster_ = false;
-  bool has_refused_roster_ = false;
-  // RocksDB checks a table file when it first opens it, so a member may refuse these after its start.
-  std::vector<Damage> unopened_tables_;
-  bool has_refused_table_ = false;
-  bool must_refuse_damage_ = false;
-  int failed_starts_ = 0;  // Counts the starts that have failed since `damage_` was applied.
+  FileMistakes mistakes_;
   Expectation expectation_ = Expectation::kNone;
   bool has_exited_as_expected_ = false;
   std::optional<bool> used_disk_engine_;  // The first successful start sets this.

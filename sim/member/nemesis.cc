@@ -74,11 +74,11 @@ void Nemesis::CopyStrangersDirectory() {
 
 void Nemesis::InjectDirectoryFaults() {
   using runtime::MemoryDisk;
-  const auto damage = [this](Fault fault, Host::DamageMaker make, bool must_be_refused = false) {
+  const auto damage = [this](Fault fault, FileMistakes::DamageMaker make, bool must_be_refused = false) {
     if (!world_.Strikes(fault)) return;
     Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
     if (host == nullptr) return;
-    host->DamageNextStart(std::move(make), must_be_refused);
+    host->mistakes().Plan(std::move(make), must_be_refused);
     host->Stop();
   };
   const auto draw_path = [this](const MemoryDisk& disk) {

@@ -370,7 +370,7 @@ void Operator::RollBackPart() {
   const auto roll_back = [this, path, older](runtime::MemoryDisk& disk) {
     return Damage::CopyFrom(context_, Fault::kOlderCopy, path, disk, *older);
   };
-  host->DamageNextStart(roll_back, /*must_be_refused=*/false);
+  host->mistakes().Plan(roll_back, /*must_be_refused=*/false);
   host->Stop();
 }
 

@@ -32,9 +32,9 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   void SetInstallingSnapshot(bool is_installing) { is_installing_snapshot_ = is_installing; }
   void SetLeading(bool is_leading) { is_leading_ = is_leading; }
   bool is_leading() const { return is_leading_; }
-  // Declares that the directory lacks what the member has promised. No peer may then receive a Raft message from it.
+  // Declares that the directory lacks what the member has promised. It may then exchange no Raft message with a peer.
   void MarkAsForgetful() { is_intact_ = false; }
-  const bool& is_intact() const { return is_intact_; }
+  bool is_intact() const { return is_intact_; }
 
   void BeginTeardown() override;
   std::shared_ptr<runtime::MemoryDisk> EndTeardown() override;

@@ -25,18 +25,13 @@ runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptio
   return options;
 }
 
-GroupChecks& ChecksOf(Context& context, uint64_t cluster) {
-  GroupChecks& checks = context.checks[cluster];
-  if (checks.id == 0) checks.id = context.checks.size();
-  return checks;
-}
-
 class MemberChecker final : public StepChecker {
  public:
   MemberChecker(Context& context, Process& process, const runtime::GroupOptions& options, runtime::NodeObserver& next)
-      : StepChecker(context.world, process, ChecksOf(context, options.cluster), options.id, process.is_intact(), &next),
+      : StepChecker(context.world, process, options.id, &next),
         context_(context),
-        member_process_(process) {}
+        member_process_(process),
+        cluster_(options.cluster) {}
 
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
     if (std::holds_alternative<input::SnapshotInstalled>(input.event)) {
@@ -51,8 +46,16 @@ class MemberChecker final : public StepChecker {
   }
 
  private:
+  GroupChecks& ChooseChecks(const State& /*state*/) override {
+    GroupChecks& checks =
+        member_process_.is_intact() ? context_.checks[cluster_] : context_.forgetful_checks.emplace_back();
+    if (checks.id == 0) checks.id = context_.checks.size() + context_.forgetful_checks.size();
+    return checks;
+  }
+
   Context& context_;
   Process& member_process_;
+  const uint64_t cluster_;
 };
 
 // ApplyTap passes committed commands to Context::before_apply before the state machine applies them.

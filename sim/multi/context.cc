@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace lockstep::sim::multi {
 
 Context::Context(World& run, Tuning given) : StackContext(run), tuning(std::move(given)) {
@@ -11,7 +13,7 @@ Context::Context(World& run, Tuning given) : StackContext(run), tuning(std::move
 }
 
 void Context::Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence) {
-  group.Fail(world, std::move(property), node, std::string(evidence));
+  world.Fail(std::move(property), node, absl::StrCat("group ", group.id, ": ", std::string(evidence)));
 }
 
 GroupRecord* Context::FindRecord(GroupId group, uint32_t server) {

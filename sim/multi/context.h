@@ -25,6 +25,8 @@ struct Context : StackContext {
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
   // Reports a violation in `group`. `node` may be kNoNode.
   void Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence);
+  // Returns a number for a stranger or a later lineage, under which traces and reports show it. No group has that id.
+  GroupId MakeAlias() { return ++last_alias; }
   // Returns the groups that clients may use and that no operator is destroying.
   std::vector<GroupRecord*> OpenGroups();
   // Returns the record of the replica that `server` has under the id `group`, or null if no such group was created.
@@ -32,6 +34,7 @@ struct Context : StackContext {
 
   const Tuning tuning;
   std::map<GroupId, GroupRecord> groups;
+  GroupId last_alias = 1000;
   // A stranger is a replica that has a group's id by mistake, but another kind or other founders. It has a record of
   // its own, so any Raft message between it and that group violates GroupIsolation.
   std::deque<GroupRecord> stranger_records;
@@ -40,9 +43,8 @@ struct Context : StackContext {
   ServerSet once_damaged = 0;     // These servers have done so at some time.
   bool is_calm = false;           // The faults and their effects have ended.
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
-  // If false, replicas' steps are no longer checked. It becomes false once a process has been restarted on an outdated
-  // copy of its disk, because that breaks the assumptions of Raft.
-  bool checks_steps = true;
+  uint32_t rolled_back_server = 0;  // This server runs on an older copy of its files, or on an empty disk.
+  uint32_t forced_server = 0;       // An operator restarts groups by force on this server.
   uint32_t replaced_server = 0;    // An operator repeats `replace` for this server, which moves its new replicas too.
   bool rebuilds_replicas = false;  // The processes that start from now on set the option of this name.
   // Holds the backups that clients have asked for, by their paths. All processes can reach them.

@@ -135,7 +135,7 @@ void Recovery::ForceRestart(Host& host) {
     return voter == kNoNode || group->voters.size() == 1 || group->replicas[voter].is_damaged;
   });
   if (groups.empty() || Has(context_.once_damaged, host.number()) || context_.has_fault(Fault::kDamagedBlock)) return;
-  context_.checks_steps = false;
+  context_.forced_server = host.number();
   for (Host& other : hosts_) {
     other.SetHeldDown(&other != &host);
     if (other.process() != nullptr && (&other != &host || world_.choices.Below(2) == 0)) other.Crash();
@@ -153,6 +153,7 @@ void Recovery::ForceRestart(Host& host) {
     for (const NodeId voter : group->voters) {
       if (voter.number == host.number()) continue;
       former = voter;
+      group->replicas[voter].may_go = true;
       steps_.Await(absl::StrCat("group ", group->id, ": the former member ", ToString(voter), " stops"),
                    [&other = hosts_[voter.number - 1], group] {
                      return other.groups() != nullptr && other.FindWorking(group->id) == nullptr;

@@ -2,7 +2,9 @@
 #ifndef LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
 #define LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -35,18 +37,31 @@ struct ReplicaRecord {
   bool has_thrown = false;  // The replica's state machine has thrown an injected exception.
   // To install the snapshot at this index on a full disk, the replica may drop the chunks that this snapshot lacks.
   Index makes_room_for = 0;
+  size_t lineage = 0;  // This is an index into GroupRecord::lineages. It is valid once the replica has started.
+  Term term = 0;       // The replica had this term after its last step.
+  // This is set from a rollback of the replica's disk to its next start. Its peers know that it had the log up to this
+  // index, which is 0 if the replica had been removed.
+  std::optional<Index> needed_index;
 };
 
-struct GroupRecord : GroupChecks {
+struct GroupRecord {
+  // Returns the checks of the lineage that serves the clients.
+  GroupChecks& checks() { return lineages[serving]; }
+  const GroupChecks& checks() const { return lineages[serving]; }
   bool stores_objects() const { return kind == kObjectsKind; }
   // Returns true if the leader's latest configuration is committed and not joint. A deposed leader may be out of date,
   // so the configuration must also be as new as the last one that the monitor has seen committed.
   bool IsSettled(const State& leader) const {
     const ConfigurationEntry& newest = leader.log.configuration();
-    return newest.index <= leader.commit_index && newest.index >= monitor.committed_configuration_index() &&
+    return newest.index <= leader.commit_index && newest.index >= checks().monitor.committed_configuration_index() &&
            !newest.configuration.joint();
   }
 
+  GroupId id = 0;
+  // A lineage is a set of replicas that follow the Raft protocol together, and exchange no Raft message with others.
+  // The survivor of a forced restart begins a new one, and so does a replica that has lost entries by a rollback.
+  std::deque<GroupChecks> lineages{1};
+  size_t serving = 0;
   std::string kind;
   bool is_idle = false;  // Clients write to an idle group once, and then leave it alone until the faults end.
   bool is_written = false;

@@ -186,7 +186,7 @@ void Host::ExcuseSnapshots() {
     for (const auto& [replica, record] : group.replicas) {
       const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, id, replica);
       if (replica.number == number_ && Overlap(damage_->path(), directory))
-        group.monitor.DiskLost(world_.step, replica);
+        group.checks().monitor.DiskLost(world_.step, replica);
     }
   }
 }
@@ -286,7 +286,8 @@ void Host::Open() {
   if (!status.ok()) {
     process_->ExitAtOnce();
     context_.Log(number_, "exits: " + status.ToString());
-    if (damage_.has_value()) return;
+    ++failed_starts_;
+    if (Has(context_.damaged, number_)) return;
     const bool is_full = process.has_had_full_disk() && absl::IsResourceExhausted(status);
     if (!is_full && !process.IsInjectedIoError(status)) world_.Fail("UnexpectedExit", id(), status.ToString());
     return;
@@ -319,9 +320,9 @@ void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   program_->removing.insert(group.id);
   has_removed_ = true;
   process()->cleanups().removes_replica = true;
-  if (group.is_destroyed || group.replicas[replica].may_go || context_.replaced_server == number_ ||
-      !context_.checks_steps)
-    return;
+  bool& may_go = group.replicas[replica].may_go;
+  may_go = may_go || context_.replaced_server == number_ || context_.rolled_back_server == number_;
+  if (group.is_destroyed || may_go) return;
   context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
 }
 
@@ -338,8 +339,10 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   const bool is_being_filled =
       group.destination == number_ || (group.is_being_repaired && !group.voters.contains(replica));
   if (is_being_filled || (context_.rebuilds_replicas && absl::IsDataLoss(why))) group.replicas[replica].may_go = true;
-  if (damage_.has_value()) return;
+  if (damage_.has_value() || context_.rolled_back_server == number_) return;
   ReplicaRecord& record = group.replicas[replica];
+  // A former member stops when it learns of a forced restart.
+  if (record.has_started && record.lineage != group.serving && absl::IsFailedPrecondition(why)) return;
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
   if (group.origin != nullptr && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
@@ -350,9 +353,9 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   if (has_thrown) program_->thrown.insert(group.id);
   if (has_thrown || is_full || process_->IsInjectedIoError(why)) {
     if (!restart_timer_.is_set()) restart_timer_.Set(2 * context_.DrawDuration(), [this] { Shutdown(); });
-  } else if (record.is_damaged && absl::IsDataLoss(why) && context_.checks_steps) {
+  } else if (record.is_damaged && absl::IsDataLoss(why)) {
     record.is_lost = !context_.rebuilds_replicas;
-  } else if (context_.checks_steps) {
+  } else {
     context_.Fail("UnexpectedStop", group, replica, why.ToString());
   }
 }

@@ -53,6 +53,8 @@ class Host final : public Supervisor {
   const std::set<std::string>& put_back() const { return put_back_; }
   // Returns true if an earlier process on this host has met an I/O error.
   bool has_had_io_error() const { return has_had_io_error_; }
+  // Returns the number of processes that have exited with an error while they started.
+  uint64_t failed_starts() const { return failed_starts_; }
   // Ends the process, and never starts another.
   void Retire();
 
@@ -86,6 +88,7 @@ class Host final : public Supervisor {
   std::optional<Damage> damage_;
   std::vector<std::string> own_files_;  // The disk had these files before `damage_`.
   std::set<std::string> put_back_;
+  uint64_t failed_starts_ = 0;
   bool has_had_io_error_ = false;
   bool has_removed_ = false;  // A process on this host has begun to remove a replica.
   bool has_opened_damaged_ = false;

@@ -92,7 +92,7 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
 
   size_t ApplySome(Commands commands, std::vector<std::string>& replies) override {
     World& world = context_.world;
-    const bool is_checking = !process_.is_dead() && !is_stopping_ && context_.checks_steps;
+    const bool is_checking = !process_.is_dead() && !is_stopping_;
     if (is_checking && world.Strikes(Fault::kMachineException)) {
       world.Inject(Fault::kMachineException, FaultPhase::kOnce, id_);
       group_.replicas[id_].has_thrown = true;
@@ -104,11 +104,12 @@ class MonitoredMachine final : public CheckedMachine, private runtime::Forwardin
       const std::string query = runtime::objects::EncodeList("", "", runtime::objects::kListObjectsMax);
       group_.executed[commands[applied - 1].index] = inner_.Lookup(query).value_or("");
     }
+    GroupChecks& checks = group_.lineages[group_.replicas[id_].lineage];
     for (const runtime::Command& command : commands.first(applied)) {
       const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
-      group_.monitor.AppliedCommand(world.step, id_, command.index, payload, /*operation=*/0);
+      checks.monitor.AppliedCommand(world.step, id_, command.index, payload, /*operation=*/0);
     }
-    group_.Report(context_.world);
+    checks.Report(world);
     return applied;
   }
 

@@ -14,9 +14,12 @@ Nemesis::Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& wor
     : ProcessNemesis(context), context_(context), hosts_(hosts), operator_(person), workload_(workload) {}
 
 void Nemesis::InjectOwnFaults() {
-  operator_.ReplaceLostReplicas();
-  StartProcedures();
-  InjectFileFaults();
+  // The operator who repairs a disaster begins no other procedure.
+  if (!has_relapsed()) {
+    operator_.ReplaceLostReplicas();
+    StartProcedures();
+    InjectFileFaults();
+  }
   InjectReplicaFaults();
   if (world_.Strikes(Fault::kClientRestart)) {
     world_.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);

@@ -14,8 +14,6 @@ namespace {
 
 constexpr size_t kOpenGroupsMax = 6;
 constexpr size_t kGroupsMax = 12;
-// Traces and reports show a stranger under an id of its own, which is above this.
-constexpr GroupId kFirstStrangerId = 1000;
 
 bool IsServing(const GroupRecord& group) { return group.is_open && !group.is_destroyed; }
 
@@ -42,7 +40,7 @@ Procedure& Operator::AddGroup(const std::string& kind) {
   const GroupId number = context_.groups.size() + 1;
   const GroupId id = number % 3 == 0 ? number << 56 | 1 : number;
   GroupRecord& group = context_.groups[id];
-  group.id = id;
+  group.id = group.checks().id = id;
   group.kind = kind;
   return procedures_.try_emplace(id, context_, hosts_, group).first->second;
 }
@@ -295,7 +293,7 @@ bool Operator::BackUpAndRestore() {
       return done(absl::UnavailableError("the replica has no trouble"));
     const bool is_stale = level == ReadLevel::kStale;
     *backup = {std::make_shared<runtime::MemoryDisk>(),
-               is_stale ? state.applied_index : origin.monitor.committed_index()};
+               is_stale ? state.applied_index : origin.checks().monitor.committed_index()};
     // A stale backup has all that the replica has stored. Only the entries of an earlier term can be replaced
     // meanwhile.
     const Term term = is_stale && state.log.Matches({stored, state.current_term}) ? state.current_term : 0;
@@ -305,7 +303,7 @@ bool Operator::BackUpAndRestore() {
     });
   };
   const auto plan = [this, &origin, backup, is_stale = level == ReadLevel::kStale] {
-    *backup = {nullptr, is_stale ? 0 : origin.monitor.committed_index(), absl::StrCat(world_.now)};
+    *backup = {nullptr, is_stale ? 0 : origin.checks().monitor.committed_index(), absl::StrCat(world_.now)};
     return client::PlanBackup(backup->name, 0, is_stale);
   };
   if (!awaits_trouble && DrawRemote()) {
@@ -365,7 +363,7 @@ bool Operator::AddStranger(bool founds) {
   const GroupRecord& group = procedure->group();
   const uint32_t server = context_.Pick(FindFreeServers(group));
   GroupRecord& stranger = context_.stranger_records.emplace_back();
-  stranger.id = kFirstStrangerId + context_.stranger_records.size();
+  stranger.id = stranger.checks().id = context_.MakeAlias();
   stranger.kind = founds ? group.kind : group.stores_objects() ? kRegistersKind : kObjectsKind;
   stranger.is_destroyed = true;
   context_.strangers[{group.id, server}] = &stranger;

@@ -28,7 +28,7 @@ runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId 
 void ProcessChecker::CheckStart(runtime::GroupSet& groups) {
   log_ = groups.log().stats();
   if (log_.torn_bytes > 0) context_.Reach(Goal::kTornLogRecovered);
-  if (!context_.checks_steps) return;
+  if (process_.server() == context_.rolled_back_server) return;
   for (const auto& [id, group] : context_.groups) {
     const std::optional<runtime::ReplicaStatus> status = groups.status(id);
     for (const auto& [replica, record] : group.replicas) {

@@ -20,10 +20,6 @@ constexpr Index kEntriesOfProgress = 8;
 constexpr int64_t kLoadTimeouts = 5;
 // While one group is stalled, the other groups must serve requests within this many election timeouts.
 constexpr int64_t kStallTimeouts = 60;
-// The replicas report their log positions to each other once per election timeout. This many cover a report.
-constexpr int64_t kReportTimeouts = 3;
-// Within this many more, the receivers have stored the report.
-constexpr int64_t kStoreTimeouts = 7;
 // To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
 // files.
 constexpr size_t kRotStride = 37;
@@ -166,9 +162,9 @@ bool Recovery::ServeWithoutServer() {
     const auto voter = std::ranges::find(group->voters, host.number(), &NodeId::number);
     if (voter == group->voters.end() || !operator_.CanLose(*group, *voter)) continue;
     steps_.Await(absl::StrCat("group ", group->id, " commits without server ", host.number()),
-                 [group, index = group->monitor.committed_index()] {
+                 [group, index = group->checks().monitor.committed_index()] {
                    group->is_written = false;
-                   group->is_awaited = group->monitor.committed_index() <= index + kEntriesOfProgress;
+                   group->is_awaited = group->checks().monitor.committed_index() <= index + kEntriesOfProgress;
                    return !group->is_awaited;
                  });
     steps_.Do([this] { context_.Reach(Goal::kMajorityServed); });
@@ -358,69 +354,6 @@ bool Recovery::ServeBesideStalledGroup() {
   for (GroupRecord* group : others) PlanWriteAndRead(*group);
   steps_.Do([this] { context_.Reach(Goal::kServedBesideStalledGroup); });
   return Finish("FailureIsolated", stall_micros);
-}
-
-// ---- Rolling a disk back to an older copy.
-
-// Repeats the calls that once gave the server its replicas, and waits for their results.
-void Recovery::RecreateReplicas(Host& host) {
-  const auto pending = std::make_shared<size_t>(0);
-  for (const GroupRecord* group : context_.OpenGroups()) {
-    const bool creates = world_.choices.Below(2) != 0;
-    ++*pending;
-    const auto create = [&host, group, creates](runtime::Completion done) {
-      if (!creates) return host.groups()->AddReplica(group->id, group->kind, StatusOfReplica(std::move(done)));
-      host.groups()->CreateGroup(group->id, group->kind, group->founders, StatusOfReplica(std::move(done)));
-    };
-    host.Call(create, [pending](const absl::Status&) { --*pending; });
-  }
-  while (!world_.failed() && *pending != 0) context_.RunNextTask();
-}
-
-// Rolls a server's disk back to `copy` or empties it, and checks that its outdated replicas stop.
-bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
-  Host& host = hosts_[copy.process.number - 1];
-  Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
-  const bool meets_faults = world_.choices.Below(2) != 0;
-  steps_.Sleep((kReportTimeouts + (meets_faults ? kStoreTimeouts : 0)) * context_.election_micros());
-  if (!Finish("Liveness")) return false;
-  std::map<GroupId, std::pair<NodeId, Index>> acknowledged;
-  for (const GroupRecord* group : context_.OpenGroups()) {
-    const runtime::Group* const replica = host.FindWorking(group->id);
-    if (replica == nullptr || group->voters.size() < 2) continue;
-    acknowledged[group->id] = {replica->state().id, replica->state().applied_index};
-  }
-  const bool is_emptied = world_.choices.Below(3) == 2;
-  context_.Log(host.number(), is_emptied ? "gets an empty disk, and keeps its id" : "gets an older copy of its disk");
-  context_.checks_steps = false;
-  host.ReplaceDisk(is_emptied ? std::make_shared<runtime::MemoryDisk>() : copy.disk);
-  while (!world_.failed() && host.groups() == nullptr) context_.RunNextTask();
-  if (world_.failed()) return false;
-  if (is_emptied) RecreateReplicas(host);
-  // A group with fewer than three voters has no majority without the rolled-back replica. A replica that is the only
-  // voter of its old configuration must stop too, but may answer clients until a peer reaches it.
-  std::vector<GroupRecord*> unaffected = context_.OpenGroups();
-  std::erase_if(unaffected, [&host](const GroupRecord* group) {
-    const runtime::Group* const replica = host.FindWorking(group->id);
-    return group->voters.size() < 3 || (replica != nullptr && replica->state().configuration().voters.size() == 1);
-  });
-  const bool has_sole_voter = std::ranges::any_of(context_.groups, [&host](const auto& group) {
-    const runtime::Group* const replica = host.FindWorking(group.first);
-    return replica != nullptr && replica->state().configuration().voters.size() == 1;
-  });
-  const int64_t relapse_micros = meets_faults ? Relapse(/*has_clients=*/!is_emptied && !has_sole_voter) : 0;
-  for (const auto& [id, before] : acknowledged) {
-    const runtime::Group* const replica = host.FindWorking(id);
-    if (replica != nullptr && replica->state().id == before.first &&
-        replica->state().log.last_index() < before.second) {
-      steps_.Await(absl::StrCat("group ", id, ": the older copy stops"),
-                   [&host, group = id] { return host.groups() != nullptr && host.FindWorking(group) == nullptr; });
-      steps_.Do([this] { context_.Reach(Goal::kOlderCopyRefused); });
-    }
-  }
-  if (!Finish("OlderCopyRefused", relapse_micros + world_.scenario.liveness_bound_micros)) return false;
-  for (GroupRecord* group : unaffected) PlanWriteAndRead(*group);
-  return Finish("Liveness");
 }
 
 }  // namespace lockstep::sim::multi

@@ -50,7 +50,10 @@ class Recovery {
   bool ReturnSpace();
   bool TransferOverSlowLinks();
   bool ServeBesideStalledGroup();
+
+  // The following methods are defined in rollback.cc.
   bool RefuseOlderCopy(const OlderCopy& copy);
+  bool RollBack(Host& host, const runtime::MemoryDisk& older);
   void RecreateReplicas(Host& host);
 
   // The following methods are defined in disasters.cc.

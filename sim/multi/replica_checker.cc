@@ -1,19 +1,41 @@
 #include "sim/multi/replica_checker.h"
 
+#include <optional>
 #include <utility>
-#include <variant>
+
+#include "absl/strings/str_cat.h"
 
 namespace lockstep::sim::multi {
 
 ReplicaChecker::ReplicaChecker(Context& context, const Process& process, GroupRecord& group, NodeId id, Events events)
-    : StepChecker(context.world, process, group, id, context.checks_steps, nullptr),
-      context_(context),
-      group_(group),
-      events_(std::move(events)) {
+    : StepChecker(context.world, process, id, nullptr), context_(context), group_(group), events_(std::move(events)) {
   if (!is_checking()) return;
   ReplicaRecord& record = group.replicas[id];
-  record.has_started = true;
-  if (record.is_removed) context.Fail("RemovedStaysRemoved", group, id, "the replica runs again after its removal");
+  if (!std::exchange(record.has_started, true)) record.lineage = group.serving;
+  if (record.is_removed && process.server() != context.rolled_back_server) {
+    context.Fail("RemovedStaysRemoved", group, id, "the replica runs again after its removal");
+  }
+}
+
+GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
+  ReplicaRecord& record = group_.replicas[id_];
+  const std::optional<Index> needed = std::exchange(record.needed_index, std::nullopt);
+  // A removed replica does no harm on older files, unless they make it the only voter.
+  const bool is_outdated =
+      needed == 0 ? state.configuration().voters.size() == 1 : state.log.last_index() < needed.value_or(0);
+  // Only a forced restart raises the term of a replica that does not run.
+  const bool is_forced = process_.server() == context_.forced_server && state.current_term > record.term;
+  record.term = state.current_term;
+  if (is_outdated || is_forced) {
+    record.lineage = group_.lineages.size();
+    const GroupId alias = group_.lineages.emplace_back().id = context_.MakeAlias();
+    if (is_forced) group_.serving = record.lineage;
+    context_.Log(process_.server(),
+                 absl::StrCat("group ", group_.id, ": ", ToString(id_), " goes on as group ", alias));
+  } else if (needed.has_value()) {
+    group_.lineages[record.lineage].monitor.DiskLost(world_.step, id_);
+  }
+  return group_.lineages[record.lineage];
 }
 
 void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
@@ -27,7 +49,9 @@ void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, 
 
 void ReplicaChecker::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   StepChecker::OnStep(input, state, effects);
-  if (is_checking()) events_.stepped(input, effects);
+  if (!is_checking()) return;
+  group_.replicas[id_].term = state.current_term;
+  events_.stepped(input, effects);
 }
 
 void ReplicaChecker::OnStopped(const absl::Status& why) {

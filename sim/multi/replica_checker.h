@@ -29,6 +29,8 @@ class ReplicaChecker final : public StepChecker {
   void OnDiverged(NodeId node, const absl::Status& why) override;
 
  private:
+  GroupChecks& ChooseChecks(const State& state) override;
+
   Context& context_;
   GroupRecord& group_;
   const Events events_;

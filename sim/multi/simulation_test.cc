@@ -93,7 +93,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
       {{Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy}, {kDamageRefused, kDamageTolerated}},
       {{Fault::kWipe}, {kLostReplicaReplaced}},
       {{Fault::kBackup, Fault::kOlderCopy},
-       {kGroupRestored, kLogRestored, kOlderCopyRefused, kBackedUpRemotely, kObjectsRestored}},
+       {kGroupRestored, kLogRestored, kOlderCopyRefused, kOlderLogRefused, kBackedUpRemotely, kObjectsRestored}},
       {{Fault::kMachineException, Fault::kClientRestart}, {kMachineFailedAlone, kUploadAbandoned}},
       {{Fault::kDiskFull}, {kFullDiskReported}},
       {{Fault::kDamagedBlock}, {kChunkRepaired, kScrubRepaired}},

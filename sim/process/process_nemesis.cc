@@ -20,7 +20,7 @@ void ProcessNemesis::Start() {
 void ProcessNemesis::Tick() {
   const auto stream = world_.DrawAs(StreamKind::kNemesis);
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
-  if (!relapse_timer_.is_set()) InjectOwnFaults();
+  InjectOwnFaults();
   InjectNetworkFaults();
   InjectDiskFaults();
   InjectClockFaults();

@@ -24,7 +24,7 @@ class ProcessNemesis {
   void Start();
   // Injects no further fault, and repairs the network and the disks.
   void Heal();
-  // After Heal, injects the faults that any process can meet for another `micros`, and then heals again.
+  // After Heal, injects faults for another `micros`, and then heals again.
   void Relapse(int64_t micros);
   // Declares that an operator has disturbed the processes until now.
   void ExtendUnrest() { calm_micros_ = std::max(calm_micros_, world_.now); }
@@ -32,9 +32,9 @@ class ProcessNemesis {
   int64_t calm_micros() const { return calm_micros_; }
 
  protected:
-  // Injects the stack's own faults. It is also called after Heal, when World::Strikes is always false, but not
-  // during a relapse.
+  // Injects the stack's own faults. It is also called after Heal, when World::Strikes is always false.
   virtual void InjectOwnFaults() = 0;
+  bool has_relapsed() const { return relapse_timer_.is_set(); }
 
   // Decides at random whether `fault` strikes. If so, it reports the fault and returns a random supervisor whose
   // process can be stopped, and which `is_wanted` accepts unless that is null. Otherwise it returns null.

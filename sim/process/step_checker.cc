@@ -17,16 +17,10 @@ void GroupChecks::Fail(World& world, std::string property, NodeId node, const st
   world.Fail(std::move(property), node, absl::StrCat("group ", id, ": ", evidence));
 }
 
-StepChecker::StepChecker(World& world, const SimulatedProcess& process, GroupChecks& group, NodeId id,
-                         const bool& is_enabled, runtime::NodeObserver* next)
-    : ForwardingObserver(next), world_(world), process_(process), id_(id), checks_(group), is_enabled_(is_enabled) {
-  if (!world.checks.properties) group.monitor.Mute();
-}
-
 StepChecker::~StepChecker() {
-  if (!has_started_) return;
-  checks_.monitor.Crashed(world_.step, id_);
-  if (world_.observer != nullptr && !world_.over) world_.observer->OnCrash({world_.now, id_, checks_.id});
+  if (checks_ == nullptr) return;
+  checks_->monitor.Crashed(world_.step, id_);
+  if (world_.observer != nullptr && !world_.over) world_.observer->OnCrash({world_.now, id_, checks_->id});
 }
 
 runtime::GroupHooks StepChecker::MakeHooks() {
@@ -39,67 +33,68 @@ runtime::GroupHooks StepChecker::MakeHooks() {
 }
 
 void StepChecker::Report(const std::optional<spec::Mismatch>& mismatch) {
-  checks_.Report(world_);
+  checks_->Report(world_);
   if (mismatch.has_value() && world_.checks.refinement) {
-    checks_.Fail(world_, "Refinement", id_, spec::ToString(*mismatch));
+    checks_->Fail(world_, "Refinement", id_, spec::ToString(*mismatch));
   }
 }
 
 void StepChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
   if (is_checking()) {
-    has_started_ = true;
+    checks_ = &ChooseChecks(state);
+    if (!world_.checks.properties) checks_->monitor.Mute();
     if (world_.observer != nullptr) {
-      world_.observer->OnStart({world_.now, id_, durable, state, effects, checks_.id, process_.server()});
+      world_.observer->OnStart({world_.now, id_, durable, state, effects, checks_->id, process_.server()});
     }
     const spec::DiskView disk{durable.term, durable.voted_for, durable.snapshot, durable.log};
-    checks_.monitor.Started(world_.step, disk, state, effects);
-    Report(checks_.refinement.Started(state));
+    checks_->monitor.Started(world_.step, disk, state, effects);
+    Report(checks_->refinement.Started(state));
   }
   ForwardingObserver::OnStarted(durable, state, effects);
 }
 
 void StepChecker::OnStep(const Input& input, const State& state, const EffectSink& effects) {
-  if (!process_.is_dead() && !world_.over) {
+  if (is_checking()) {
     const size_t action = ActionOf(input.event);
     ++world_.step;
     ++world_.counters.actions[action];
     world_.digest.Add(static_cast<uint64_t>(world_.now) << 16 | action << 8 | id_.number);
     world_.digest.Add(state.current_term << 32 | state.log.last_index());
+    Check(input, state, effects);
   }
-  if (is_checking()) Check(input, state, effects);
   ForwardingObserver::OnStep(input, state, effects);
 }
 
 void StepChecker::Check(const Input& input, const State& state, const EffectSink& effects) {
   if (const auto* receive = std::get_if<input::Receive>(&input.event)) {
     const Message& message = receive->message;
-    const auto sent = checks_.sent.find(FingerprintOf(message).high);
-    if (message.dest != id_ || sent == checks_.sent.end()) {
-      return checks_.Fail(world_, "GroupIsolation", id_,
-                          "no intact member has sent it this message: " + ToString(message));
+    const auto sent = checks_->sent.find(FingerprintOf(message).high);
+    if (message.dest != id_ || sent == checks_->sent.end()) {
+      return checks_->Fail(world_, "GroupIsolation", id_,
+                           "no member of that group has sent it this message: " + ToString(message));
     }
     if (world_.observer != nullptr) {
-      world_.observer->OnMessage({world_.now, MessageFate::kDelivered, sent->second, message, checks_.id});
+      world_.observer->OnMessage({world_.now, MessageFate::kDelivered, sent->second, message, checks_->id});
     }
   }
   if (world_.observer != nullptr) {
-    world_.observer->OnStep({world_.step, world_.now, id_, input, effects, effects.size(), state, checks_.id});
+    world_.observer->OnStep({world_.step, world_.now, id_, input, effects, effects.size(), state, checks_->id});
   }
   // The monitor must not wait for a lease read to be served. The clients' history checks the results of reads instead.
   if (const auto* read = std::get_if<input::Read>(&input.event)) {
-    checks_.monitor.ReadDropped(world_.step, id_, read->request_id);
+    checks_->monitor.ReadDropped(world_.step, id_, read->request_id);
   }
-  checks_.monitor.Stepped(world_.step, input, state, effects);
-  Report(checks_.refinement.Stepped(input, effects, state));
+  checks_->monitor.Stepped(world_.step, input, state, effects);
+  Report(checks_->refinement.Stepped(input, effects, state));
 }
 
 void StepChecker::Send(runtime::Envelope envelope) {
   if (is_checking()) {
-    checks_.monitor.Sent(world_.step, envelope.message);
-    checks_.Report(world_);
-    checks_.sent[FingerprintOf(envelope.message).high] = ++checks_.messages;
+    checks_->monitor.Sent(world_.step, envelope.message);
+    checks_->Report(world_);
+    checks_->sent[FingerprintOf(envelope.message).high] = ++checks_->messages;
     if (world_.observer != nullptr) {
-      world_.observer->OnMessage({world_.now, MessageFate::kSent, checks_.messages, envelope.message, checks_.id});
+      world_.observer->OnMessage({world_.now, MessageFate::kSent, checks_->messages, envelope.message, checks_->id});
     }
   }
   sender_->Send(std::move(envelope));

@@ -31,10 +31,9 @@ struct GroupChecks {
 
 class StepChecker : public runtime::ForwardingObserver, private runtime::MessageSender {
  public:
-  // The arguments outlive this object, and `next` may be null. While `is_enabled` is false, the steps are only counted,
-  // and the other nodes' checkers take this node to be down.
-  StepChecker(World& world, const SimulatedProcess& process, GroupChecks& group, NodeId id, const bool& is_enabled,
-              runtime::NodeObserver* next);
+  // The arguments outlive this object, and `next` may be null.
+  StepChecker(World& world, const SimulatedProcess& process, NodeId id, runtime::NodeObserver* next)
+      : ForwardingObserver(next), world_(world), process_(process), id_(id) {}
   ~StepChecker() override;
 
   // Returns hooks that refer to this object.
@@ -44,7 +43,9 @@ class StepChecker : public runtime::ForwardingObserver, private runtime::Message
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
 
  protected:
-  bool is_checking() const { return is_enabled_ && !process_.is_dead() && !world_.over; }
+  // Returns the checks of the node that starts with `state`. They outlive this object.
+  virtual GroupChecks& ChooseChecks(const State& state) = 0;
+  bool is_checking() const { return !process_.is_dead() && !world_.over; }
 
   World& world_;
   const SimulatedProcess& process_;
@@ -56,9 +57,7 @@ class StepChecker : public runtime::ForwardingObserver, private runtime::Message
   void Check(const Input& input, const State& state, const EffectSink& effects);
   void Report(const std::optional<spec::Mismatch>& mismatch);
 
-  GroupChecks& checks_;
-  const bool& is_enabled_;
-  bool has_started_ = false;
+  GroupChecks* checks_ = nullptr;  // This is null until the node has started.
   runtime::MessageSender* sender_ = nullptr;
 };
 

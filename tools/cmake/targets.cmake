@@ -898,20 +898,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
     sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
     sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
-    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc
-    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
-    sim/member/http_exchange.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
-    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/older_log.cc sim/member/older_log.h
-    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
-    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_backlog.cc
-    sim/member/typed_backlog.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
-    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
-    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
-    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
-    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
+    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/file_mistakes.cc sim/member/file_mistakes.h
+    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
+    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
+    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/older_log.cc sim/member/older_log.h sim/member/operator.cc sim/member/operator.h sim/member/outages.cc
+    sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
+    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
+    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
+    sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc sim/member/typed_clients.h
+    sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc
+    sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc
+    sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc
+    sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
     sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
     sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/client_process.cc
     sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc
@@ -920,26 +920,26 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
     sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
     sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/seeds_main.cc sim/multi/simulation.cc sim/multi/simulation.h
-    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
-    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
-    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
-    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
-    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
-    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
-    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
-    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/process_nemesis.cc
-    sim/process/process_nemesis.h sim/process/process_network.cc sim/process/process_network.h
-    sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
-    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
-    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
-    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
-    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
-    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
-    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
-    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
-    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
-    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
+    sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc
+    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
+    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
+    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
+    sim/process/field_count.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
+    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
+    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
+    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
+    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
+    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
+    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
+    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
+    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc
+    sim/service/call_audit.h sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
     sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
@@ -1316,7 +1316,7 @@ lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES admin_command.cc client_process.cc context.cc disasters.cc file_mistakes.cc host.cc machines.cc nemesis.cc
     object_requests.cc operator.cc procedure.cc process.cc process_checker.cc recovery.cc replica_checker.cc
-    simulation.cc slow_network.cc slow_transfers.cc space_checks.cc tuning.cc workload.cc
+    rollback.cc simulation.cc slow_network.cc slow_transfers.cc space_checks.cc tuning.cc workload.cc
   PARTS 3
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
@@ -1327,8 +1327,8 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.sim.sim lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc host.cc
-    http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc older_log.cc
+  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc
+    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc older_log.cc
     operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc stalled_client.cc
     typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc
     typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc

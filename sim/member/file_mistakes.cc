@@ -1,0 +1,95 @@
+#include "sim/member/file_mistakes.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "sim/member/command_line.h"
+#include "sim/process/directories.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+constexpr int kStartsWithDamage = 2;
+
+}  // namespace
+
+void FileMistakes::Clear() {
+  next_damage_ = nullptr;
+  damage_.reset();
+  older_log_.reset();
+  has_older_roster_ = has_refused_roster_ = false;
+  unopened_tables_.clear();
+}
+
+bool FileMistakes::BeforeStart(runtime::MemoryDisk& disk) {
+  if (next_damage_ == nullptr) return false;
+  auto newest = std::make_shared<runtime::MemoryDisk>(disk.Clone());
+  damage_ = std::exchange(next_damage_, nullptr)(disk);
+  failed_starts_ = 0;
+  if (!damage_.has_value()) return false;
+  context_.world.Inject(damage_->fault(), FaultPhase::kOnce, {server_, 0});
+  context_.Log(server_, damage_->description());
+  if (MayShortenLog(*damage_, disk)) {
+    older_log_.emplace(context_, std::move(newest));
+    return false;
+  }
+  has_older_roster_ = has_older_roster_ || (damage_->fault() == Fault::kOlderCopy && damage_->path() == kRosterPath);
+  return true;
+}
+
+void FileMistakes::OnStarted() {
+  if (!damage_.has_value()) return;
+  if (must_be_refused_) {
+    context_.world.Fail("ForeignCopyRefused", {server_, 0}, "the member has started after " + damage_->description());
+    return;
+  }
+  context_.Reach(Goal::kDamageTolerated);
+  if (damage_->path().ends_with(".sst")) unopened_tables_.push_back(*std::move(damage_));
+  damage_.reset();
+}
+
+bool FileMistakes::Explain(const absl::Status& why) {
+  if (has_older_roster_ && absl::StrContains(why.message(), "has seen this member run on another copy")) {
+    has_refused_roster_ = true;
+  } else if (!unopened_tables_.empty() && (absl::IsDataLoss(why) || absl::StrContains(why.message(), "Corruption"))) {
+    has_refused_table_ = true;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool FileMistakes::EndsOlderLog(const Host& member) {
+  if (!older_log_.has_value() || !older_log_->IsOver(member)) return false;
+  failed_starts_ = kStartsWithDamage;
+  return true;
+}
+
+void FileMistakes::AfterExit(std::shared_ptr<runtime::MemoryDisk>& disk) {
+  if (damage_.has_value() && failed_starts_ == kStartsWithDamage) UndoDamage(disk);
+  if (std::exchange(has_refused_roster_, false)) {
+    context_.Log(server_, "the older roster is deleted, as the manual says");
+    context_.Reach(Goal::kOlderRosterDeleted);
+    for (const char* path : {kRosterPath, kRefusalPath}) Erase(*disk, path);
+    has_older_roster_ = false;
+  }
+  if (std::exchange(has_refused_table_, false)) {
+    for (const Damage& table : std::exchange(unopened_tables_, {})) table.Undo(*disk);
+  }
+}
+
+void FileMistakes::UndoDamage(std::shared_ptr<runtime::MemoryDisk>& disk) {
+  context_.Log(server_, "the original files are put back");
+  if (older_log_.has_value()) {
+    if (disk->Exists(kRefusalPath)) context_.Reach(Goal::kOlderLogRefused);
+    disk = older_log_->newest();
+    older_log_.reset();
+  } else {
+    context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
+    if (damage_->fault() != Fault::kLostFile) Erase(*disk, damage_->path());
+    damage_->Undo(*disk);
+  }
+  damage_.reset();
+}
+
+}  // namespace lockstep::sim::member
