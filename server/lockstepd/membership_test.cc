@@ -203,6 +203,22 @@ TEST(MembershipTest, ARecordIsReadAsItWasWritten) {
   EXPECT_EQ(ReadMemberFile(process.env, folder).status().code(), absl::StatusCode::kDataLoss);
 }
 
+TEST(MembershipTest, NoFlippedBitChangesARecord) {
+  Process process;
+  const std::string folder = testing::TempDir() + "/flipped";
+  MemberRecord record = RecordOfFounding(SettingsOf("m1", false));
+  record.has_users = record.has_log = true;
+  ASSERT_TRUE(WriteMemberFile(process.env, folder, record).ok());
+  const std::string text = process.env.ReadFile(folder + "/member.json").value();
+  for (size_t bit = 0; bit < 8 * text.size(); ++bit) {
+    std::string flipped = text;
+    flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
+    std::fstream(folder + "/member.json", std::ios::in | std::ios::out) << flipped;
+    const auto read = ReadMemberFile(process.env, folder);
+    ASSERT_TRUE(read.ok() ? *read == record : absl::IsDataLoss(read.status())) << flipped;
+  }
+}
+
 TEST(MembershipTest, ThePageIsReadAsItWasWritten) {
   MembersPage page = PageOfFounders(SettingsOf("m1", false));
   page.cluster_id = UINT64_MAX;

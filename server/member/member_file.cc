@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
+#include "runtime/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -19,6 +20,8 @@ constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{"has-users
 // the second one instead once the state has znodes.
 constexpr const char* kClusterKey = "cluster_id";
 constexpr const char* kClusterKeyWithZnodes = "cluster_id_with_znodes";
+// The checksum covers the compact text of all other keys. Earlier releases write none, and ignore it.
+constexpr const char* kChecksumKey = "crc32c";
 
 std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/", kName); }
 
@@ -36,8 +39,17 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
   const auto text = env.ReadFile(PathIn(folder));
   if (absl::IsNotFound(text.status())) return std::optional<MemberRecord>();
   if (!text.ok()) return text.status();
+  const auto damaged = [&folder](const char* why) {
+    return absl::DataLossError(absl::StrCat(PathIn(folder), " is not as it was written: ", why,
+                                            ". Replace this member as after the loss of its disk"));
+  };
   try {
-    const Json json = Json::parse(*text);
+    Json json = Json::parse(*text);
+    if (json.contains(kChecksumKey)) {
+      const Json checksum = json.at(kChecksumKey);
+      json.erase(kChecksumKey);
+      if (checksum != Crc32c(json.dump())) return damaged("its checksum does not match");
+    }
     MemberRecord record;
     record.has_znodes = json.contains(kClusterKeyWithZnodes);
     record.cluster_id = json.at(record.has_znodes ? kClusterKeyWithZnodes : kClusterKey).get<uint64_t>();
@@ -61,8 +73,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     }
     return std::optional(record);
   } catch (const Json::exception& error) {
-    return absl::DataLossError(absl::StrCat(PathIn(folder), " is not as it was written: ", error.what(),
-                                            ". Replace this member as after the loss of its disk"));
+    return damaged(error.what());
   }
 }
 
@@ -80,6 +91,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   if (record.was_forced) json["forced"] = true;
   if (record.has_users) json["has_users"] = true;
   if (record.has_log) json["has_log"] = true;
+  json[kChecksumKey] = Crc32c(json.dump());
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 
