@@ -13,21 +13,24 @@ constexpr std::array kOfProcesses = {
     Fault::kTornWrite,    Fault::kSlowDisk,    Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
     Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
     Fault::kClockJump};
-// The member and multi stacks have these faults of operators and clients.
-constexpr std::array kOfOperators = {Fault::kWipe, Fault::kMembership, Fault::kLostFile, Fault::kTruncatedFile,
-                                     Fault::kForeignCopy, Fault::kOlderCopy, Fault::kClientRestart};
+// The member and multi stacks have these faults of operators, files and clients.
+constexpr std::array kOfOperators = {Fault::kWipe,          Fault::kMembership,   Fault::kLostFile,
+                                     Fault::kTruncatedFile, Fault::kForeignCopy,  Fault::kOlderCopy,
+                                     Fault::kDamagedBlock,  Fault::kClientRestart};
 
 // The member stack's own clients commit these faults. An application brings its clients.
 constexpr std::array kOfOwnClients = {Fault::kAuthChange, Fault::kStalledClient, Fault::kClientRestart};
 
 // The multi stack also has these faults of other stacks.
-constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fault::kDamagedBlock, Fault::kApplyStall, Fault::kMachineException, Fault::kBackup};
+constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fault::kApplyStall,
+                                          Fault::kMachineException, Fault::kBackup};
 
 }  // namespace
 
 bool FaultRow::known(Stack stack) const {
   const auto is_in = [this](const auto& faults) { return std::ranges::find(faults, fault) != faults.end(); };
-  if (stack == Stack::kApplication) return known(Stack::kMember) && !is_in(kOfOwnClients);
+  if (stack == Stack::kApplication)
+    return known(Stack::kMember) && !is_in(kOfOwnClients) && fault != Fault::kDamagedBlock;
   const bool is_shared = is_in(kOfProcesses) || is_in(kOfOperators);
   if (stack == Stack::kMulti) return servers == Servers::kGroups || is_shared || is_in(kSharedWithGroups);
   if (stack == Stack::kMember) return servers == Servers::kMembers || is_shared;

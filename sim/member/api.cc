@@ -65,12 +65,6 @@ struct Api::OpenFetch {
   runtime::Timer timer;
 };
 
-Api::Api(Context& context)
-    : context_(context),
-      tasks_(context.tasks),
-      own_network_(std::in_place, context.wires.network(), tasks_, StackWires::kClientHost),
-      network_(*own_network_) {}
-
 Api::Api(Context& context, ClientComputer& computer)
     : context_(context), tasks_(computer.tasks()), network_(computer.network()) {}
 

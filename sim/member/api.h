@@ -12,14 +12,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "kvsm/errors.h"
-#include "runtime/memory/memory_network.h"
+#include "runtime/network.h"
 #include "server/rpc/rpc.h"
 #include "sim/member/context.h"
 #include "sim/member/host.h"
@@ -68,8 +67,7 @@ class Api {
   using AddResponse = std::function<google::protobuf::Message&()>;
   using Finish = std::function<void(const runtime::RpcStatus&)>;
 
-  // The first constructor is for callers that no pause or partition affects. The arguments outlive this object.
-  explicit Api(Context& context);
+  // The arguments outlive this object.
   Api(Context& context, ClientComputer& computer);
   ~Api();
 
@@ -111,7 +109,6 @@ class Api {
 
   Context& context_;
   TaskList& tasks_;
-  std::optional<runtime::MemoryHost> own_network_;
   runtime::Network& network_;
   std::map<Login, std::string> tokens_;
   std::set<Login> logging_in_;

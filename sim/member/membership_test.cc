@@ -84,7 +84,8 @@ class QuietCluster {
   World world_{scenario_, zeros_, nullptr, {}};
   Context context_{world_};
   Fleet fleet_{context_};
-  Api api_{context_};
+  ClientComputer computer_{context_, 0};
+  Api api_{context_, computer_};
   Operator operator_{context_, fleet_, api_};
 };
 

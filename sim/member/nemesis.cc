@@ -88,6 +88,9 @@ void Nemesis::InjectDirectoryFaults() {
   damage(Fault::kTruncatedFile, [this](MemoryDisk& disk) {
     return Damage::Truncate(context_, DrawFile(context_, FilesAt(disk, kDataDirectory)), disk);
   });
+  damage(Fault::kDamagedBlock, [this](MemoryDisk& disk) {
+    return Damage::Flip(context_, DrawFile(context_, FilesAt(disk, kDataDirectory)), disk);
+  });
   if (foreign_disk_.has_value()) {
     const auto mix_in = [this](MemoryDisk& disk) {
       const std::string part = kDataDirectory + context_.Pick<std::string>({"/member.json", "/member", "/keys"});

@@ -32,7 +32,9 @@ bool KnowsOfLoss(const Host& peer, const State& forgetful) {
 }  // namespace
 
 bool MayShortenLog(const Damage& damage, const runtime::MemoryDisk& disk) {
-  if (damage.fault() == Fault::kOlderCopy) return Overlap(damage.path(), kLogPath);
+  // Damage to the last batch of a log looks like a torn write.
+  if (damage.fault() == Fault::kOlderCopy || damage.fault() == Fault::kDamagedBlock)
+    return Overlap(damage.path(), kLogPath);
   return damage.fault() == Fault::kForeignCopy && IsUnusedSegment(disk, damage.path());
 }
 

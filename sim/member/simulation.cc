@@ -20,6 +20,7 @@
 #include "sim/member/workload.h"
 #include "sim/member/zookeeper_clients.h"
 #include "sim/process/run_result.h"
+#include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -27,11 +28,16 @@ namespace {
 // A delayed message arrives within this many election timeouts, and the election that it may cause is over.
 constexpr int64_t kSettlingTimeouts = 12;
 
-std::string ImageOf(const Host& host) {
-  kvsm::Image image(host.store());
-  std::string bytes;
-  for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
-  return bytes;
+// Returns nothing if the member finds damage in its files, and exits.
+std::optional<std::string> ImageOf(const Host& host) {
+  try {
+    kvsm::Image image(host.store());
+    std::string bytes;
+    for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
+    return bytes;
+  } catch (const ProcessExit&) {
+    return std::nullopt;
+  }
 }
 
 class Simulation {
@@ -40,7 +46,8 @@ class Simulation {
       : world_(world),
         context_(world),
         fleet_(context_),
-        api_(context_),
+        operators_computer_(context_, context_.tuning.drift_ppm_max),
+        api_(context_, operators_computer_),
         computer_(context_, context_.tuning.drift_ppm_max),
         clients_api_(context_, computer_),
         workload_(context_, fleet_, clients_api_),
@@ -214,9 +221,11 @@ class Simulation {
                host->state()->applied_index == first.state()->applied_index;
       });
       if (!is_level) return false;
-      const std::string image = ImageOf(first);
+      const std::optional<std::string> image = ImageOf(first);
       for (const Host* host : members) {
-        if (host == &first || ImageOf(*host) == image) continue;
+        const std::optional<std::string> other = host == &first ? image : ImageOf(*host);
+        if (!other.has_value()) return false;
+        if (other == image) continue;
         world_.Fail("StatesAgree", {host->number(), 0},
                     absl::StrCat("at index ", first.state()->applied_index, " the state differs from that of server ",
                                  first.number()));
@@ -229,6 +238,7 @@ class Simulation {
   World& world_;
   Context context_;
   Fleet fleet_;
+  ClientComputer operators_computer_;
   Api api_;
   ClientComputer computer_;
   Api clients_api_;

@@ -132,6 +132,7 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kEngineSwitch, Fault::kCrashAtStartup},
        {Goal::kSwitchedToDisk, Goal::kSwitchedToMemory, Goal::kSwitchInterrupted}},
       {{Fault::kLostFile, Fault::kTruncatedFile}, {Goal::kDamageRefused}},
+      {{Fault::kDamagedBlock}, {Goal::kDamageRefused, Goal::kDamageTolerated}},
       {{Fault::kForeignCopy}, {Goal::kForeignCopyRefused}},
       {{Fault::kOlderCopy}, {Goal::kOlderCopyRefused, Goal::kOlderLogRefused, Goal::kOlderRosterDeleted}},
       {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced, Goal::kJoinRetried}},

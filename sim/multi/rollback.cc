@@ -41,9 +41,10 @@ void Recovery::RecreateReplicas(Host& host) {
   while (!world_.failed() && *pending != 0) context_.RunNextTask();
 }
 
-// Restarts the server on `older`, on an empty disk, or with the shared log or one of its files as `older` has it. A
-// process may refuse such a mixture. Returns true if the disk is empty.
+// Restarts the server on `older` or on an empty disk, or changes only its shared log: that or one of its files becomes
+// as `older` has it, or a bit flips. A process may refuse such a log. Returns true if the disk is empty.
 bool Recovery::RollBack(Host& host, const runtime::MemoryDisk& older) {
+  enum Loss : uint8_t { kOlderDisk, kEmptyDisk, kOlderLog, kFlippedBit };
   for (auto& [id, group] : context_.groups) {
     const runtime::Group* const running = host.FindWorking(id);
     for (auto& [replica, record] : group.replicas) {
@@ -53,15 +54,21 @@ bool Recovery::RollBack(Host& host, const runtime::MemoryDisk& older) {
     }
   }
   context_.rolled_back_server = host.number();
-  const uint64_t kind = world_.choices.Below(4);
-  const bool is_emptied = kind == 3;
-  if (kind == 0 || is_emptied) {
+  const Loss loss = context_.Pick<Loss>({kOlderDisk, kOlderDisk, kEmptyDisk, kOlderLog, kOlderLog, kFlippedBit});
+  const bool is_emptied = loss == kEmptyDisk;
+  if (loss == kOlderDisk || is_emptied) {
     context_.Log(host.number(), is_emptied ? "gets an empty disk, and keeps its id" : "gets an older copy of its disk");
     host.ReplaceDisk(std::make_shared<runtime::MemoryDisk>(is_emptied ? runtime::MemoryDisk() : older.Clone()));
   } else {
     if (host.process() != nullptr) host.Crash();
-    const std::string path = DrawPath(context_, FilesAt(host.disk(), kSharedLogPath), 1);
-    context_.Log(host.number(), Damage::CopyFrom(context_, Fault::kOlderCopy, path, host.disk(), older).description());
+    const std::vector<std::string> files = FilesAt(host.disk(), kSharedLogPath);
+    if (loss == kOlderLog) {
+      const std::string path = DrawPath(context_, files, 1);
+      context_.Log(host.number(),
+                   Damage::CopyFrom(context_, Fault::kOlderCopy, path, host.disk(), older).description());
+    } else {
+      Damage::Flip(context_, DrawFile(context_, files), host.disk());
+    }
     context_.damaged |= Only(host.number());
   }
   const uint64_t failed_starts = host.failed_starts();

@@ -5,9 +5,20 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim {
+namespace {
+
+Damage Overwrite(Fault fault, const std::string& path, const std::string& content, runtime::MemoryDisk& disk) {
+  runtime::MemoryDisk source;
+  Copy(disk, source, path);
+  source.SetContent(path, content);
+  return {fault, path, disk, source};
+}
+
+}  // namespace
 
 std::string DrawFile(StackContext& context, const std::vector<std::string>& files) {
   if (context.world.choices.Below(2) == 0) return context.Pick(files);
@@ -63,10 +74,18 @@ Damage Damage::Truncate(StackContext& context, const std::string& path, runtime:
   Choices& choices = context.world.choices;
   std::string content = disk.Content(path);
   content.resize(content.empty() || choices.Below(3) == 0 ? 0 : choices.Below(content.size()));
-  runtime::MemoryDisk source;
-  Copy(disk, source, path);
-  source.SetContent(path, content);
-  return {Fault::kTruncatedFile, path, disk, source};
+  return Overwrite(Fault::kTruncatedFile, path, content, disk);
+}
+
+std::optional<Damage> Damage::Flip(StackContext& context, const std::string& path, runtime::MemoryDisk& disk) {
+  Choices& choices = context.world.choices;
+  std::string content = disk.Content(path);
+  const size_t last = content.find_last_not_of('\0');
+  if (last == std::string::npos) return std::nullopt;
+  const uint64_t offset = choices.Below(last + 1);
+  content[offset] = static_cast<char>(content[offset] ^ 1 << choices.Below(8));
+  context.Log(0, absl::StrCat("a bit of ", path, " flips at offset ", offset));
+  return Overwrite(Fault::kDamagedBlock, path, content, disk);
 }
 
 void Damage::Undo(runtime::MemoryDisk& disk) const {

@@ -1,7 +1,8 @@
-// Damage is an operator's mistake with any file or directory of a stopped process, which the operator later undoes.
+// Damage befalls any file or directory of a stopped process, mostly by an operator's mistake, and is later undone.
 #ifndef LOCKSTEP_SIM_PROCESS_DAMAGE_H_
 #define LOCKSTEP_SIM_PROCESS_DAMAGE_H_
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,6 +31,8 @@ class Damage {
                          const runtime::MemoryDisk& source);
   // Cuts the file `path` at a random length.
   static Damage Truncate(StackContext& context, const std::string& path, runtime::MemoryDisk& disk);
+  // Flips one bit of the file `path`, before the zeros at its end. Returns nothing if the file has only zeros.
+  static std::optional<Damage> Flip(StackContext& context, const std::string& path, runtime::MemoryDisk& disk);
 
   // Declares that a process has accepted the files in `directory` and may build on them, so Undo takes none away there.
   void Adopt(const std::string& directory) { adopted_.insert(directory); }
