@@ -149,7 +149,7 @@ void Judge::Begin(WriteStream& stream) {
   stream_ = &stream;
   identities_ = {{"ip", stream.address}};
   if (context_.options.skips_acls) identities_.push_back(kSkipsAcls);
-  sent_identities_ = identities_;
+  sent_identities_ = identities_at_zxid_ = identities_;
 }
 
 void Judge::Rely(int64_t sent_micros) {
@@ -177,17 +177,21 @@ std::vector<Event> Judge::AdvanceTo(znodes::Zxid last) {
     for (const znodes::model::Event& event : at->second.events) {
       const WatchTable::Triggered triggered = watches_.Trigger(event);
       if (!triggered.one_shot && !triggered.persistent && !triggered.recursive) continue;
-      if (!znodes::model::Allows(event.acl, znodes::kPermitRead, identities_)) {
+      const Event candidate{event.type, event.path, event.zxid};
+      // The response to a login has no zxid, so the login may have taken effect before or after the event.
+      const bool has_arrived = due.size() < events_.size() && IsSameEvent(events_[due.size()], candidate);
+      if (!znodes::model::Allows(event.acl, znodes::kPermitRead, has_arrived ? identities_ : identities_at_zxid_)) {
         context_.Reach(Goal::kEventWithheld);
         continue;
       }
       if (triggered.one_shot) context_.Reach(Goal::kOneShotEvent);
       if (triggered.persistent) context_.Reach(Goal::kPersistentEvent);
       if (triggered.recursive) context_.Reach(Goal::kRecursiveEvent);
-      due.push_back({event.type, event.path, event.zxid});
+      due.push_back(candidate);
     }
   }
   zxid_ = last;
+  identities_at_zxid_ = identities_;
   return due;
 }
 

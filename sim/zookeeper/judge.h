@@ -94,6 +94,7 @@ class Judge {
   std::deque<Pending> pending_;
   std::vector<znodes::Id> sent_identities_;  // These identities include logins that are not answered yet.
   std::vector<znodes::Id> identities_;
+  std::vector<znodes::Id> identities_at_zxid_;  // These identities lack the logins since the response with `zxid_`.
   size_t answered_writes_ = 0;
   bool is_after_bad_frame_ = false;
   znodes::Zxid zxid_;
