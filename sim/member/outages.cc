@@ -1,7 +1,10 @@
 #include "sim/member/outages.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <vector>
+
+#include "sim/member/process.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -13,9 +16,21 @@ void RestartWithAnyEngine(Context& context, Host& host) {
   host.Stop();
 }
 
-void BeginOutage(Context& context, Host& host, bool is_down) {
-  host.SetHeldDown(is_down);
-  if (is_down) {
+enum class Outage : uint8_t { kNone, kDown, kFullDisk };
+
+void EndOutage(Host& host) {
+  host.SetHeldDown(false);
+  if (host.process() != nullptr) host.process()->FillDiskUntil(0);
+}
+
+void BeginOutage(Context& context, Host& host, Outage outage) {
+  EndOutage(host);
+  if (outage == Outage::kFullDisk && host.state() != nullptr) {
+    context.Log(host.number(), "the disk stays full");
+    return host.process()->FillDiskUntil(INT64_MAX);
+  }
+  if (outage != Outage::kNone) {
+    host.SetHeldDown(true);
     context.Log(host.number(), "the operator keeps the member down");
     return host.Stop();
   }
@@ -32,8 +47,10 @@ void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
   for (int64_t outages = context.world.choices.Between(2, 3); outages > 0; --outages) {
     std::vector<Host*> majority = members;
     while (majority.size() > members.size() / 2 + 1) std::erase(majority, context.Pick(majority));
-    steps.Do([&context, members, majority] {
-      for (Host* host : members) BeginOutage(context, *host, /*is_down=*/std::ranges::count(majority, host) == 0);
+    const auto outage = context.Pick<Outage>({Outage::kDown, Outage::kDown, Outage::kFullDisk});
+    steps.Do([&context, members, majority, outage] {
+      for (Host* host : members)
+        BeginOutage(context, *host, std::ranges::count(majority, host) == 0 ? outage : Outage::kNone);
     });
     for (const Host* host : majority) plan_service(*host);
     // After these writes, the members that are down need a snapshot.
@@ -44,7 +61,7 @@ void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
   }
   steps.Do([members] {
     for (Host* host : members) {
-      host->SetHeldDown(false);
+      EndOutage(*host);
       host->OnSnapshotArriving(nullptr);
     }
   });

@@ -1,5 +1,5 @@
-// An operator keeps one minority after another down while the clients go on, and restarts the other members at any
-// moment, with either storage engine. The operator never waits for a member to catch up.
+// An operator keeps one minority after another down, or its disks full, while the clients go on, and restarts the other
+// members at any moment, with either storage engine. The operator never waits for a member to catch up.
 #ifndef LOCKSTEP_SIM_MEMBER_OUTAGES_H_
 #define LOCKSTEP_SIM_MEMBER_OUTAGES_H_
 

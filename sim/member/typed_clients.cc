@@ -116,7 +116,9 @@ void TypedClients::RunWithoutFaults(const Workload::Done& done) {
   const auto join = [running = std::make_shared<int>(kContenders + 1), done] {
     if (--*running == 0) done(true);
   };
-  for (int i = 0; i < kContenders; ++i) TakeTurns(remote_->context(), /*rounds=*/3, join);
+  AbandonTurns(remote_->context(), [this, join] {
+    for (int i = 0; i < kContenders; ++i) TakeTurns(remote_->context(), /*rounds=*/3, join);
+  });
   // HTTP/2's window hides a short backlog, so a client inside a member reads it if possible.
   Host* const host =
       fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready() && !any.has_guest(); });

@@ -13,6 +13,7 @@ using kv::Result;
 using kv::internal::Ownership;
 
 constexpr int64_t kTtlSeconds = 1;
+constexpr int64_t kPatienceMicros = 10'000'000;
 
 int64_t TrueTimeOf(const TypedContext& client, int64_t micros) {
   return dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
@@ -99,7 +100,6 @@ void UseLock(const TypedContext& client, kv::LeaseId shared_lease) {
 }
 
 void TakeTurns(const TypedContext& client, int rounds, const std::function<void()>& done) {
-  constexpr int64_t kPatienceMicros = 10'000'000;
   if (rounds == 0) return done();
   const auto soon = [&client](std::function<void()> task) {
     const int64_t delays = client.choices().Between(0, 12);
@@ -124,6 +124,28 @@ void TakeTurns(const TypedContext& client, int rounds, const std::function<void(
         kv::internal::LockRequest{client.Key("turns"), "", kTtlSeconds, true, 0},
         TrackExpiry(client, std::make_shared<int64_t>(0)), deadline,
         client.Track<Ownership>("a lock", deadline, locked));
+  });
+}
+
+void AbandonTurns(const TypedContext& client, const std::function<void()>& done) {
+  constexpr int kAttempts = 8;
+  const int64_t deadline = client.caller().now() + kPatienceMicros;
+  const kv::internal::LeaseEvents ignored{.renewed = [](int64_t) {}, .lost = [](const absl::Status&) {}};
+  const auto ended = [done, open = std::make_shared<int>(kAttempts)](const Result<Ownership>& ownership) {
+    const auto contender = ownership.ok() ? ownership->contender.lock() : nullptr;
+    if (contender != nullptr) contender->Abort(absl::CancelledError("done"));
+    if (--*open == 0) done();
+  };
+  kv::internal::GrantLease(client.caller(), 3600, deadline, [=, &client](const Result<kv::LeaseInfo>& lease) {
+    if (!lease.ok()) return done();
+    kv::internal::KeepAlive(client.caller(), lease->id, ignored, deadline, [=, &client, id = lease->id](const auto&) {
+      for (int i = 0; i < kAttempts; ++i) {
+        const int64_t patience = client.choices().Between(0, 200'000 >> client.choices().Below(6));
+        client.caller().Spawn<kv::internal::Contender>(
+            kv::internal::LockRequest{client.Key("turns"), "", kTtlSeconds, true, id}, ignored,
+            client.caller().now() + patience, ended);
+      }
+    });
   });
 }
 

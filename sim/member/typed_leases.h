@@ -13,6 +13,10 @@ void UseLock(const TypedContext& client, kv::LeaseId shared_lease = 0);
 // Takes and releases a lock `rounds` times, and then calls `done`. No attempt may time out, so the faults must be over.
 void TakeTurns(const TypedContext& client, int rounds, const std::function<void()>& done);
 
+// Asks for that lock several times with a lease that outlasts the run, gives up at any moment, and then calls `done`.
+// No attempt may leave a key behind, because TakeTurns would wait for it.
+void AbandonTurns(const TypedContext& client, const std::function<void()>& done);
+
 // Waits until some client holds the distributed lock that UseLock acquires, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 

@@ -44,7 +44,7 @@ struct Context : StackContext {
   bool is_calm = false;           // The faults and their effects have ended.
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
   uint32_t rolled_back_server = 0;  // This server runs on an older copy of its files, or on an empty disk.
-  uint32_t forced_server = 0;       // An operator restarts groups by force on this server.
+  bool forces_restarts = false;     // An operator has begun to restart groups by force.
   uint32_t replaced_server = 0;    // An operator repeats `replace` for this server, which moves its new replicas too.
   bool rebuilds_replicas = false;  // The processes that start from now on set the option of this name.
   // Holds the backups that clients have asked for, by their paths. All processes can reach them.

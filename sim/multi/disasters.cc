@@ -127,7 +127,8 @@ void Recovery::RebuildReplicas(Host& host) {
   }
 }
 
-// All other servers are gone. They return after the forced restarts, and must get new replicas.
+// All other servers are gone. They return after the forced restarts, and must get new replicas. Sometimes the survivor
+// is lost first, and each group is restarted once more, from a former member.
 void Recovery::ForceRestart(Host& host) {
   std::vector<GroupRecord*> groups = context_.OpenGroups();
   std::erase_if(groups, [&host](GroupRecord* group) {
@@ -135,36 +136,64 @@ void Recovery::ForceRestart(Host& host) {
     return voter == kNoNode || group->voters.size() == 1 || group->replicas[voter].is_damaged;
   });
   if (groups.empty() || Has(context_.once_damaged, host.number()) || context_.has_fault(Fault::kDamagedBlock)) return;
-  context_.forced_server = host.number();
+  context_.forces_restarts = true;
   for (Host& other : hosts_) {
     other.SetHeldDown(&other != &host);
     if (other.process() != nullptr && (&other != &host || world_.choices.Below(2) == 0)) other.Crash();
   }
-  for (const GroupRecord* group : groups) {
-    Administer("force a restart", [group](client::AdminCaller& admin, auto done) {
-      admin.Run(group->id, client::PlanForceRestart(0), done);
+  const auto force = [this](const GroupRecord& group, uint32_t survivor) {
+    Administer("force a restart", [&group, survivor](client::AdminCaller& admin, auto done) {
+      admin.Run(group.id, client::PlanForceRestart(survivor), done);
     });
-  }
+  };
+  for (const GroupRecord* group : groups) force(*group, 0);
   // A former majority that runs beside the forced group can accept writes that are lost.
   AwaitEndOfRelapse();
   steps_.Do([this] { std::ranges::for_each(hosts_, [](Host& each) { each.SetHeldDown(false); }); });
+  for (const GroupRecord* group : groups) AwaitFormerMembers(*group, host);
+  const bool loses_survivor = world_.choices.Below(3) == 2;
+  if (loses_survivor) {
+    for (GroupRecord* group : groups) DeleteSurvivor(*group, host);
+    if (!Finish("DisasterSurvived")) return;
+  }
   for (GroupRecord* group : groups) {
-    NodeId former;
-    for (const NodeId voter : group->voters) {
-      if (voter.number == host.number()) continue;
-      former = voter;
+    std::vector<NodeId> former(group->voters.begin(), group->voters.end());
+    NodeId survivor = VoterOn(*group, host);
+    if (loses_survivor) {
+      survivor = former[former.front() == survivor ? 1 : 0];
+      force(*group, survivor.number);
+      steps_.Do([this] { context_.Reach(Goal::kFormerMemberForced); });
+    }
+    std::erase(former, survivor);
+    for (const NodeId voter : former) {
       group->replicas[voter].may_go = true;
-      steps_.Await(absl::StrCat("group ", group->id, ": the former member ", ToString(voter), " stops"),
-                   [&other = hosts_[voter.number - 1], group] {
-                     return other.groups() != nullptr && other.FindWorking(group->id) == nullptr;
-                   });
       Administer("add a voter", [group, voter](client::AdminCaller& admin, auto done) {
         admin.Run(group->id, client::PlanMove(0, voter.number, 0), done);
       });
     }
-    AwaitVoters(*group, former);
+    AwaitVoters(*group, former.back());
     steps_.Do([this] { context_.Reach(Goal::kRestartForced); });
   }
+}
+
+void Recovery::AwaitFormerMembers(const GroupRecord& group, const Host& survivor) {
+  for (const NodeId voter : group.voters) {
+    if (voter.number == survivor.number()) continue;
+    steps_.Await(absl::StrCat("group ", group.id, ": the former member ", ToString(voter), " stops"),
+                 [&other = hosts_[voter.number - 1], &group] {
+                   return other.groups() != nullptr && other.FindWorking(group.id) == nullptr;
+                 });
+  }
+}
+
+// No client has written to the forced group, so the former members have all of its data.
+void Recovery::DeleteSurvivor(GroupRecord& group, Host& host) {
+  group.replicas[VoterOn(group, host)].may_go = true;
+  const auto remove = [&host, &group](runtime::Completion done) {
+    host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, std::move(done));
+  };
+  steps_.Retry(absl::StrCat("group ", group.id, ": the survivor is deleted"),
+               [this, &host, remove](StepQueue::Done done) { host.Call(remove, Conclude(std::move(done))); });
 }
 
 // A copy of a server's disk must hold exactly the objects of its running replicas.

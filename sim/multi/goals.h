@@ -70,6 +70,7 @@ enum class Goal : uint8_t {
   kProcessReplaced,
   kReplicaRebuilt,
   kRestartForced,
+  kFormerMemberForced,
   kReadOffline,
   kDisasterUnderFaults,
 };
@@ -135,6 +136,7 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "process replaced in all groups",
     "damaged replica rebuilt by its leader",
     "group restarted from one survivor",
+    "group restarted from a former member",
     "objects read from a stopped process",
     "disaster repaired under faults and load",
 });

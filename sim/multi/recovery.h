@@ -63,6 +63,8 @@ class Recovery {
   void ReplaceProcess(Host& host);
   void RebuildReplicas(Host& host);
   void ForceRestart(Host& host);
+  void AwaitFormerMembers(const GroupRecord& group, const Host& survivor);
+  void DeleteSurvivor(GroupRecord& group, Host& host);
   void ReadOffline(Host& host);
   void Administer(const std::string& what, const AdminCommand::Call& call);
   void AwaitVoters(GroupRecord& group, NodeId gone);

@@ -11,7 +11,8 @@ ReplicaChecker::ReplicaChecker(Context& context, const Process& process, GroupRe
     : StepChecker(context.world, process, id, nullptr), context_(context), group_(group), events_(std::move(events)) {
   if (!is_checking()) return;
   ReplicaRecord& record = group.replicas[id];
-  if (!std::exchange(record.has_started, true)) record.lineage = group.serving;
+  is_first_start_ = !std::exchange(record.has_started, true);
+  if (is_first_start_) record.lineage = group.serving;
   if (record.is_removed && process.server() != context.rolled_back_server) {
     context.Fail("RemovedStaysRemoved", group, id, "the replica runs again after its removal");
   }
@@ -24,7 +25,7 @@ GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
   const bool is_outdated =
       needed == 0 ? state.configuration().voters.size() == 1 : state.log.last_index() < needed.value_or(0);
   // Only a forced restart raises the term of a replica that does not run.
-  const bool is_forced = process_.server() == context_.forced_server && state.current_term > record.term;
+  const bool is_forced = context_.forces_restarts && !is_first_start_ && state.current_term > record.term;
   record.term = state.current_term;
   if (is_outdated || is_forced) {
     record.lineage = group_.lineages.size();

@@ -34,6 +34,7 @@ class ReplicaChecker final : public StepChecker {
   Context& context_;
   GroupRecord& group_;
   const Events events_;
+  bool is_first_start_ = false;
 };
 
 }  // namespace lockstep::sim::multi

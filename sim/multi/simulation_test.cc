@@ -80,6 +80,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
         kProcessReplaced,
         kReplicaRebuilt,
         kRestartForced,
+        kFormerMemberForced,
         kReadOffline,
         kDisasterUnderFaults}},
       {{Fault::kCrashAtCleanup, Fault::kMembership},
