@@ -65,7 +65,7 @@ void Writes::Hold(WriteId after, Envelope envelope) {
 void Writes::MaybeCommit() {
   if (log_.committing() || !log_.has_collected()) return;
   committing_ = std::exchange(collected_, {});
-  log_.Commit([this](const absl::Status& status) { Committed(status); });
+  log_.Commit(lifetime_.Guard([this](const absl::Status& status) { Committed(status); }));
 }
 
 void Writes::Committed(const absl::Status& status) {

@@ -17,6 +17,7 @@
 
 #include "core/effect.h"
 #include "core/input.h"
+#include "runtime/lifetime.h"
 #include "runtime/log_store.h"
 #include "runtime/payload.h"
 
@@ -71,6 +72,7 @@ class Writes {
   Batch committing_;
   WriteId failing_ = 0;  // The last write of whose failure the core has yet to hear; 0: none.
   std::multimap<WriteId, Envelope> held_;
+  Lifetime lifetime_;  // The log outlives a driver that is stopped because its files are an older copy.
 };
 
 }  // namespace lockstep::runtime

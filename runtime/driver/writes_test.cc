@@ -67,6 +67,16 @@ class WritesTest : public testing::Test {
   Writes writes{log, [this](Event event) { inputs.push_back(std::move(event)); }, [](const absl::Status&) {}};
 };
 
+TEST_F(WritesTest, ACommitThatOutlivesItsWriterReportsNothing) {
+  auto brief = std::make_unique<Writes>(
+      log, [this](Event event) { inputs.push_back(std::move(event)); }, [](const absl::Status&) {});
+  brief->Collect(effect::SaveVote{1, 2, kNoNode});
+  brief->MaybeCommit();
+  brief.reset();
+  log.End(absl::OkStatus());
+  EXPECT_TRUE(inputs.empty());
+}
+
 TEST_F(WritesTest, WhatIsAskedForMeanwhileGoesTogetherWithTheNextCommit) {
   Append(1, 5);
   writes.MaybeCommit();
