@@ -62,6 +62,14 @@ bool Line::FindFirst(const kvsm::Machine& keys, const std::string& prefix, kvsm:
   return true;
 }
 
+void Line::ScanSoon(ServiceContext& context, std::function<void()> scan) {
+  if (!context.turns.Now().is_over()) return scan();
+  context.turns.Later([scan = std::move(scan)](const kvsm::Slice&) {
+    scan();
+    return false;
+  });
+}
+
 // One that waits, from its entry to its turn.
 class Line::Waiter final : public WatchSink, public std::enable_shared_from_this<Waiter> {
  public:
@@ -215,7 +223,7 @@ void Line::Waiter::AwaitTurn() {
   if (ended_) return GiveUp();
   context().reads.Await([self = shared_from_this()](const RpcStatus& status) {
     if (!status.ok()) return self->End(status);
-    self->CheckTurn();
+    ScanSoon(self->context(), [self] { self->CheckTurn(); });
   });
 }
 

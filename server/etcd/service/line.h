@@ -56,6 +56,9 @@ class Line {
   // The first of them by creation, at that revision.
   static bool FindFirst(const kvsm::Machine& keys, const std::string& prefix, kvsm::Revision at,
                         mvccpb::KeyValue& first);
+  // Runs `scan`, which reads a whole line, now or in the first later time slice that has room. Many calls can become
+  // ready in one event loop iteration, and their scans together would delay heartbeats.
+  static void ScanSoon(ServiceContext& context, std::function<void()> scan);
 
  private:
   class Waiter;

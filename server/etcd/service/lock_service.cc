@@ -49,7 +49,9 @@ class LockService::Observer final : public WatchSink, public std::enable_shared_
     context_.reads.Await([self = shared_from_this()](const RpcStatus& status) {
       if (self->closed_) return;
       if (!status.ok()) return self->call_->Finish(status);
-      self->Restart();
+      Line::ScanSoon(self->context_, [self] {
+        if (!self->closed_) self->Restart();
+      });
     });
   }
   void Close() {
@@ -249,7 +251,9 @@ void LockService::Leader(std::string_view bytes, Call call) {
     }
     draft.Append(response);
   };
-  context_.WhenFresh(call, [this, call, compose] { ReplyWith(context_, call, compose); });
+  context_.WhenFresh(call, [this, call, compose] {
+    Line::ScanSoon(context_, [this, call, compose] { ReplyWith(context_, call, compose); });
+  });
 }
 
 void LockService::Resign(std::string_view bytes, Call call) {

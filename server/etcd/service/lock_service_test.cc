@@ -101,6 +101,27 @@ TEST_F(LockServiceTest, WhoGoesAwayWhileWaitingGivesUpItsPlace) {
   EXPECT_TRUE(cluster.Await(*third, &held).ok());
 }
 
+TEST_F(LockServiceTest, CallsThatScanALineAtOnceShareTheTimeSlices) {
+  constexpr uint64_t kCandidates = 20;
+  for (uint64_t i = 0; i < kCandidates; ++i) Campaign(leader, Grant(600), "v");
+  kvsm::Work& work = cluster.mutable_keys(leader).work();
+  work.SetSlice(kCandidates);
+  v3electionpb::LeaderRequest request;
+  request.set_name("e");
+  std::array<std::shared_ptr<MemoryRpc>, 30> calls;
+  for (auto& call : calls) {
+    call = cluster.Begin(leader, "/v3electionpb.Election/Leader");
+    call->Write(request.SerializeAsString());
+  }
+  for (int task = 0; task < 10'000 && !calls.back()->ended(); ++task) {
+    const uint64_t before = work.done();
+    cluster.clock().RunNext();
+    ASSERT_LT(work.done() - before, 6 * kCandidates);
+  }
+  v3electionpb::LeaderResponse response;
+  for (const auto& call : calls) EXPECT_TRUE(cluster.Await(*call, &response).ok());
+}
+
 // In these tests a holder has the lock or the leadership, and calls with one other lease wait for it.
 class SharedLeaseTest : public LockServiceTest, public testing::WithParamInterface<std::tuple<bool, bool>> {
  protected:
