@@ -109,7 +109,8 @@ void Atlas::LoseFiles(StackNode& node) {
   const bool refers = std::any_of(paths.begin(), paths.end(), [&node](const std::string& path) {
     return path.starts_with("data/") && ShowsDamage(node.disk(), node.identity(), path, 0, 1);
   });
-  if (refers && world_.choices.Below(2) == 0) gone = "data/";
+  // This prefix includes data.unclaimed/, from which a start would take the files back.
+  if (refers && world_.choices.Below(2) == 0) gone = "data";
   // Of the log maybe only a part that it cannot do without.
   const std::vector<std::string> needed = NeededSegments(node.disk(), node.identity());
   if (!needed.empty() && world_.choices.Below(2) == 0) gone = needed[world_.choices.Below(needed.size())];
