@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "kvsm/command.h"
+#include "kvsm/command.pb.h"
+#include "kvsm/parse.h"
 #include "runtime/group/group.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/machine/forwarding_machine.h"
@@ -81,6 +83,9 @@ class ApplyTap final : public runtime::ForwardingMachine {
       const kvsm::CommandKind kind = kvsm::PlainKind(decoded->kind);
       if (kind == kvsm::CommandKind::kLeaseGrant || kind == kvsm::CommandKind::kKeepAlive)
         context_.last_renewal_micros = context_.world.now;
+      kvsm::proto::KeepAlive renewal;
+      if (kind != kvsm::CommandKind::kKeepAlive || !kvsm::Parse(decoded->body, renewal)) continue;
+      for (const int64_t lease : renewal.lease_ids()) context_.renewal_micros[lease] = context_.world.now;
     }
     if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
   }

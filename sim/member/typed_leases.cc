@@ -1,5 +1,7 @@
 #include "sim/member/typed_leases.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "server/kv/contender.h"
 #include "server/kv/lease_keeper.h"
@@ -19,11 +21,15 @@ int64_t TrueTimeOf(const TypedContext& client, int64_t micros) {
   return dynamic_cast<const TaskList&>(client.caller().scheduler()).TrueTimeOf(micros);
 }
 
-// Returns callbacks that keep `expiry` at the true time until which the client relies on the lease.
-kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry) {
-  const auto renewed = [&client, expiry](int64_t micros) {
+// Returns callbacks that keep `expiry` at the true time until which the client relies on the lease. `lease` is its
+// id if it has been granted already, and otherwise 0.
+kv::internal::LeaseEvents TrackExpiry(const TypedContext& client, const std::shared_ptr<int64_t>& expiry,
+                                      kv::LeaseId lease = 0) {
+  const auto renewed = [&client, expiry, lease, granted = client.context.world.now](int64_t micros) {
     *expiry = TrueTimeOf(client, micros);
-    client.Require(*expiry <= client.context.last_renewal_micros + kTtlSeconds * 1'000'000, "LeaseKept",
+    Context& context = client.context;
+    const int64_t last = lease == 0 ? context.last_renewal_micros : std::max(granted, context.renewal_micros[lease]);
+    client.Require(*expiry <= last + kTtlSeconds * 1'000'000, "LeaseKept",
                    "it relies on a lease for longer than a TTL after the last renewal");
   };
   return {.renewed = renewed, .lost = [expiry](const absl::Status&) { *expiry = 0; }};
@@ -174,7 +180,7 @@ void UseLease(const TypedContext& client) {
                       [&client, id, expiry, weak = *keeper] { InspectAndRevoke(client, id, expiry, weak); });
     };
     const int64_t deadline = client.DrawDeadline();
-    kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(client, expiry), deadline,
+    kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(client, expiry, lease->id), deadline,
                             client.Track<std::weak_ptr<kv::internal::Activity>>("a keep-alive", deadline, kept));
   };
   const int64_t deadline = client.DrawDeadline();

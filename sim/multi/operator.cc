@@ -283,15 +283,17 @@ bool Operator::BackUpAndRestore() {
   const auto backup = std::make_shared<Backup>();
   const ReadLevel level = context_.Pick<ReadLevel>({ReadLevel::kLinearizable, ReadLevel::kStale});
   // A stale backup is the recovery from a lost majority, so it is often taken of a replica that cannot apply its log.
-  const bool awaits_trouble = level == ReadLevel::kStale && world_.choices.Below(3) != 0;
+  // Another is often taken of a leader that has just been elected or deposed, and lacks committed entries.
+  const bool awaits_trouble = world_.choices.Below(3) != 0;
   const auto take = [=, this, &origin](Host& host, const runtime::Completion& done) {
     runtime::Group* const replica = host.FindWorking(origin.id);
     if (replica == nullptr) return done(absl::UnavailableError("the replica does not work"));
     const State& state = replica->state();
     const Index stored = state.storage.durable_index;
-    if (awaits_trouble && world_.faults_on && stored <= state.commit_index)
-      return done(absl::UnavailableError("the replica has no trouble"));
     const bool is_stale = level == ReadLevel::kStale;
+    const bool has_trouble = state.commit_index < (is_stale ? stored : origin.checks().monitor.committed_index());
+    if (awaits_trouble && world_.faults_on && !has_trouble)
+      return done(absl::UnavailableError("the replica has no trouble"));
     *backup = {std::make_shared<runtime::MemoryDisk>(),
                is_stale ? state.applied_index : origin.checks().monitor.committed_index()};
     // A stale backup has all that the replica has stored. Only the entries of an earlier term can be replaced

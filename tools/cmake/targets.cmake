@@ -1334,18 +1334,19 @@ lockstep_library(lockstep.sim.member.member
     typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes
-    lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.group
-    lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.protos.protos
-    lockstep.runtime.recording.recording lockstep.runtime.runtime lockstep.runtime.storage.wal.wal
-    lockstep.server.etcd.files.etcd_files_proto lockstep.server.etcd.gateway.json_gateway
-    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.kv.kv
-    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.settings
-    lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner lockstep.sim.full.wires
-    lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process lockstep.sim.rocks.rocks
-    lockstep.sim.service.disk_application lockstep.sim.service.request_generator lockstep.sim.service.service
-    lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
+    lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
+    lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.protos.protos lockstep.runtime.recording.recording lockstep.runtime.runtime
+    lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
+    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.service.service lockstep.server.http.http
+    lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
+    lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
+    lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process
+    lockstep.sim.rocks.rocks lockstep.sim.service.disk_application lockstep.sim.service.request_generator
+    lockstep.sim.service.service lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2
+    pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
