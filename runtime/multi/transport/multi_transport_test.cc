@@ -118,10 +118,19 @@ TEST(MultiTransportTest, FullBudgetDropsOnlyTheLongestQueue) {
   EXPECT_LE(cluster.at(1).statistics().queued_bytes, 8 * kMebibyte);
   cluster.clock.Advance(kSettleMicros);
   EXPECT_EQ(greedy.one.lost, std::vector{kTwo});
-  EXPECT_EQ(greedy.two.received.size(), 1U) << "only its heartbeat arrives";
+  EXPECT_EQ(greedy.two.received.size(), 2U) << "only its heartbeat and what the connection had room for arrive";
   EXPECT_TRUE(modest.one.lost.empty());
   EXPECT_EQ(modest.two.received.size(), 3U);
-  EXPECT_EQ(cluster.at(1).statistics().dropped_over_budget, 7U);
+  EXPECT_EQ(cluster.at(1).statistics().dropped_over_budget, 6U);
+}
+
+TEST(MultiTransportTest, TheBeginningOfABurstBeyondTheBudgetArrives) {
+  TransportCluster cluster({.bulk_bytes_max = 2 * kMebibyte});
+  const ReplicaPair pair(cluster, 1);
+  pair.SendMebibytes(20);
+  cluster.clock.Advance(kSettleMicros);
+  ASSERT_FALSE(pair.two.received.empty());
+  EXPECT_EQ(std::get<AppendEntries>(pair.two.received.front().message.body).previous.index, 0U);
 }
 
 TEST(MultiTransportTest, LoneRecordMayExceedTheBudget) {

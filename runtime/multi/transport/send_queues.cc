@@ -132,6 +132,11 @@ void SendQueues::PrefetchSpareItems() const {
 
 void SendQueues::EnforceBudget(Channel channel) {
   const size_t index = IndexOf(channel);
+  if (charged_bytes_[index] <= options_.bytes_max[index]) return;
+  // The beginning of a burst must leave first. Without it the rest is useless, and the leader repeats the same burst.
+  for (auto& [key, lane] : lanes_) {
+    if (lane.channel == channel) Flush(lane);
+  }
   while (charged_bytes_[index] > options_.bytes_max[index]) {
     Queue* longest = nullptr;
     for (const auto& [key, lane] : lanes_) {

@@ -4,7 +4,8 @@
 // robin, so that each gets an equal share of the bytes, and a queue's records stay in order. Frames are built at the
 // end of the event loop iteration, and only while the connection has room for them.
 //
-// The queues of a channel share one byte limit. While they exceed it, all records in the longest queue are discarded.
+// The queues of a channel share one byte limit. If they exceed it, frames are built at once. While that is not enough,
+// all records in the longest queue are discarded.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
 
