@@ -49,7 +49,7 @@ void FileMistakes::OnStarted() {
 }
 
 bool FileMistakes::Explain(const absl::Status& why) {
-  if (has_older_roster_ && absl::StrContains(why.message(), "has seen this member run on another copy")) {
+  if (has_older_roster_ && absl::StrContains(why.message(), "these files are an older copy")) {
     has_refused_roster_ = true;
   } else if (!unopened_tables_.empty() && (absl::IsDataLoss(why) || absl::StrContains(why.message(), "Corruption"))) {
     has_refused_table_ = true;
