@@ -65,6 +65,22 @@ TEST(MonitorTest, AFirstStartAdoptsTheConfigurationsBetweenTheLogsBaseAndTheSnap
   EXPECT_EQ(monitor.committed_configuration_index(), 2u);
 }
 
+TEST(MonitorTest, AFirstStartAdoptsTheTermsBetweenTheLogsBaseAndTheSnapshot) {
+  Scene scene;
+  scene.Elect(1, 2);
+  scene.Replicate(1, 2);
+  scene.Elect(2, 3);
+  Monitor monitor;
+  for (const uint32_t node : {2, 1}) {
+    State state = scene.Disk(node);
+    const Index last = state.log.last_index();
+    state.snapshot = {{last, state.log.last_term()}, state.log.configuration(), 100};
+    state.commit_index = state.apply_index = state.applied_index = state.storage.durable_index = last;
+    EXPECT_TRUE(monitor.Started(node, {state.current_term, state.voted_for, state.snapshot, state.log}, state, {}));
+  }
+  EXPECT_EQ(monitor.committed_index(), 2u);
+}
+
 TEST(MonitorTest, TwoLivesOfADiskDoNotRunTogether) {
   Scene scene;
   State other;

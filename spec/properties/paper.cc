@@ -384,6 +384,10 @@ bool CheckStartLog(Watch& watch, NodeShadow& node, const State& state, uint64_t 
   History& history = watch.history;
   if (snapshot.index == 0) return true;
   if (first_start && snapshot.index > history.committed_index()) {
+    // The log can reach back behind the snapshot, and those entries have terms of their own.
+    for (Index index = std::max(log.base_index(), history.committed_index() + 1); index < snapshot.index; ++index) {
+      history.AddCommit(index, node.log.TermAt(index), snapshot.term);
+    }
     history.AddCommit(snapshot.index, snapshot.term, snapshot.term);
   }
   if (snapshot.index <= history.committed_index() && history.CommitAt(snapshot.index).term == snapshot.term)
