@@ -207,12 +207,17 @@ void Peers::SuggestAddress(NodeId peer, const std::string& address) {
 void Peers::Forget(NodeId peer) { peers_.erase(peer); }
 
 void Peers::UnsetAddress(NodeId peer) {
-  Forget(peer);
+  std::string announced;
   for (const auto& [number, incoming] : incoming_) {
     const std::optional<Hello>& hello = incoming->hello();
     if (!hello.has_value() || !incoming->is_established() || hello->source != peer || hello->address.empty()) continue;
-    peers_[peer] = std::make_unique<Peer>(Peer{hello->address, false, {}, {}, {}});
+    announced = hello->address;
   }
+  if (announced.empty()) return Forget(peer);
+  // The connections stay if the address does, because one of them may be carrying a snapshot.
+  SetAddress(peer, announced);
+  peers_[peer]->is_set = false;
+  peers_[peer]->suggested.clear();
 }
 
 std::string Peers::AddressOf(NodeId node) const {

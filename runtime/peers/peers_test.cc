@@ -99,6 +99,19 @@ class PeersTest : public testing::Test {
   std::unique_ptr<Node> two = std::make_unique<Node>(clock, network, NodeId{2, 0}, 42);
 };
 
+TEST_F(PeersTest, UnsettingAnAddressThatThePeerAnnouncesKeepsTheConnections) {
+  Meet();
+  one.peers->Send(Beat(1));
+  two->peers->Send({7, {{2, 0}, {1, 0}, 3, HeartbeatReply{1}}, {}});
+  clock.Advance(100'000);
+  one.peers->UnsetAddress({2, 0});
+  EXPECT_FALSE(one.peers->IsAddressSet({2, 0}));
+  one.peers->Send(Beat(2));
+  clock.Advance(100'000);
+  EXPECT_EQ(two->received.size(), 2U);
+  EXPECT_EQ(one.connected, 1);
+}
+
 TEST_F(PeersTest, APeerBelowTheRequiredVersionIsCutOffInBothDirections) {
   const auto exchange = [this] {
     const size_t before = one.received.size() + two->received.size();
