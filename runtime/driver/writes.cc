@@ -38,13 +38,18 @@ void Writes::Collect(const effect::TruncateLog& write) {
 }
 
 void Writes::Compact(LogPosition base, const ConfigurationEntry& configuration) {
-  if (!beginning_.has_value()) log_.Compact(base, configuration);  // Else it is emptied.
+  if (beginning_.has_value()) return;  // The log is emptied.
+  log_.Compact(base, configuration);
+  collected_.compaction = {base, configuration};
+  failed_compaction_.reset();
 }
 
 void Writes::Reset(LogPosition base, const ConfigurationEntry& configuration, Completion done) {
   Begin();
   log_.Reset(base, configuration);
   collected_.resets.push_back(std::move(done));
+  // To repeat a compaction now would move the log's base back.
+  collected_.compaction = committing_.compaction = failed_compaction_ = std::nullopt;
 }
 
 void Writes::Hold(WriteId after, Envelope envelope) {
@@ -76,6 +81,10 @@ void Writes::Committed(const absl::Status& status) {
     batch.ids.insert(batch.ids.end(), dropped.ids.begin(), dropped.ids.end());
     for (Completion& reset : dropped.resets) batch.resets.push_back(std::move(reset));
     if (!batch.ids.empty()) failing_ = batch.ids.back();
+    if (batch.compaction.has_value()) failed_compaction_ = batch.compaction;
+    if (dropped.compaction.has_value()) failed_compaction_ = dropped.compaction;
+  } else if (const std::optional<Beginning> failed = failed_compaction_; failed.has_value()) {
+    Compact(failed->base, failed->configuration);
   }
   for (const WriteId id : batch.ids) {
     if (status.ok()) {

@@ -36,7 +36,7 @@ class Writes {
   // after `base`. That goes before the first write, and after a failure before the next one again, until it is done:
   // what the core asks for follows it.
   void BeginAfter(LogPosition base, const ConfigurationEntry& configuration);
-  // Not the core's: no completion is told. One that fails costs space, until the next.
+  // Not the core's: no completion is told. One that fails is repeated after the next commit that succeeds.
   void Compact(LogPosition base, const ConfigurationEntry& configuration);
   // Empties the log for a snapshot; `done` hears when that is durable.
   void Reset(LogPosition base, const ConfigurationEntry& configuration, Completion done);
@@ -51,14 +51,15 @@ class Writes {
   std::vector<Envelope> Release(WriteId id, bool done);
 
  private:
+  struct Beginning {
+    LogPosition base;
+    ConfigurationEntry configuration;
+  };
   struct Batch {
     bool begins = false;  // With what beginning_ says.
     std::vector<WriteId> ids;
     std::vector<Completion> resets;
-  };
-  struct Beginning {
-    LogPosition base;
-    ConfigurationEntry configuration;
+    std::optional<Beginning> compaction;  // Holds the last one, unless a reset has followed it.
   };
   // Puts what is owed since the start before what is about to be collected.
   void Begin();
@@ -68,6 +69,7 @@ class Writes {
   const std::function<void(Event)> input_;
   const std::function<void(const absl::Status&)> committed_;
   std::optional<Beginning> beginning_;  // Until it is on disk.
+  std::optional<Beginning> failed_compaction_;
   Batch collected_;
   Batch committing_;
   WriteId failing_ = 0;  // The last write of whose failure the core has yet to hear; 0: none.

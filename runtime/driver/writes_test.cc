@@ -67,6 +67,18 @@ class WritesTest : public testing::Test {
   Writes writes{log, [this](Event event) { inputs.push_back(std::move(event)); }, [](const absl::Status&) {}};
 };
 
+TEST_F(WritesTest, AFailedCompactionIsRepeatedUnlessAResetHasFollowed) {
+  for (const bool resets : {false, true}) {
+    writes.Compact({3, 1}, {});
+    writes.MaybeCommit();
+    log.End(absl::InternalError("the write has failed"));
+    resets ? writes.Reset({9, 2}, {}, [](const absl::Status&) {}) : Append(1, 5);
+    writes.MaybeCommit();
+    log.End(absl::OkStatus());
+    EXPECT_EQ(log.collected, resets ? Texts{} : Texts{"compact 3"});
+  }
+}
+
 TEST_F(WritesTest, ACommitThatOutlivesItsWriterReportsNothing) {
   auto brief = std::make_unique<Writes>(
       log, [this](Event event) { inputs.push_back(std::move(event)); }, [](const absl::Status&) {});
