@@ -113,6 +113,32 @@ class OperatorsTest : public testing::Test {
   uint32_t follower = 0;
 };
 
+// The state from the member's own snapshot and that from the leader's have both counted one change.
+TEST_F(OperatorsTest, AMemberThatComesWithASnapshotIsReported) {
+  cluster.cluster().options.core.snapshot_trailing_entries = 0;
+  for (const uint32_t number : {1U, 2U, 3U}) cluster.cluster().driver(number).TakeSnapshot();
+  cluster.clock().Advance(1'000'000);
+  for (const uint32_t number : {1U, 2U, 3U}) cluster.Stop(number);
+  cluster.StartAll();
+  leader = cluster.cluster().AwaitLeader();
+  follower = cluster.Other(leader);
+  cluster.Stop(follower);
+  cluster.Start(follower);
+  cluster.cluster().cut_off.insert(follower);
+  size_t reported = 0;
+  cluster.services(follower).SetMembersChanged([&] { reported = cluster.keys(follower).members().all().size(); });
+  etcdserverpb::MemberAddRequest add = Joining("http://127.0.0.1:2384");
+  add.set_islearner(true);
+  etcdserverpb::MemberAddResponse added;
+  ASSERT_TRUE(Ask(leader, "Cluster/MemberAdd", add, &added).ok());
+  cluster.clock().Advance(1'000'000);
+  cluster.cluster().driver(leader).TakeSnapshot();
+  cluster.clock().Advance(1'000'000);
+  cluster.cluster().cut_off.clear();
+  cluster.clock().Advance(5'000'000);
+  EXPECT_EQ(reported, 4U);
+}
+
 TEST_F(OperatorsTest, StatusIsThatOfTheNodeAsked) {
   Put("a", "1");
   ASSERT_TRUE(cluster.cluster().AwaitAllApplied());

@@ -61,8 +61,8 @@ struct Services::Parts {
   bool has_reported_znodes = false;
   kvsm::Machine::Alarms reported_alarms;
   std::function<void()> members_changed;
-  uint64_t members_told = 0;  // Of kvsm::Members::changes.
-  // The state, and kvsm::Auth::changes.
+  // Each holds the number of restores and that of changes, because a restored state counts its changes anew.
+  std::pair<uint64_t, uint64_t> members_told;
   std::pair<uint64_t, uint64_t> auth_told;
   Timer tell_members;
   std::function<void()> leader_changed;
@@ -106,7 +106,7 @@ void Services::Parts::OnApplied() {
     watch.OnAuthChanged();
     auth.RevokeInvalidPermissions();
   }
-  const uint64_t changes = context.keys().members().changes();
+  const std::pair<uint64_t, uint64_t> changes(context.machine.restores(), context.keys().members().changes());
   if (changes == members_told || tell_members.is_set()) return;
   members_told = changes;
   cluster.OnChanged();
