@@ -4,6 +4,13 @@
 #include <utility>
 
 namespace lockstep::runtime {
+namespace {
+
+// A leader that needs the waiting replica for its quorum steps down, and its successor begins the snapshot again. The
+// time slices therefore grow until one holds the whole transfer.
+constexpr int kDoublingsMax = 6;
+
+}  // namespace
 
 CatchUpLimiter::CatchUpLimiter(const Clock& clock, Scheduler& scheduler, const CatchUpOptions& options,
                                OnChanged on_changed)
@@ -20,6 +27,7 @@ void CatchUpLimiter::RecordProgress(uint64_t group) {
 }
 
 void CatchUpLimiter::Release(uint64_t group) {
+  doublings_.erase(group);
   if (requested_micros_.erase(group) != 0) std::erase(order_, group);
   if (holders_.erase(group) != 0) GrantFreeSlots();
 }
@@ -47,11 +55,13 @@ void CatchUpLimiter::Expire() {
   for (auto at = holders_.begin(); at != holders_.end();) {
     const auto [group, slot] = *at;
     const bool has_stalled = now - slot.progress_micros >= options_.stall_micros;
-    const bool must_yield = unserved > 0 && now - slot.granted_micros >= options_.time_slice_micros;
+    int& doublings = doublings_[group];
+    const bool must_yield = unserved > 0 && (now - slot.granted_micros) >> doublings >= options_.time_slice_micros;
     if (!has_stalled && !must_yield) {
       ++at;
       continue;
     }
+    doublings = has_stalled ? 0 : std::min(doublings + 1, kDoublingsMax);
     if (unserved > 0) --unserved;
     at = holders_.erase(at);
     on_changed_(group, false);

@@ -52,6 +52,7 @@ class CatchUpLimiter {
   std::map<uint64_t, Slot> holders_;
   std::deque<uint64_t> order_;                    // Holds the waiting groups in the order of their first request.
   std::map<uint64_t, int64_t> requested_micros_;  // Maps each waiting group to the time of its latest request.
+  std::map<uint64_t, int> doublings_;             // Counts the time slices that each unfinished catch-up has used up.
   Timer timer_;
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "runtime/multi/transport/catch_up_limiter.h"
 #include "runtime/multi/transport/testing/transport_fixture.h"
 
 namespace lockstep::runtime {
@@ -86,6 +87,26 @@ class Transfer {
 MultiTransportOptions Slots(size_t count) { return {.catch_up = {.groups_max = count, .lag_bytes = 0}}; }
 
 bool AllAreDone(const std::deque<Transfer>& transfers) { return std::ranges::all_of(transfers, &Transfer::is_done); }
+
+TEST(CatchUpTest, TimeSlicesDoubleWhileACatchUpGoesOn) {
+  MemoryClock clock;
+  std::vector<int64_t> seconds;
+  int64_t granted = 0;
+  CatchUpLimiter limiter(clock, clock, {.groups_max = 1, .time_slice_micros = 1'000'000},
+                         [&](uint64_t group, bool has_slot) {
+                           if (group != 1) return;
+                           if (!has_slot) seconds.push_back((clock.now_micros() - granted) / 1'000'000);
+                           granted = clock.now_micros();
+                         });
+  for (int tick = 0; tick < 130; ++tick) {
+    for (const uint64_t group : {1, 2}) {
+      limiter.Request(group);
+      limiter.RecordProgress(group);
+    }
+    clock.Advance(100'000);
+  }
+  EXPECT_EQ(seconds, (std::vector<int64_t>{1, 2, 4}));
+}
 
 TEST(CatchUpTest, LoneCatchUpCostsOneRoundTrip) {
   for (const Transfer::Kind kind : {Transfer::kSnapshot, Transfer::kLog}) {

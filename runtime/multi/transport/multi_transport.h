@@ -50,7 +50,7 @@ struct CatchUpOptions {
   // A group loses its catch-up permit after this long without progress. Choose at least ten heartbeat intervals.
   int64_t stall_micros = 2'000'000;
   // If other groups are waiting, a group gives up its catch-up permit after this long. Its transfer resumes where
-  // it stopped once it gets a permit again.
+  // it stopped once it gets a permit again, and it then has twice as long, up to 64 times this time.
   int64_t time_slice_micros = 30'000'000;
 };
 
