@@ -79,7 +79,13 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
   files->has_leftovers_ = true;
   if (status.ok() && !found.exists)
     status = StatusIn(options.folder, MakeParentDirectories(environment.env(), options.folder));
-  if (status.ok()) status = files->OpenFiles(found.exists);
+  if (status.ok()) {
+    // FindDatabase takes a LOCK file for proof that a received database has been in use, so a failure must leave none.
+    const std::string lock = StateDirectory(options.folder, found.number) + "/LOCK";
+    const bool is_unused = found.number != 0 && environment.env().FileExists(lock).IsNotFound();
+    status = files->OpenFiles(found.exists);
+    if (!status.ok() && is_unused) environment.env().DeleteFile(lock).PermitUncheckedError();
+  }
   if (status.ok()) status = files->OpenStates();
   if (status.ok()) return files;
   if (!found.exists && !absl::IsDataLoss(status)) return status;

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "runtime/rocks/state_files.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -24,6 +26,20 @@ TEST(StateFoldersTest, RemovingAReplacedDatabaseKeepsTheUsersFiles) {
   std::vector<std::string> left;
   for (const auto& entry : std::filesystem::directory_iterator(root)) left.push_back(entry.path().filename());
   EXPECT_THAT(left, ::testing::UnorderedElementsAre("state-1", "photos", "notes.txt", "server.log", "2026"));
+}
+
+TEST(StateFoldersTest, ADatabaseOpensAgainOnceAStrayCurrentFileIsGone) {
+  const std::filesystem::path root = ::testing::TempDir() + "/stray";
+  const auto open = [&root] {
+    return StateFiles::Open({.folder = root, .cache_bytes = 1 << 20, .unwritten_bytes = 1 << 20}, {{.name = "rows"}})
+        .status();
+  };
+  ASSERT_EQ(open(), absl::OkStatus());
+  std::filesystem::create_directories(root / "state-1");
+  std::ofstream(root / "state-1/CURRENT") << "MANIFEST-000060\n";
+  EXPECT_FALSE(open().ok());
+  std::filesystem::remove(root / "state-1/CURRENT");
+  EXPECT_EQ(open(), absl::OkStatus());
 }
 
 }  // namespace
