@@ -82,9 +82,9 @@ struct Context : StackContext {
   const Tuning tuning;
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
-  std::map<uint64_t, GroupChecks> checks;  // The key is the cluster id.
-  std::deque<GroupChecks> forgetful_checks;  // Each process that has a forgetful directory is a group of its own.
-  int64_t last_renewal_micros = 0;         // A member has last applied a lease's grant or renewal at this time.
+  std::map<uint64_t, GroupChecks> checks;     // The key is the cluster id.
+  std::deque<GroupChecks> forgetful_checks;   // Each process that has a forgetful directory is a group of its own.
+  int64_t last_renewal_micros = 0;            // A member has last applied a lease's grant or renewal at this time.
   std::map<int64_t, int64_t> renewal_micros;  // Holds the same for the renewals of each lease.
   bool clients_raise_alarms = false;
   // If this is set, it is called when a member begins a clean shutdown.

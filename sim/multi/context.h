@@ -39,14 +39,14 @@ struct Context : StackContext {
   // its own, so any Raft message between it and that group violates GroupIsolation.
   std::deque<GroupRecord> stranger_records;
   std::map<std::pair<GroupId, uint32_t>, GroupRecord*> strangers;  // The key is the group's id and the server.
-  ServerSet damaged = 0;          // These servers run on files that an operator has mishandled, and will put back.
-  ServerSet once_damaged = 0;     // These servers have done so at some time.
-  bool is_calm = false;           // The faults and their effects have ended.
-  std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
+  ServerSet damaged = 0;            // These servers run on files that an operator has mishandled, and will put back.
+  ServerSet once_damaged = 0;       // These servers have done so at some time.
+  bool is_calm = false;             // The faults and their effects have ended.
+  std::vector<NodeId> processes;    // Holds the current id of each server's process. Server n is at index n - 1.
   uint32_t rolled_back_server = 0;  // This server runs on an older copy of its files, or on an empty disk.
   bool forces_restarts = false;     // An operator has begun to restart groups by force.
-  uint32_t replaced_server = 0;    // An operator repeats `replace` for this server, which moves its new replicas too.
-  bool rebuilds_replicas = false;  // The processes that start from now on set the option of this name.
+  uint32_t replaced_server = 0;     // An operator repeats `replace` for this server, which moves its new replicas too.
+  bool rebuilds_replicas = false;   // The processes that start from now on set the option of this name.
   // Holds the backups that clients have asked for, by their paths. All processes can reach them.
   std::map<std::string, std::shared_ptr<runtime::MemoryDisk>> backups;
   // Maps the length and the checksum of each object that a client has written to its value in the history.
