@@ -304,6 +304,7 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   // Most faults of a start need restarts to strike at, and power loss makes them harder.
   MaybeAdd(choices, options, {Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kEngineSwitch}, scenario);
   MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
+  MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kLoss : Fault::kMembership}, scenario);
   MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kRestore : Fault::kForceNewCluster}, scenario);
   DropUnknownFaults(scenario);
 }

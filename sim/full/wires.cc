@@ -17,6 +17,12 @@ void StackWires::Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) {
   whole_at_ = whole_at;
 }
 
+void StackWires::Break(runtime::Connection& connection) {
+  is_breaking_ = true;
+  connection.Write({runtime::SharedBytes(std::string("lost"))});
+  is_breaking_ = false;
+}
+
 void StackWires::DrawCapacities() {
   constexpr std::array<size_t, 3> kBytesPerMicro = {SIZE_MAX, 1, 12};
   constexpr std::array<size_t, 3> kBufferBytes = {0, 4 << 10, 256 << 10};
@@ -37,6 +43,7 @@ int64_t StackWires::InOrder(uint32_t from, uint32_t to, int64_t delay) {
 }
 
 std::optional<int64_t> StackWires::DelayMicros(const std::string& from, const std::string& to) {
+  if (is_breaking_) return std::nullopt;
   const uint32_t a = ServerOf(from), b = ServerOf(to);
   const auto stream = world_.DrawAsLink(a, b);
   if (cut_.contains(a, b)) {

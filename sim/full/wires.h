@@ -46,6 +46,9 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   // delay all connections of a link without bound, which TCP's congestion control prevents.
   void LeaveBandwidthToSenders() { bytes_per_micro_ = SIZE_MAX; }
 
+  // Breaks `connection` as a fault of the network does.
+  void Break(runtime::Connection& connection);
+
   void Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) override;
   LinkSet cut() const override { return cut_; }
   void ReleaseLateCopies(uint32_t, int64_t) override {}  // A connection repeats nothing.
@@ -73,6 +76,7 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   LinkSet cut_;
   uint32_t hold_ppm_ = 0;
   int64_t whole_at_ = 0;
+  bool is_breaking_ = false;
   bool splitting_ = false;  // What arrives just now comes in small pieces.
   std::array<std::array<int64_t, kServersMax + 1>, kServersMax + 1> last_arrival_{};
 };

@@ -37,7 +37,8 @@ void Administrator::Act(const Host& host) {
     case 3:
       return GrantLease(host);
     default:
-      return ReadMuch(host);
+      // A burst congests the connection, so that the member defers some of its calls.
+      for (int calls = context_.world.choices.Below(8) == 7 ? 20 : 1; calls > 0; --calls) ReadMuch(host);
   }
 }
 

@@ -18,7 +18,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.checks_state_at_start = choices.Below(4) != 3;
   tuning.threshold_divisor = choices.Below(2) != 0 ? 1000 : 1;
   tuning.calls_per_client = choices.Below(4) == 3 ? 4 : 1;
-  constexpr const char* kJwtMethods[] = {nullptr, nullptr, "HS256", "EdDSA"};
+  constexpr const char* kJwtMethods[] = {nullptr, nullptr, nullptr, nullptr, "HS256", "HS256", "HS256", "EdDSA"};
   tuning.jwt_method = kJwtMethods[choices.Below(std::size(kJwtMethods))];
   tuning.restricts_hosts = choices.Below(2) != 0;
   tuning.compacts_by_time = choices.Below(4) == 3;

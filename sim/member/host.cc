@@ -109,7 +109,7 @@ const runtime::MemberServer* Host::server() const {
 
 void Host::SetGuest(std::unique_ptr<Guest> guest) { program_->guest = std::move(guest); }
 
-bool Host::has_guest() const { return program_->guest != nullptr; }
+Host::Guest* Host::guest() const { return program_->guest.get(); }
 
 // ---- Starting and ending processes.
 

@@ -79,10 +79,11 @@ class Host final : public Supervisor {
 
   // Returns the server, which need not have started yet, or null if no process runs one.
   const runtime::MemberServer* server() const;
-  // SetGuest attaches application code (a Guest) to the member's process, and has_guest tells whether any is
+  // SetGuest attaches application code (a Guest) to the member's process, and guest returns it, or null if none is
   // attached. Both require that server() is not null.
   void SetGuest(std::unique_ptr<Guest> guest);
-  bool has_guest() const;
+  Guest* guest() const;
+  bool has_guest() const { return guest() != nullptr; }
 
   // ---- Supervisor.
 

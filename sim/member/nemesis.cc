@@ -121,7 +121,7 @@ void Nemesis::StartProcedures() {
   if (world_.Strikes(Fault::kAuthChange)) auth_.Change();
   if (operator_.may_begin() && world_.Strikes(Fault::kRestore)) operator_.Restore();
   if (operator_.may_begin() && world_.Strikes(Fault::kForceNewCluster)) operator_.ForceNewCluster();
-  if (operator_.procedure().is_idle() && world_.Strikes(Fault::kWipe)) operator_.ReplaceMember();
+  if (operator_.may_change_members() && world_.Strikes(Fault::kWipe)) operator_.ReplaceMember();
   if (operator_.may_change_members() && world_.Strikes(Fault::kMembership)) operator_.ChangeMembership();
 }
 

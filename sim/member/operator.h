@@ -36,7 +36,7 @@ class Operator {
 
   // Each of these begins a procedure if the cluster allows it.
   void ChangeMembership();  // Requires: may_change_members().
-  void ReplaceMember();     // Requires: procedure().is_idle().
+  void ReplaceMember();     // Requires: may_change_members().
   void Restore();
   void ForceNewCluster();
 

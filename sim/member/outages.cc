@@ -46,6 +46,10 @@ void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
   const std::vector<Host*> members = fleet.Members();
   for (int64_t outages = context.world.choices.Between(2, 3); outages > 0; --outages) {
     std::vector<Host*> majority = members;
+    if (members.size() > 2 && context.world.choices.Below(2) != 0) {
+      const auto leader = std::ranges::find_if(majority, &Host::Leads);
+      if (leader != majority.end()) majority.erase(leader);
+    }
     while (majority.size() > members.size() / 2 + 1) std::erase(majority, context.Pick(majority));
     const auto outage = context.Pick<Outage>({Outage::kDown, Outage::kDown, Outage::kFullDisk});
     steps.Do([&context, members, majority, outage] {

@@ -12,6 +12,7 @@
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
 #include "sim/member/careless_clients.h"
+#include "sim/member/idle_checks.h"
 #include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
 #include "sim/member/outages.h"
@@ -73,6 +74,7 @@ class Simulation {
     locks_.Start();
     typed_.Start();
     zookeeper_.Start();
+    nemesis_.MaybeAimAtMoments();
     nemesis_.Start();
     context_.RunFaultPhase();
     if (!world_.failed() && world_.checks.heals) Recover();
@@ -113,10 +115,12 @@ class Simulation {
     operator_.TryOlderCopy();
     if (operators.is_idle()) operator_.EmptySoleFounder();
     if (!finish(operators)) return;
+    PlanSnapshots();
     if (careless_.is_enabled()) {
       recovery_.Do([this] { careless_.SendLastRequests(); });
       recovery_.Await("the generated calls have ended", [this] { return careless_.is_idle(); });
     }
+    PlanDeparture();
     PlanComparison();
     PlanReload();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
@@ -195,6 +199,32 @@ class Simulation {
     locks_.PlanAbandonment(recovery_);
     zookeeper_.PlanLoad(recovery_);
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
+  }
+
+  // Appends steps that check that every member still compacts its log.
+  void PlanSnapshots() {
+    for (const Host* host : fleet_.Members()) {
+      recovery_.Retry(absl::StrCat("server ", host->number(), " takes a snapshot"),
+                      [this, host](const Workload::Done& done) {
+                        if (host->is_listening() && !LacksSnapshots(*host)) return done(true);
+                        workload_.CallOnce(*host, OperationKind::kWrite, 0, [done](bool) { done(false); });
+                      });
+    }
+  }
+
+  // Appends steps in which all clients leave, after which the members must hold nothing for them.
+  void PlanDeparture() {
+    if (world_.choices.Below(2) == 0) return;
+    for (const Host* host : fleet_.Members()) {
+      recovery_.Await(absl::StrCat("server ", host->number(), " frees all that clients have used"), [this, host] {
+        api_.Reconnect();
+        clients_api_.Reconnect();
+        typed_.Shutdown();
+        const std::string held = host->is_listening() ? FindClientResource(context_, *host) : "it does not run";
+        recovery_.SetError(held);
+        return held.empty();
+      });
+    }
   }
 
   // Appends steps that compare the state that one member loads from its disk with the others' state in memory.

@@ -126,6 +126,14 @@ void TypedClients::RunWithoutFaults(const Workload::Done& done) {
   reader.RunAfter(0, [&reader, join] { ReadBacklog(reader, join); });
 }
 
+void TypedClients::Shutdown() {
+  remote_.reset();
+  computer_.reset();
+  for (const Host* host : fleet_.Members()) {
+    if (host->server() != nullptr && host->has_guest()) static_cast<Client*>(host->guest())->Shutdown();
+  }
+}
+
 void TypedClients::ConnectRemote() {
   remote_.reset();
   TaskList& tasks = computer_.emplace(context_, context_.tuning.drift_ppm_max).tasks();

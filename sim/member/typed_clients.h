@@ -27,6 +27,8 @@ class TypedClients {
   void Stop() { is_stopped_ = true; }
   // Lets a new client contend for a lock with itself. Requires: Stop has been called.
   void RunWithoutFaults(const Workload::Done& done);
+  // Shuts all clients down. Requires: Stop has been called.
+  void Shutdown();
 
  private:
   class Client;

@@ -32,6 +32,7 @@ class Simulation {
     if (context_.has_fault(Fault::kForeignCopy)) nemesis_.SetTwins(RunTwin());
     for (uint32_t group = 0; group < context_.tuning.first_groups; ++group) operator_.CreateGroup();
     workload_.Start();
+    nemesis_.MaybeAimAtMoments();
     nemesis_.Start();
     context_.RunFaultPhase();
     if (!world_.failed() && world_.checks.heals) {

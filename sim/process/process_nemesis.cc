@@ -1,12 +1,19 @@
 #include "sim/process/process_nemesis.h"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 namespace lockstep::sim {
 namespace {
 
 constexpr int64_t kWallOffsetMillisMax = 1000;
+
+// These faults go through Victim, and so can be aimed.
+constexpr Fault kAimedFaults[] = {Fault::kCrash,      Fault::kCrashLeader, Fault::kShutdown,     Fault::kPause,
+                                  Fault::kPartition,  Fault::kOneWay,      Fault::kPartial,      Fault::kIsolateLeader,
+                                  Fault::kSlowDisk,   Fault::kDiskStall,   Fault::kDiskFull,     Fault::kSyncFailure,
+                                  Fault::kApplyStall, Fault::kSnapshot,    Fault::kEngineSwitch, Fault::kTransfer};
 
 bool IsTarget(const Supervisor& host) { return host.can_be_stopped() && host.process()->meets_faults(); }
 
@@ -20,6 +27,46 @@ void ProcessNemesis::Start() {
 void ProcessNemesis::Tick() {
   const auto stream = world_.DrawAs(StreamKind::kNemesis);
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
+  has_ticked_ = true;
+  InjectFaults();
+}
+
+void ProcessNemesis::MaybeAimAtMoments() {
+  if (world_.choices.Below(2) == 0) return;
+  stack_.tears_writes = true;
+  stack_.at_moment = [this](uint32_t server, Moment moment) { OnMoment(server, moment); };
+}
+
+void ProcessNemesis::OnMoment(uint32_t server, Moment moment) {
+  if (!has_ticked_ || ambush_timer_.is_set()) return;
+  const auto stream = world_.DrawAs(StreamKind::kNemesis);
+  Choices& choices = world_.choices;
+  // The odds rise with each ambush, so that a frequent kind of moment leaves faults for the others.
+  uint32_t& ambushes = ambushes_[static_cast<size_t>(moment)];
+  const uint64_t odds = kOddsOfMoments[static_cast<size_t>(moment)] << 2 * ambushes;
+  if (choices.Below(odds) != odds - 1) return;
+  ++ambushes;
+  const int64_t delay_max = stack_.election_micros() >> choices.Below(12);
+  ambush_timer_.Set(choices.Between(0, 2) * delay_max, [this, server] { Ambush(server); });
+}
+
+// The operator's procedures and mistakes get an extra chance too, because InjectOwnFaults draws them as usual.
+void ProcessNemesis::Ambush(uint32_t server) {
+  const auto stream = world_.DrawAs(StreamKind::kNemesis);
+  std::vector<Fault> faults;
+  std::ranges::copy_if(kAimedFaults, std::back_inserter(faults), [this](Fault any) { return stack_.has_fault(any); });
+  if (faults.empty() || !world_.faults_on) return;
+  stack_.Log(server, "faults strike at this moment");
+  aim_ = {stack_.Pick(faults), server};
+  InjectFaults();
+  if (world_.choices.Below(3) == 2) {
+    aim_ = {stack_.Pick(faults), /*server=*/0};
+    InjectFaults();
+  }
+  aim_.reset();
+}
+
+void ProcessNemesis::InjectFaults() {
   InjectOwnFaults();
   InjectNetworkFaults();
   InjectDiskFaults();
@@ -47,11 +94,12 @@ void ProcessNemesis::Relapse(int64_t micros) {
 }
 
 Supervisor* ProcessNemesis::Victim(Fault fault, const std::function<bool(Supervisor&)>& is_wanted) {
-  if (!world_.Strikes(fault)) return nullptr;
+  if (!Strikes(fault)) return nullptr;
   std::vector<Supervisor*> hosts = stack_.supervisors;
   std::erase_if(hosts, [&](Supervisor* host) { return !IsTarget(*host) || (is_wanted && !is_wanted(*host)); });
   if (hosts.empty()) return nullptr;
-  Supervisor* const host = stack_.Pick(hosts);
+  const auto aimed = aim_.has_value() ? std::ranges::find(hosts, aim_->server, &Supervisor::number) : hosts.end();
+  Supervisor* const host = aimed != hosts.end() ? *aimed : stack_.Pick(hosts);
   world_.Inject(fault, FaultPhase::kOnce, {host->number(), 0});
   return host;
 }
@@ -108,7 +156,7 @@ void ProcessNemesis::InjectClockFaults() {
   }
   const auto runs = [](Supervisor& host) { return !host.process()->tasks().is_paused(); };
   if (const Supervisor* host = Victim(Fault::kPause, runs)) Pause(host->process()->tasks());
-  if (!stack_.client_tasks.empty() && world_.Strikes(Fault::kPause)) {
+  if (!stack_.client_tasks.empty() && Strikes(Fault::kPause)) {
     world_.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
     Pause(*stack_.Pick(stack_.client_tasks));
   }
@@ -122,7 +170,7 @@ void ProcessNemesis::EndProcesses() {
   if (Supervisor* host = Victim(Fault::kCrash)) host->Crash();
   if (Supervisor* host = Victim(Fault::kShutdown)) host->Shutdown();
   if (Supervisor* host = Victim(Fault::kCrashLeader, &Supervisor::Leads)) host->Crash();
-  if (!world_.Strikes(Fault::kCrashAll)) return;
+  if (!Strikes(Fault::kCrashAll)) return;
   world_.Inject(Fault::kCrashAll, FaultPhase::kOnce, kNoNode);
   for (Supervisor* host : stack_.supervisors) {
     if (IsTarget(*host)) host->Crash();

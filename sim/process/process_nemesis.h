@@ -4,10 +4,13 @@
 #define LOCKSTEP_SIM_PROCESS_PROCESS_NEMESIS_H_
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "runtime/clock.h"
+#include "sim/process/moments.h"
 #include "sim/process/stack_context.h"
 #include "sim/process/supervisor.h"
 
@@ -22,6 +25,9 @@ class ProcessNemesis {
 
   // Begins to inject faults, once per Scenario::fault_interval_micros.
   void Start();
+  // In half of the runs, also injects faults right after some Moments, and within writes to connections. Call it before
+  // Start.
+  void MaybeAimAtMoments();
   // Injects no further fault, and repairs the network and the disks.
   void Heal();
   // After Heal, injects faults for another `micros`, and then heals again.
@@ -43,7 +49,17 @@ class ProcessNemesis {
   World& world_;
 
  private:
+  // An Aim makes one fault strike for certain, and at `server` if that is a possible victim.
+  struct Aim {
+    Fault fault;
+    uint32_t server;
+  };
+
   void Tick();
+  void OnMoment(uint32_t server, Moment moment);
+  void Ambush(uint32_t server);
+  bool Strikes(Fault fault) { return aim_.has_value() ? aim_->fault == fault : world_.Strikes(fault); }
+  void InjectFaults();
   int64_t DrawEnd(int64_t durations);
   void Pause(TaskList& tasks);
   void Cut(LinkSet links);
@@ -54,9 +70,13 @@ class ProcessNemesis {
 
   StackContext& stack_;
   int64_t calm_micros_ = 0;
+  bool has_ticked_ = false;
+  std::optional<Aim> aim_;
+  std::array<uint32_t, kOddsOfMoments.size()> ambushes_{};  // Counts the ambushes at each kind of moment.
   runtime::Timer tick_timer_;
   runtime::Timer cut_timer_;
   runtime::Timer relapse_timer_{stack_.tasks};
+  runtime::Timer ambush_timer_{stack_.tasks};
 };
 
 }  // namespace lockstep::sim

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
 #define LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -9,13 +10,14 @@
 
 #include "runtime/memory/memory_network.h"
 #include "runtime/network.h"
+#include "sim/process/stack_context.h"
 
 namespace lockstep::sim {
 
 class ProcessNetwork {
  public:
   // Nothing that the process writes is sent once `is_dead` is true. All arguments outlive this object.
-  ProcessNetwork(runtime::MemoryNetwork& network, runtime::Scheduler& scheduler, std::string name, const bool& is_dead);
+  ProcessNetwork(StackContext& context, runtime::Scheduler& scheduler, uint32_t server, const bool& is_dead);
 
   // Returns a handle to the network. The handle must not outlive this object.
   std::unique_ptr<runtime::Network> Open();
@@ -28,7 +30,11 @@ class ProcessNetwork {
 
  private:
   class Handle;
+  class FaultyConnection;
 
+  StackContext& context_;
+  runtime::Scheduler& scheduler_;
+  const uint32_t server_;
   std::unique_ptr<runtime::MemoryHost> host_;
   const bool& is_dead_;
   std::multiset<std::string> peers_;

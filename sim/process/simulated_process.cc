@@ -17,7 +17,7 @@ SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::
       tasks_(world_.now),
       stack_(context),
       random_(Choices::Seeded(id_)),
-      network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
+      network_(context, tasks_, server, is_dead_) {
   if (can_fail()) context.MaybeDrift(tasks_, server, drift_ppm_max);
 }
 

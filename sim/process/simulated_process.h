@@ -34,6 +34,10 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   uint32_t server() const { return server_; }
   TaskList& tasks() { return tasks_; }
   ProcessNetwork& network() { return network_; }
+  // Tells the nemesis that a node of this process has reached `moment`.
+  void Announce(Moment moment) const {
+    if (can_fail() && stack_.at_moment != nullptr) stack_.at_moment(server_, moment);
+  }
 
   // ---- Faults. Each `micros` is an absolute time, and 0 ends the fault, as does the end of the process.
 

@@ -3,10 +3,12 @@
 #define LOCKSTEP_SIM_PROCESS_STACK_CONTEXT_H_
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 #include <vector>
 
 #include "sim/full/wires.h"
+#include "sim/process/moments.h"
 #include "sim/process/task_list.h"
 #include "sim/world.h"
 
@@ -49,6 +51,9 @@ class StackContext {
   std::vector<Supervisor*> supervisors;  // Each supervisor adds itself.
   std::vector<TaskList*> client_tasks;   // Each ClientComputer adds its own.
   uint64_t processes_started = 0;
+  // If this is set, it is called within the task in which a node on `server` reaches `moment`.
+  std::function<void(uint32_t server, Moment moment)> at_moment;
+  bool tears_writes = false;  // If true, a connection may also break within the bytes of one write.
 
  private:
   // `server` is 0 for a client.

@@ -49,6 +49,7 @@ void StepChecker::OnStarted(const DurableState& durable, const State& state, con
     const spec::DiskView disk{durable.term, durable.voted_for, durable.snapshot, durable.log};
     checks_->monitor.Started(world_.step, disk, state, effects);
     Report(checks_->refinement.Started(state));
+    process_.Announce(Moment::kStarted);
   }
   ForwardingObserver::OnStarted(durable, state, effects);
 }
@@ -61,6 +62,9 @@ void StepChecker::OnStep(const Input& input, const State& state, const EffectSin
     world_.digest.Add(static_cast<uint64_t>(world_.now) << 16 | action << 8 | id_.number);
     world_.digest.Add(state.current_term << 32 | state.log.last_index());
     Check(input, state, effects);
+    for (const Effect& effect : effects) {
+      if (const std::optional<Moment> moment = MomentOf(effect)) process_.Announce(*moment);
+    }
   }
   ForwardingObserver::OnStep(input, state, effects);
 }
