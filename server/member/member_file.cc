@@ -13,9 +13,11 @@ using Json = nlohmann::json;
 
 constexpr const char* kName = "member.json";
 constexpr const char* kRemovalName = "removed";
-// These are the empty files that RecordFlags falls back on, with the flags that they stand for.
-constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{"has-users", &MemberRecord::has_users},
-                                                                     {"has-log", &MemberRecord::has_log}};
+constexpr const char* kUsersName = "has-users";
+constexpr const char* kLogName = "has-log";
+// These are the empty files of RecordFlags, with the flags that they stand for.
+constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{kUsersName, &MemberRecord::has_users},
+                                                                     {kLogName, &MemberRecord::has_log}};
 // Programs that do not know znodes would skip their commands in the log. They require the first key, so the file has
 // the second one instead once the state has znodes.
 constexpr const char* kClusterKey = "cluster_id";
@@ -96,12 +98,10 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
 }
 
 absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
+  // Nothing else reveals an older copy of the member file, with which a start would serve anyone during the replay.
+  const absl::Status users = record.has_users ? env.WriteFile(folder, kUsersName, "") : absl::OkStatus();
   if (WriteMemberFile(env, folder, record).ok()) return absl::OkStatus();
-  absl::Status status;
-  for (const auto& [name, flag] : kMarkers) {
-    if (record.*flag) status.Update(env.WriteFile(folder, name, ""));
-  }
-  return status;
+  return users.ok() && record.has_log ? env.WriteFile(folder, kLogName, "") : users;
 }
 
 absl::Status RecordRemoval(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {

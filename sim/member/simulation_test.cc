@@ -91,6 +91,20 @@ TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   }
 }
 
+TEST(MemberSimulationTest, AnOlderMemberFileDoesNotHideUsers) {
+  const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
+  Choices zeros = Choices::Replay({});
+  World world(scenario, zeros, nullptr, {});
+  Context context(world);
+  Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
+  const runtime::MemberRecord older{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
+  runtime::MemberRecord newer = older;
+  newer.has_users = true;
+  ASSERT_TRUE(runtime::RecordFlags(process, "data", newer).ok());
+  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", older).ok());
+  EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == newer);
+}
+
 // This is a regression test. A process died after renaming the member file but before syncing the directory. The
 // next process created a log, and a power loss then removed the member file but kept the log.
 TEST(MemberSimulationTest, AStartMakesTheMemberFileDurable) {
