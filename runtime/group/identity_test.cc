@@ -147,6 +147,26 @@ TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
   }
 }
 
+TEST_F(IdentityTest, ASoleVoterNoticesAnOlderLogBesideItsNewestRoster) {
+  StartSoleFounder();
+  clock_.Advance(3 * kSecond);
+  const MemoryDisk older = disks_[4].Durable();
+  ASSERT_EQ(Put(4), absl::OkStatus());
+  clock_.Advance(2 * kSecond);
+  LosePower(4);
+  const std::string roster(disks_[4].Content("testimonies"));
+  disks_[4] = older.Clone();
+  disks_[4].SetContent("testimonies", roster);
+  Start(4);
+  clock_.Advance(kSecond);
+  ExpectStopped(4, "the log ends at entry");
+  for (const char* name : {"testimonies", "refused"}) ASSERT_EQ(ProcessOf(4).files.Remove(name), absl::OkStatus());
+  processes_.erase(4);
+  Start(4);
+  clock_.Advance(3 * kSecond);
+  EXPECT_EQ(Put(4), absl::OkStatus());
+}
+
 TEST_F(IdentityTest, RestartsDoNotHideAnOlderCopyAndTheNewestFilesStillStart) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);

@@ -6,7 +6,10 @@
 
 namespace lockstep::runtime {
 
-absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses, std::set<NodeId> awaited) {
+absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses,
+                                       std::map<NodeId, std::set<std::string>> other_addresses,
+                                       std::set<NodeId> awaited) {
+  record_.other_addresses = std::move(other_addresses);
   record_.awaited = std::move(awaited);
   record_.addresses = std::move(addresses);
   return WriteMemberFile(env_, settings_.data_dir, record_);

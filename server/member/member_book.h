@@ -35,7 +35,8 @@ class MemberBook {
   // Returns the content of the member file.
   const MemberRecord& record() const { return record_; }
   // Replaces the peer addresses and the awaited members in the member file (member.json). Fails on a disk error.
-  absl::Status KeepAddresses(std::map<NodeId, std::string> addresses, std::set<NodeId> awaited);
+  absl::Status KeepAddresses(std::map<NodeId, std::string> addresses,
+                             std::map<NodeId, std::set<std::string>> other_addresses, std::set<NodeId> awaited);
   // Records durably that the cluster has authentication users or roles. Fails on a disk error.
   absl::Status KeepHasUsers();
   // Records durably that the state machine holds znodes. It may be called again after an error.

@@ -61,6 +61,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     for (const Json& entry : json.at("addresses")) {
       const NodeId id = NodeIdOf(entry.at("member"));
       record.addresses[id] = entry.at("address").get<std::string>();
+      if (entry.contains("others")) record.other_addresses[id] = entry.at("others").get<std::set<std::string>>();
       // Version 1 lacks this key. One of two members is in every quorum, so it may safely await the other.
       if (entry.value("awaited", json.at("addresses").size() == 2 && id > record.self)) record.awaited.insert(id);
     }
@@ -83,6 +84,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   Json addresses = Json::array();
   for (const auto& [id, address] : record.addresses) {
     addresses.push_back({{"member", ToJson(id)}, {"address", address}, {"awaited", record.awaited.contains(id)}});
+    if (record.other_addresses.contains(id)) addresses.back()["others"] = record.other_addresses.at(id);
   }
   Json json = {{record.has_znodes ? kClusterKeyWithZnodes : kClusterKey, record.cluster_id},
                {"member", ToJson(record.self)},

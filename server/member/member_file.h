@@ -32,6 +32,8 @@ struct MemberRecord {
 
   // Holds the members of `addresses` that have been added, and are not known to have started.
   std::set<NodeId> awaited;
+  // Holds the addresses of the second and later peer URLs, for the members of `addresses` that have several.
+  std::map<NodeId, std::set<std::string>> other_addresses;
 
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
 };

@@ -22,6 +22,16 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
   return urls.empty() ? absl::InvalidArgumentError("none") : ParseUrl(*urls.begin());
 }
 
+// Returns the addresses of all valid `urls`, except `first`.
+template <typename Urls>
+std::set<std::string> OtherAddresses(const Urls& urls, const std::string& first) {
+  std::set<std::string> addresses;
+  for (const std::string& text : urls) {
+    if (const auto url = ParseUrl(text); url.ok() && url->address != first) addresses.insert(url->address);
+  }
+  return addresses;
+}
+
 }  // namespace
 
 bool MayBeNeeded(const State& state, NodeId member) {
@@ -83,6 +93,7 @@ absl::Status MemberMonitor::StoreAddresses() {
   }
   std::set<NodeId> awaited = book_.record().awaited;
   std::erase_if(awaited, has_left);
+  std::map<NodeId, std::set<std::string>> others = book_.record().other_addresses;
   for (const auto& [id, member] : members) {
     const auto url = FirstUrl(member.peerurls());
     if (!url.ok()) continue;
@@ -90,16 +101,26 @@ absl::Status MemberMonitor::StoreAddresses() {
     if (!member.clienturls().empty()) awaited.erase(NodeOf(id));
     std::string& address = addresses[NodeOf(id)];
     // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
-    if (!address.empty() && address != url->address && book_.IsReplaying(node_.state())) {
+    std::set<std::string> listed = OtherAddresses(member.peerurls(), url->address);
+    if (!address.empty() && (address != url->address || others[NodeOf(id)] != listed) &&
+        book_.IsReplaying(node_.state())) {
       has_postponed_ = true;
       continue;
     }
+    // Another address would break the connection, and with it the call that has changed the members.
+    const std::string used = node_.peers().AddressOf(NodeOf(id));
+    const bool keeps_used = !used.empty() && (address == url->address || listed.contains(used));
     address = url->address;
-    if (id != MemberOf(book_.record().self)) node_.SetAddress(NodeOf(id), url->address);
+    others[NodeOf(id)] = std::move(listed);
+    if (id != MemberOf(book_.record().self) && !keeps_used) node_.SetAddress(NodeOf(id), url->address);
   }
-  if (addresses == book_.record().addresses && awaited == book_.record().awaited && !has_failed_to_store_)
+  std::erase_if(others, [&](const auto& entry) { return entry.second.empty() || !addresses.contains(entry.first); });
+  const MemberRecord& stored = book_.record();
+  if (addresses == stored.addresses && others == stored.other_addresses && awaited == stored.awaited &&
+      !has_failed_to_store_) {
     return absl::OkStatus();
-  absl::Status status = book_.KeepAddresses(std::move(addresses), std::move(awaited));
+  }
+  absl::Status status = book_.KeepAddresses(std::move(addresses), std::move(others), std::move(awaited));
   has_failed_to_store_ = !status.ok();
   return status;
 }
@@ -154,9 +175,12 @@ void MemberMonitor::TryNextAddress(NodeId member, const std::string& first) {
   const std::string failing = peers.AddressOf(member);
   std::set<std::string> addresses = {first, failing};
   if (const auto listed = book_.table().find(MemberOf(member)); listed != book_.table().end()) {
-    for (const std::string& text : listed->second.peerurls()) {
-      if (const auto url = ParseUrl(text); url.ok()) addresses.insert(url->address);
-    }
+    addresses.merge(OtherAddresses(listed->second.peerurls(), first));
+  }
+  // After a restart, the table lacks what only a quorum can replay.
+  const auto& stored = book_.record().other_addresses;
+  if (const auto others = stored.find(member); others != stored.end()) {
+    addresses.insert(others->second.begin(), others->second.end());
   }
   // A member that has connected to this one has announced its address.
   if (peers.ApplicationVersionOf(member).has_value()) {

@@ -24,6 +24,7 @@ namespace {
 
 constexpr Method kAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
 constexpr Method kRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
+constexpr Method kUpdate{"/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update"};
 constexpr Method kAlarm{"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"};
 constexpr int64_t kWaitMicros = 30'000'000;
 
@@ -58,6 +59,13 @@ class QuietCluster {
     etcdserverpb::MemberRemoveRequest remove;
     remove.set_id(number);
     operator_.procedure().Send<etcdserverpb::MemberRemoveResponse>(kRemove, remove, kvsm::Error::kMemberNotFound);
+  }
+  void MistypeFirstUrl(uint32_t number) {
+    etcdserverpb::MemberUpdateRequest update;
+    update.set_id(number);
+    update.add_peerurls(PeerUrl(number) + "0");
+    update.add_peerurls(PeerUrl(number));
+    operator_.procedure().Send<etcdserverpb::MemberUpdateResponse>(kUpdate, update, kvsm::Error::kNone);
   }
   void AccuseOfCorruption(uint32_t number) {
     context_.clients_raise_alarms = true;
@@ -112,6 +120,19 @@ TEST(MembershipTest, ARestartedLeaderSendsAnOlderReleaseNothingThatItWouldSkip) 
   second.command_line().is_old_release = false;
   second.Crash();
   EXPECT_TRUE(cluster.RunUntil([&] { return second.is_ready(); }));
+}
+
+TEST(MembershipTest, RestartedMembersMeetAtTheirSecondUrls) {
+  QuietCluster cluster(2);
+  for (const uint32_t number : {1, 2}) cluster.MistypeFirstUrl(number);
+  for (const uint32_t number : {1, 2}) {
+    const auto& table = cluster.host(number).store()->members().all();
+    ASSERT_TRUE(cluster.RunUntil([&] { return table.at(3 - number).peerurls_size() == 2; }));
+  }
+  const int64_t later = cluster.now() + 100'000;
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.now() >= later; }));
+  for (const uint32_t number : {1, 2}) cluster.host(number).Crash();
+  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.host(1).is_ready() && cluster.host(2).is_ready(); }));
 }
 
 // A single member adds a second voter. If the first member restarted with the new configuration but without the new

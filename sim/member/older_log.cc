@@ -47,6 +47,11 @@ bool OlderLog::IsOver(const Host& member) {
   if (context_.world.now >= deadline_micros_) return true;
   const State* const state = member.state();
   if (state == nullptr) return false;
+  // A member whose own roster knows of the loss must stop, whomever it meets.
+  if (knowing_.contains(member.process()->id()) || KnowsOfLoss(member, *state)) {
+    knowing_.insert(member.process()->id());
+    return false;
+  }
   // A sole voter elects itself without meeting anyone.
   if (state->configuration().voters.size() == 1) return true;
   for (const Supervisor* supervisor : context_.supervisors) {

@@ -35,6 +35,23 @@ constexpr std::string_view kPositionRequestToEarlierRelease = "?\n";
 
 roster::Extent ExtentOf(const State& state) { return {state.current_term, state.log.last_index()}; }
 
+// Records in `roster` how far its owner's log is committed and durable, so that a start notices an older log without
+// any peer. Returns true if `roster` changed.
+bool RecordOwnLog(roster::Roster& roster, const State& state) {
+  Index& known = roster.members[state.id].heard.committed;
+  const Index committed = roster::PositionOf(state).committed;
+  return std::exchange(known, std::max(known, committed)) < committed;
+}
+
+absl::Status OlderLogError(Index last, Index committed) {
+  return absl::DataLossError(absl::StrCat(
+      "these files are an older copy: the log ends at entry ", last, ", but '", kName, "' records that entry ",
+      committed,
+      " was committed. Restore the newest files, or remove this member from the cluster and add it again. If it is the "
+      "only member and you accept the loss of writes, delete '",
+      kName, "' and 'refused'"));
+}
+
 }  // namespace
 
 RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
@@ -92,7 +109,11 @@ void RollbackDetector::Guard(const Guarded& guarded) {
     own = {std::max<DiskId>(1, guarded.entropy.Draw()), true};
     unsaved_ = true;
   }
+  const bool is_own = roster_.owner == state.id && !guarded.may_vote_twice;
+  const Index committed = is_own ? roster_.Find(state.id).heard.committed : 0;
   roster::Adopt(roster_, state.id, own);
+  roster_.members[state.id].heard.committed = committed;
+  if (state.log.last_index() < committed) Refuse(OlderLogError(state.log.last_index(), committed));
   for (const auto& [founder, disk] : founding.disks) {
     roster::Identity& known = roster_.members[founder].identity;
     if (known.value == 0) known = {disk, false};
@@ -171,6 +192,10 @@ void RollbackDetector::Poll() {
   const State& state = host_.state();
   const AcknowledgedPosition position = roster::PositionOf(state);
   const bool has_news = position != reported_ || roster_.group != reported_group_;
+  // In a larger group, the other members' reports cause a save. A roster in a store shares the fate of its log.
+  if (driver_ != nullptr && host_.store == nullptr && RecordOwnLog(roster_, state)) {
+    unsaved_ = unsaved_ || state.configuration().Members().size() == 1;
+  }
   reported_ = position;
   reported_group_ = roster_.group;
   for (auto& [peer, contact] : contacts_) contact.was_asked = false;
@@ -245,6 +270,7 @@ void RollbackDetector::Save() {
 void RollbackDetector::Flush() {
   if (refused_) return;
   LearnAsLeader();
+  if (driver_ != nullptr && host_.store == nullptr) unsaved_ = RecordOwnLog(roster_, host_.state()) || unsaved_;
   if (!unsaved_ && !saving_) return;
   const std::string text = roster::Encode(roster_);
   if (host_.store != nullptr) return host_.store->SavePositions(text, [](const absl::Status&) {});
@@ -264,6 +290,7 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   for (const auto& [node, entry] : roster_.members) {
     if (node == dest || node == state.id || state.configuration().IsMember(node)) told.members.emplace(node, entry);
   }
+  if (const auto own = told.members.find(state.id); own != told.members.end()) own->second.heard = {};
   // Until this node has admitted the peer, the peer must see only positions of earlier runs.
   if (contact.is_admitted) {
     roster::Entry& own = told.members[state.id];
