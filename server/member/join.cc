@@ -26,7 +26,13 @@ std::string AddressOf(const ListedMember& member) {
 MemberRecord MakeRecord(const Settings& settings, uint64_t cluster, const std::vector<ListedMember>& members,
                         uint64_t self) {
   MemberRecord record{.cluster_id = cluster, .self = NodeOf(self), .name = settings.name};
-  for (const ListedMember& member : members) record.addresses[NodeOf(member.id)] = AddressOf(member);
+  for (const ListedMember& member : members) {
+    const std::string& first = record.addresses[NodeOf(member.id)] = AddressOf(member);
+    for (const std::string& text : member.peer_urls) {
+      const auto url = ParseUrl(text);
+      if (url.ok() && url->address != first) record.other_addresses[NodeOf(member.id)].insert(url->address);
+    }
+  }
   return record;
 }
 
@@ -160,8 +166,13 @@ absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& en
 absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& record) {
   if (settings.name == record.name || settings.forces_new_cluster) return absl::OkStatus();
   bool is_another = settings.names_cluster && settings.initial_cluster.contains(record.name);
+  const auto is_in_flags = [&settings](const std::string& address) {
+    return settings.names_peer_urls && std::ranges::count(settings.peer_urls, PeerUrl(settings, address)) != 0;
+  };
   for (const auto& [id, address] : record.addresses) {
-    if (!settings.names_peer_urls || std::ranges::count(settings.peer_urls, PeerUrl(settings, address)) == 0) continue;
+    const auto others = record.other_addresses.find(id);
+    const bool has_other = others != record.other_addresses.end() && std::ranges::any_of(others->second, is_in_flags);
+    if (!has_other && !is_in_flags(address)) continue;
     if (id == record.self) return absl::OkStatus();
     is_another = true;
   }

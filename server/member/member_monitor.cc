@@ -100,8 +100,8 @@ absl::Status MemberMonitor::StoreAddresses() {
     if (!addresses.contains(NodeOf(id))) awaited.insert(NodeOf(id));
     if (!member.clienturls().empty()) awaited.erase(NodeOf(id));
     std::string& address = addresses[NodeOf(id)];
-    // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
     std::set<std::string> listed = OtherAddresses(member.peerurls(), url->address);
+    // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
     if (!address.empty() && (address != url->address || others[NodeOf(id)] != listed) &&
         book_.IsReplaying(node_.state())) {
       has_postponed_ = true;

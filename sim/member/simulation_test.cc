@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/member/join.h"
 #include "server/member/member_data.h"
 #include "server/member/member_file.h"
 #include "sim/member/goals.h"
@@ -103,6 +104,17 @@ TEST(MemberSimulationTest, AnOlderMemberFileDoesNotHideUsers) {
   ASSERT_TRUE(runtime::RecordFlags(process, "data", newer).ok());
   ASSERT_TRUE(runtime::WriteMemberFile(process, "data", older).ok());
   EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == newer);
+}
+
+TEST(MemberSimulationTest, AnotherMembersDirectoryIsRecognizedByASecondPeerUrl) {
+  runtime::Settings settings{.name = "m1"};
+  settings.listen_peers = {{.address = "1:1"}};
+  settings.peer_urls = settings.initial_cluster["m1"] = {"http://1:1"};
+  settings.names_peer_urls = true;
+  runtime::MemberRecord record{.self = {2, 0}, .name = "m2", .addresses = {{{1, 0}, "1:10"}, {{2, 0}, "2:1"}}};
+  ASSERT_TRUE(runtime::CheckOwnDirectory(settings, record).ok());
+  record.other_addresses[{1, 0}] = {"1:1"};
+  EXPECT_TRUE(absl::IsFailedPrecondition(runtime::CheckOwnDirectory(settings, record)));
 }
 
 // This is a regression test. A process died after renaming the member file but before syncing the directory. The
