@@ -900,18 +900,19 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
     sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/file_mistakes.cc sim/member/file_mistakes.h
     sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
-    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/lock_clients.cc
-    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/older_log.cc sim/member/older_log.h sim/member/operator.cc sim/member/operator.h sim/member/outages.cc
-    sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
-    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
-    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
-    sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc sim/member/typed_clients.h
-    sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc
-    sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc
-    sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc
-    sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
+    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/idle_checks.cc
+    sim/member/idle_checks.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
+    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/older_log.cc sim/member/older_log.h
+    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
+    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
+    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/typed_backlog.cc
+    sim/member/typed_backlog.h sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h
+    sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h
+    sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h
+    sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
+    sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
     sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
     sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/client_process.cc
     sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc
@@ -929,7 +930,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
     sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
     sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
-    sim/process/field_count.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/field_count.h sim/process/moments.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
     sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
     sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
     sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
@@ -1328,10 +1329,10 @@ lockstep_library(lockstep.sim.multi.multi
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc
-    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc lock_clients.cc monitor.cc nemesis.cc older_log.cc
-    operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc stalled_client.cc
-    typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc
-    typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
+    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc idle_checks.cc lock_clients.cc monitor.cc nemesis.cc
+    older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc
+    stalled_client.cc typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc
+    typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
