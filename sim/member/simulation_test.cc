@@ -216,7 +216,8 @@ TEST(MemberSimulationTest, ZooKeeperClientsReachTheirGoals) {
   for (const Case& each : cases) {
     std::vector<zk::Goal> missing = each.goals;
     for (uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed) {
-      const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 3, .faults = each.faults});
+      Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 3, .faults = each.faults});
+      if (each.faults.size() == 1) scenario.fault_ppm[each.faults.front()] = RowOf(each.faults.front()).rate_max;
       Choices choices = Choices::Seeded(seed);
       const RunResult result = Simulate(scenario, choices);
       ASSERT_EQ(Text(result), "") << ToString(each.faults.front()) << ", seed " << seed;

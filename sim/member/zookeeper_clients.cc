@@ -74,6 +74,9 @@ class ZooKeeperClients::Parts {
   }
   std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
   static zk::PortStamp StampOf(const Host& host);
+  static bool HasSaturatedDisk(const Host& host) {
+    return host.is_listening() && absl::IsResourceExhausted(host.server()->daemon()->group().status().storage);
+  }
   void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
   void Visit();
   void ResumeInherited();
@@ -260,6 +263,8 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
                        return recovery.Call<etcdserverpb::DowngradeResponse>(
                            *host, kDowngrade, cancel, kvsm::Error::kNone, [done](bool) { done(false); });
                      }
+                     // A member cannot catch up while the clients write as fast as its disk allows (docs/limits.md).
+                     if (HasSaturatedDisk(*host)) Stop();
                      visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done));
                    });
   }
