@@ -306,6 +306,14 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
   MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kLoss : Fault::kMembership}, scenario);
   MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kRestore : Fault::kForceNewCluster}, scenario);
+  // These faults test what a member promises to the clients that it is serving, so others must not drive those away.
+  static constexpr Fault kFaultsOfServing[] = {Fault::kSuspend, Fault::kPause, Fault::kShutdown, Fault::kVersionChange,
+                                               Fault::kStalledClient};
+  if (!options.faults.has_value() && choices.Below(6) == 0) {
+    const Fault fault = OneOf(choices, kFaultsOfServing);
+    scenario.fault_ppm = {};
+    scenario.fault_ppm[fault] = RowOf(fault).rate_max;
+  }
   DropUnknownFaults(scenario);
 }
 

@@ -35,6 +35,11 @@ class MachineCalls {
   void RunInBackground(const std::function<absl::Status()>& call, const Completion& done) const {
     background_.RunInBackground(call, done);
   }
+  // Like RunInBackground. On a state machine's own thread, the call is stalled if `has_advanced` stays false too long.
+  void RunLong(const std::function<absl::Status()>& call, std::function<bool()> has_advanced,
+               const Completion& done) const {
+    RunInBackground(call, has_thread_ && stalls_ != nullptr ? stalls_->Watch(done, std::move(has_advanced)) : done);
+  }
   // Returns the Files object whose background thread runs the state machine's calls.
   Files& background() const { return background_; }
 

@@ -8,6 +8,7 @@
 #include "runtime/driver/background_source.h"
 #include "runtime/driver/frozen_state.h"
 #include "runtime/driver/restore_machine.h"
+#include "runtime/driver/restore_progress.h"
 #include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
@@ -282,9 +283,14 @@ void Snapshotter::Restore(LogPosition last) {
 
 void Snapshotter::RestoreFrom(LogPosition last, std::shared_ptr<SnapshotSource> source) {
   restoring_ = true;
-  calls_.RunInBackground([&machine = host_.machine, last, source = std::move(source),
-                          cluster = cluster_] { return RestoreMachine(machine, last, *source, cluster); },
-                         lifetime_.Guard([this, last](const absl::Status& status) { Restored(last, status); }));
+  const auto progress = std::make_shared<RestoreProgress>();
+  calls_.RunLong(
+      [&machine = host_.machine, last, source = std::move(source), progress, cluster = cluster_] {
+        RestoreProgress::Source observed(*source, *progress);
+        return RestoreMachine(machine, last, observed, cluster);
+      },
+      [progress] { return progress->HasAdvanced(); },
+      lifetime_.Guard([this, last](const absl::Status& status) { Restored(last, status); }));
 }
 
 void Snapshotter::Restored(LogPosition last, const absl::Status& status) {

@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_RUNTIME_DRIVER_STALL_DETECTOR_H_
 #define LOCKSTEP_RUNTIME_DRIVER_STALL_DETECTOR_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <utility>
@@ -21,10 +22,12 @@ class StallDetector {
   StallDetector(Scheduler& scheduler, int64_t timeout_micros, std::function<void()> changed)
       : tick_micros_((timeout_micros + kTicks - 1) / kTicks), changed_(std::move(changed)), timer_(scheduler) {}
 
-  // Records the start of a call. Returns a completion that records its end and then runs `done`.
-  Completion Watch(Completion done) {
+  // Records the start of a call. Returns a completion that records its end and then runs `done`. A long call passes
+  // `has_advanced`, which is polled until the call ends. The timeout begins again whenever it returns true.
+  Completion Watch(Completion done, std::function<bool()> has_advanced = nullptr) {
     if (tick_micros_ == 0) return done;
     ++open_calls_;
+    has_advanced_ = std::move(has_advanced);
     if (!timer_.is_set() && !is_stalled()) timer_.Set(tick_micros_, [this] { Tick(); });
     return [this, alive = lifetime_.alive(), done = std::move(done)](absl::Status status) {
       if (*alive) OnReturned();
@@ -41,14 +44,17 @@ class StallDetector {
 
   void Tick() {
     if (open_calls_ == 0) return;
-    if (++ticks_ > kTicks) return changed_();
-    timer_.Set(tick_micros_, [this] { Tick(); });
+    const bool was_stalled = is_stalled();
+    ticks_ = has_advanced_ != nullptr && has_advanced_() ? 0 : std::min(ticks_, kTicks) + 1;
+    if (!is_stalled() || has_advanced_ != nullptr) timer_.Set(tick_micros_, [this] { Tick(); });
+    if (is_stalled() != was_stalled) changed_();
   }
 
   void OnReturned() {
     const bool was_stalled = is_stalled();
     --open_calls_;
     ticks_ = 0;
+    has_advanced_ = nullptr;
     if (!was_stalled) return;
     timer_.Set(tick_micros_, [this] { Tick(); });
     changed_();
@@ -56,8 +62,9 @@ class StallDetector {
 
   const int64_t tick_micros_;
   const std::function<void()> changed_;
+  std::function<bool()> has_advanced_;
   int open_calls_ = 0;
-  int ticks_ = 0;  // Counts the timer ticks for which the current state machine call has been running.
+  int ticks_ = 0;  // Counts the timer ticks since the current state machine call has begun or advanced.
   Timer timer_;
   Lifetime lifetime_;
 };

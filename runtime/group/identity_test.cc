@@ -150,6 +150,11 @@ TEST_F(IdentityTest, NewWritesDoNotHideThatACopyOfASoleVoterIsOlder) {
 TEST_F(IdentityTest, ASoleVoterNoticesAnOlderLogBesideItsNewestRoster) {
   StartSoleFounder();
   clock_.Advance(3 * kSecond);
+  Start(5);
+  ASSERT_EQ(Add(4, 5, AddressOf(5)), absl::OkStatus());
+  // The learner is down, so no report of its position causes a save.
+  LosePower(5);
+  clock_.Advance(3 * kSecond);
   const MemoryDisk older = disks_[4].Durable();
   ASSERT_EQ(Put(4), absl::OkStatus());
   clock_.Advance(2 * kSecond);

@@ -96,6 +96,22 @@ TEST_F(MachineFaultsTest, ALeaderWhoseApplyHangsReportsItAndHandsOver) {
   EXPECT_EQ(Read(1, "k", ReadLevel::kStale).reply, "w");
 }
 
+TEST_F(MachineFaultsTest, AHangingRestoreIsReported) {
+  options_.driver.machine_thread = true;
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  At(2).TakeSnapshot();
+  clock_.Advance(kSecond);
+  ASSERT_EQ(TryStart(2), absl::OkStatus());
+  ProcessOf(2).machine_thread.Hang();
+  clock_.Advance(options_.driver.apply_timeout_micros + kSecond);
+  EXPECT_THAT(std::string(At(2).status().health().message()), HasSubstr("stalled"));
+  ProcessOf(2).machine_thread.Resume();
+  clock_.Advance(kSecond);
+  EXPECT_EQ(ProcessOf(2).stalls, (std::vector{true, false}));
+}
+
 TEST_F(MachineFaultsTest, ALeaderWhoseRestoreHangsHandsOver) {
   options_.driver.machine_thread = true;
   Bootstrap();

@@ -39,6 +39,7 @@ struct MemoryLink {
     size_t held = 0;                       // Counts the deliveries that wait until this side reads.
     bool is_paused = false;
     bool input_ends = false;  // The other side has half-closed, which this one learns after the last byte.
+    absl::Status unheard_close;  // The connection ended for this reason while this side had no handler.
     bool lingers = false;  // This side has closed, which the other learns after the last byte.
   };
   const uint64_t number = 0;
@@ -62,8 +63,10 @@ class MemoryConnection final : public Connection, public HalfClosable {
   }
 
   void SetHandler(ConnectionHandler& handler) override {
-    link_->sides[side_].handler = &handler;
+    MemoryLink::Side& mine = link_->sides[side_];
+    mine.handler = &handler;
     MemoryHost::DeliverHeld(link_, side_);
+    if (!mine.unheard_close.ok()) MemoryHost::Tell(link_, side_, 0, std::exchange(mine.unheard_close, {}));
   }
   void SetReadPaused(bool paused) override {
     link_->sides[side_].is_paused = paused;
@@ -162,6 +165,14 @@ std::unique_ptr<Connection> MemoryHost::Connect(const std::string& address, Conn
   links_.emplace(link->number, link);
   RunAfter(0, [this, link, address] { Meet(link, address); });
   return std::make_unique<MemoryConnection>(link, 0);
+}
+
+void MemoryHost::ExpireKeepAlives() {
+  for (const auto& [number, link] : links_) {
+    for (size_t side = 0; side < 2; ++side) {
+      if (link->cut && link->sides[side].host == this) Tell(link, side, 0, absl::UnavailableError("no keep-alive"));
+    }
+  }
 }
 
 void MemoryHost::Meet(const std::shared_ptr<MemoryLink>& link, const std::string& address) {
@@ -264,7 +275,8 @@ void MemoryHost::Tell(const std::shared_ptr<MemoryLink>& link, size_t side, int6
   if (host == nullptr) return;
   host->RunAfter(delay_micros, [link, side, why] {
     ConnectionHandler* handler = std::exchange(link->sides[side].handler, nullptr);
-    if (handler != nullptr) handler->OnClosed(why);
+    if (handler != nullptr) return handler->OnClosed(why);
+    link->sides[side].unheard_close = why;
   });
 }
 

@@ -76,6 +76,9 @@ class MemoryHost final : public Network {
   std::unique_ptr<Connection> Connect(const std::string& address, ConnectionHandler& handler) override;
   absl::StatusOr<std::unique_ptr<Listener>> Listen(const std::string& address, Accept accept) override;
 
+  // Tells this host at once of its half-open connections, as TCP's keep-alive does in the end.
+  void ExpireKeepAlives();
+
  private:
   friend class MemoryConnection;
 

@@ -94,6 +94,27 @@ TEST_F(MemoryNetworkTest, BytesThatOvertakeTheAcceptWaitForIt) {
   EXPECT_EQ(at_b.received, "early");
 }
 
+TEST_F(MemoryNetworkTest, ACloseThatOvertakesTheAcceptWaitsForIt) {
+  auto connection = a->Connect("b:1", at_a);
+  clock.Advance(1);
+  connection.reset();
+  Run();
+  EXPECT_EQ(at_b.closed, "the other side closed the connection");
+}
+
+TEST_F(MemoryNetworkTest, AKeepAliveEndsOnlyHalfOpenConnections) {
+  lines.end = 1'000'000;
+  auto connection = a->Connect("b:1", at_a);
+  Run();
+  b->ExpireKeepAlives();
+  a.reset();
+  clock.Advance(1000);
+  EXPECT_EQ(at_b.closed, "");
+  b->ExpireKeepAlives();
+  clock.Advance(1);
+  EXPECT_EQ(at_b.closed, "no keep-alive");
+}
+
 TEST_F(MemoryNetworkTest, APausedReaderFillsTheSocketBuffer) {
   lines.buffer = 4;
   auto connection = a->Connect("b:1", at_a);

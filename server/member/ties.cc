@@ -9,11 +9,17 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kTiePrefix = "tie-";
+constexpr const char* kTop = "";  // This path names the data directory itself.
 
 std::vector<std::string> TiedParts(bool has_keys) {
   std::vector<std::string> parts = {"member/log", "member/snapshots"};
   if (has_keys) parts.emplace_back("keys");
+  parts.emplace_back(kTop);
   return parts;
+}
+
+std::string PathOfTie(const std::string& part, const std::string& name) {
+  return part == kTop ? name : absl::StrCat(part, "/", name);
 }
 
 absl::StatusOr<std::vector<std::string>> ListTies(Files& files, const std::string& directory) {
@@ -27,9 +33,41 @@ absl::Status RemoveOtherTies(Files& files, const std::string& directory, const s
   const auto ties = ListTies(files, directory);
   absl::Status status = ties.status();
   for (const std::string& name : ties.value_or(std::vector<std::string>())) {
-    if (name != kept) status.Update(files.Remove(absl::StrCat(directory, "/", name)));
+    if (name != kept) status.Update(files.Remove(PathOfTie(directory, name)));
   }
   return status;
+}
+
+absl::Status OtherCopyError(const std::string& data_dir, const std::string& part, const std::string& tie) {
+  std::string remedy = "If no other copy survives and you accept the loss of writes, create that empty file";
+  if (part == "keys") {
+    remedy =
+        "If member/ is right, you can also move keys/ away: the start then rebuilds it if the log reaches back "
+        "far enough";
+  } else if (part == kTop) {
+    remedy =
+        absl::StrCat("If member/ is the newest copy, or you accept the loss of writes, delete ", data_dir, "/", tie);
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      data_dir, "/", part, " was last used with another copy of member/, or in another cluster, because member/", tie,
+      " is missing. No file has been changed. Put back all directories of one copy, or replace this member as if it "
+      "had lost its disk. ",
+      remedy));
+}
+
+// RenewTies leaves one tie in the log before it gives the snapshots a new one, so no crash leaves two ties in both.
+absl::Status CheckOneCopy(Files& files, const std::string& data_dir) {
+  auto shared = ListTies(files, "member/log");
+  const auto of_snapshots = ListTies(files, "member/snapshots");
+  if (!shared.ok() || !of_snapshots.ok()) return shared.ok() ? of_snapshots.status() : shared.status();
+  std::erase_if(*shared, [&](const std::string& tie) { return std::ranges::count(*of_snapshots, tie) == 0; });
+  if (shared->size() < 2) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      data_dir, "/member has the files of two copies, because its log and its snapshots have both ", (*shared)[0],
+      " and ", (*shared)[1],
+      ". No file has been changed. Move the data directory away, and put the newest copy in its place, or replace this "
+      "member as if it had lost its disk. If the newest copy was written last, or you accept the loss of writes, you "
+      "can also delete member/log/tie-*"));
 }
 
 }  // namespace
@@ -37,24 +75,18 @@ absl::Status RemoveOtherTies(Files& files, const std::string& directory, const s
 absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir) {
   const auto files = env.OpenDirectory(data_dir);
   if (!files.ok()) return files.status();
+  const auto own = ListTies(**files, "member");
+  if (!own.ok()) return own.status();
   for (const std::string& part : TiedParts(/*has_keys=*/true)) {
+    // An operator may delete `member/` as long as the node has not taken part.
+    if (part == kTop && own->empty()) continue;
     const auto ties = ListTies(**files, part);
     if (!ties.ok()) return ties.status();
-    const auto own = ListTies(**files, "member");
-    if (!own.ok()) return own.status();
     const auto foreign =
         std::ranges::find_if(*ties, [&own](const std::string& tie) { return std::ranges::count(*own, tie) == 0; });
-    if (foreign == ties->end()) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        data_dir, "/", part, " was last used with another copy of member/, or in another cluster, because member/",
-        *foreign,
-        " is missing. No file has been changed. Put back all directories of one copy, or replace this member as if it "
-        "had lost its disk. ",
-        part == "keys" ? "If member/ is right, you can also move keys/ away: the start then rebuilds it if the log "
-                         "reaches back far enough"
-                       : "If no other copy survives and you accept the loss of writes, create that empty file"));
+    if (foreign != ties->end()) return OtherCopyError(data_dir, part, *foreign);
   }
-  return absl::OkStatus();
+  return CheckOneCopy(**files, data_dir);
 }
 
 absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool has_keys) {
@@ -65,7 +97,7 @@ absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool
   absl::Status status = files.Open("member/" + name, OpenMode::kCreate).status();
   if (status.ok()) status = files.SyncDirectory("member");
   for (const std::string& part : TiedParts(has_keys)) {
-    if (status.ok()) status = files.Open(absl::StrCat(part, "/", name), OpenMode::kCreate).status();
+    if (status.ok()) status = files.Open(PathOfTie(part, name), OpenMode::kCreate).status();
     if (status.ok()) status = RemoveOtherTies(files, part, name);
     if (status.ok()) status = files.SyncDirectory(part);
   }

@@ -2,7 +2,8 @@
 // write different entries with the same index and term, so a state that one has applied would pass for the other's.
 //
 // Each start draws a random name, and creates an empty file of that name, a tie, in `member/` and then in each of the
-// three directories. A directory without a tie, as earlier releases wrote it, is accepted.
+// three directories. The data directory itself gets one too, which reveals an older `member/` as a whole. A directory
+// without a tie, as earlier releases wrote it, is accepted.
 #ifndef LOCKSTEP_SERVER_MEMBER_TIES_H_
 #define LOCKSTEP_SERVER_MEMBER_TIES_H_
 
@@ -13,7 +14,8 @@
 
 namespace lockstep::runtime {
 
-// Changes no file. Errors: FailedPrecondition if a directory was last used with another copy; those of the disk.
+// Changes no file. Errors: FailedPrecondition if a directory was last used with another copy, or if one copy has been
+// written over another; those of the disk.
 absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir);
 
 // Replaces the ties. The directories still match after an error or a crash. Requires: they exist, and match.

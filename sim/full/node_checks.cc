@@ -99,9 +99,7 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
   checks_.removals.OnState(state);
   operator_->OnStep(input, state);
   if (stall_check_.has_value()) {
-    // Restore takes as long as the state is large, so it has no timeout. The node must not be ready instead.
-    const bool is_excused = snapshots_->restoring() && !group_->ready().ok();
-    const bool is_held = is_machine_held_ && machine_stall_.active() && !is_excused;
+    const bool is_held = is_machine_held_ && machine_stall_.active();
     stall_check_->OnStep(input, state, {is_held, stall_.active(), was_paused});
   }
   Book(input, state, effects);

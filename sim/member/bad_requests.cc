@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/kv.pb.h"
 #include "server/http/grpc_format.h"
+#include "sim/member/monitor.h"
 #include "sim/member/rpc_response.h"
 #include "sim/member/workload.h"
 
@@ -98,18 +99,12 @@ bool IsServed(const HttpResult& result, bool is_grpc) {
   return !response.messages.empty() || (response.status.has_value() && response.status->ok());
 }
 
-// Returns the value of the metric `name`, or 0 if the page lacks it.
-double ReadMetric(const std::string& page, const std::string& name) {
-  const size_t at = page.find("\n" + name + " ");
-  return at == std::string::npos ? 0 : std::stod(page.substr(at + name.size() + 2, 32));
-}
-
 void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metrics) {
   if (!metrics.is_complete) return;
   if (ReadMetric(metrics.body, "lockstep_client_buffer_evictions_total") > 0) {
     context.Reach(Goal::kStalledClientEvicted);
   }
-  const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes");
+  const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes").value_or(0);
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
   // The client buffers may hold twice kClientBufferBytes, which is the sum of three parts (runtime/buffer_budget.h):
   // the budget itself, an extra pool for oversized buffers, and one response by which that pool may overflow. The

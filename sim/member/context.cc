@@ -8,6 +8,10 @@
 namespace lockstep::sim::member {
 namespace {
 
+bool IsAtHighestRate(const Scenario& scenario, Fault fault) {
+  return scenario.fault_ppm[fault] == RowOf(fault).rate_max;
+}
+
 Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   constexpr uint32_t kDiskEnginePpm[] = {0, 0, 500'000, 1'000'000};
   Tuning tuning;
@@ -25,10 +29,13 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.logs_everything = choices.Below(4) == 3;
   constexpr uint64_t kRecordingBytes[] = {0, 0, 0, 16 << 10, 1 << 20};
   tuning.recording_bytes = kRecordingBytes[choices.Below(std::size(kRecordingBytes))];
-  tuning.has_typed_clients = choices.Below(2) != 0;
+  // A fault at its highest rate meets the clients that it can harm. A typed client turns a suspend into a pause.
+  const bool suspends = IsAtHighestRate(scenario, Fault::kSuspend);
+  const bool interrupts = IsAtHighestRate(scenario, Fault::kShutdown) || IsAtHighestRate(scenario, Fault::kPause);
+  tuning.has_typed_clients = !suspends && (interrupts || choices.Below(2) != 0);
   if (scenario.fault_ppm[Fault::kClockDrift] != 0) tuning.drift_ppm_max = 50'000;
   tuning.old_release_version = choices.Below(2) == 0 ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionChecks;
-  if (choices.Below(2) == 0) return tuning;
+  if (!suspends && choices.Below(2) == 0) return tuning;
   const auto some_servers = static_cast<ServerSet>(choices.Below(1 << kServersMax) << 1) | Only(1);
   const auto all_servers = static_cast<ServerSet>(((1 << kServersMax) - 1) << 1);
   tuning.zookeeper_servers = choices.Below(3) == 2 ? some_servers : all_servers;

@@ -1,27 +1,28 @@
 #include "sim/member/idle_checks.h"
 
+#include <optional>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
+#include "sim/member/monitor.h"
 
 namespace lockstep::sim::member {
 
-std::string FindClientResource(const Context& context, const Host& host) {
-  std::vector<const char*> gauges = {"etcd_server_proposals_pending",  "lockstep_reads_waiting",
-                                     "lockstep_zookeeper_watches",     "lockstep_zookeeper_requests_in_flight",
-                                     "lockstep_zookeeper_connections", "lockstep_zookeeper_buffer_bytes"};
-  // Only TCP's keep-alive, which is not simulated, ends a half-open connection of HTTP/1.
-  if (context.world.counters.faults[Fault::kHalfOpen] == 0) {
-    gauges.insert(gauges.end(), {"lockstep_client_buffer_bytes", "etcd_debugging_mvcc_watcher_total"});
+std::string FindClientResource(const Host& host) {
+  const runtime::Daemon& daemon = *host.server()->daemon();
+  std::vector<const char*> gauges = {"etcd_server_proposals_pending", "lockstep_reads_waiting",
+                                     "lockstep_client_connections", "lockstep_client_buffer_bytes",
+                                     "etcd_debugging_mvcc_watcher_total"};
+  if (daemon.settings().zookeeper.is_enabled()) {
+    gauges.insert(gauges.end(), {"lockstep_zookeeper_watches", "lockstep_zookeeper_requests_in_flight",
+                                 "lockstep_zookeeper_connections", "lockstep_zookeeper_buffer_bytes"});
   }
-  const std::string page = host.server()->daemon()->WriteMetrics();
+  const std::string page = daemon.WriteMetrics();
   for (const char* gauge : gauges) {
-    const size_t at = page.find(absl::StrCat("\n", gauge, " "));
-    if (at == std::string::npos) continue;
-    std::string line = page.substr(at + 1, page.find('\n', at + 1) - at - 1);
-    if (!line.ends_with(" 0")) return line;
+    const std::optional<double> value = ReadMetric(page, gauge);
+    if (value != 0) return absl::StrCat(gauge, " is ", value.has_value() ? absl::StrCat(*value) : "missing");
   }
   return "";
 }

@@ -4,14 +4,13 @@
 
 #include <string>
 
-#include "sim/member/context.h"
 #include "sim/member/host.h"
 
 namespace lockstep::sim::member {
 
 // Returns a line of the member's metrics that shows a call, watch, connection or buffer of a client, or an empty string
 // if there is none. Requires: host.is_listening().
-std::string FindClientResource(const Context& context, const Host& host);
+std::string FindClientResource(const Host& host);
 
 // Returns true if the member is several snapshots behind. Requires: host.is_listening().
 bool LacksSnapshots(const Host& host);

@@ -136,4 +136,10 @@ void SendMonitoringRequest(Context& context, Api& api, const Host& host) {
                                                                                                              api, host);
 }
 
+std::optional<double> ReadMetric(const std::string& page, const std::string& name) {
+  const size_t at = page.find("\n" + name + " ");
+  if (at == std::string::npos) return std::nullopt;
+  return std::stod(page.substr(at + name.size() + 2, 32));
+}
+
 }  // namespace lockstep::sim::member

@@ -2,6 +2,9 @@
 #ifndef LOCKSTEP_SIM_MEMBER_MONITOR_H_
 #define LOCKSTEP_SIM_MEMBER_MONITOR_H_
 
+#include <optional>
+#include <string>
+
 #include "sim/member/api.h"
 #include "sim/member/context.h"
 #include "sim/member/host.h"
@@ -10,6 +13,9 @@ namespace lockstep::sim::member {
 
 // Sends one monitoring request to `host`, and checks the response. The arguments must outlive the run.
 void SendMonitoringRequest(Context& context, Api& api, const Host& host);
+
+// Returns the value of the metric `name`, or nothing if `page` lacks it.
+std::optional<double> ReadMetric(const std::string& page, const std::string& name);
 
 }  // namespace lockstep::sim::member
 

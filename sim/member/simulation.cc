@@ -220,7 +220,8 @@ class Simulation {
         api_.Reconnect();
         clients_api_.Reconnect();
         typed_.Shutdown();
-        const std::string held = host->is_listening() ? FindClientResource(context_, *host) : "it does not run";
+        if (host->is_listening()) host->process()->network().ExpireKeepAlives();
+        const std::string held = host->is_listening() ? FindClientResource(*host) : "it does not run";
         recovery_.SetError(held);
         return held.empty();
       });

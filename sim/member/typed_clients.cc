@@ -40,8 +40,10 @@ class TypedClients::Client final : public Host::Guest {
 
   // Sends a burst of operations, so that some are in flight while a server shuts down.
   void Rush() {
-    for (int i = 0; i < 8; ++i) {
-      client_.RunAfter(i * client_.context.world.NetworkDelay(), [this] {
+    int64_t micros = 0;
+    for (int i = 0; i < 24; ++i) {
+      micros += client_.context.world.NetworkDelay();
+      client_.RunAfter(micros, [this] {
         if (!owner_.is_stopped_ && !is_closed_) registers_.Act();
       });
     }
@@ -96,6 +98,10 @@ void TypedClients::ManageClients() {
     ConnectRemote();
   } else if (&remote_->cluster() != &context_.clusters.back() || choices.Below(32) == 31) {
     remote_->Shutdown();
+  } else if (!computer_->tasks().is_paused() && context_.world.Strikes(Fault::kPause)) {
+    // A client also stands still for moments, as one with a garbage collector does.
+    context_.world.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
+    computer_->tasks().PauseUntil(context_.world.now + choices.Between(0, 2 * context_.election_micros()));
   }
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.server() != nullptr; });
   if (host == nullptr || host->has_guest() || host->process()->tasks().is_paused() || choices.Below(2) == 0) return;

@@ -27,6 +27,9 @@
 
 namespace lockstep::sim::member {
 
+// The clients go on for at least this many election timeouts while a member catches up.
+constexpr int64_t kCatchUpTimeouts = 100;
+
 class ZooKeeperClients::Parts {
  public:
   Parts(Context& context, Fleet& fleet)
@@ -254,8 +257,10 @@ void ZooKeeperClients::Parts::Stop() {
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
+    const auto patience = std::make_shared<int64_t>();
+    recovery.Do([this, patience] { *patience = world_.now + kCatchUpTimeouts * context_.election_micros(); });
     recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
-                   [this, host, &recovery](Procedure::Done done) {
+                   [this, host, patience, &recovery](Procedure::Done done) {
                      if (host->is_listening() && host->store()->is_downgraded()) {
                        // A delayed request has downgraded the cluster, which closes the port.
                        etcdserverpb::DowngradeRequest cancel;
@@ -264,7 +269,7 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
                            *host, kDowngrade, cancel, kvsm::Error::kNone, [done](bool) { done(false); });
                      }
                      // A member cannot catch up while the clients write as fast as its disk allows (docs/limits.md).
-                     if (HasSaturatedDisk(*host)) Stop();
+                     if (world_.now > *patience && HasSaturatedDisk(*host)) Stop();
                      visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done));
                    });
   }

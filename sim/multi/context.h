@@ -29,6 +29,8 @@ struct Context : StackContext {
   GroupId MakeAlias() { return ++last_alias; }
   // Returns the groups that clients may use and that no operator is destroying.
   std::vector<GroupRecord*> OpenGroups();
+  // Returns true if `server` has lost its files in a disaster or a rollback. Operators put no new replica there.
+  bool IsStricken(uint32_t server) const { return server == replaced_server || server == rolled_back_server; }
   // Returns the record of the replica that `server` has under the id `group`, or null if no such group was created.
   GroupRecord* FindRecord(GroupId group, uint32_t server);
 

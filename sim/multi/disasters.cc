@@ -1,5 +1,5 @@
 // This file has the phase of Recovery in which a disaster strikes a cluster that has recovered from all other faults.
-// In most runs, faults and clients return while the operator repairs the damage.
+// In most runs, faults, clients and the operator's other work return during the repair.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -36,18 +36,20 @@ bool Recovery::SurviveDisaster() {
   (this->*disaster)(host);
   int64_t relapse_micros = 0;
   if (!steps_.is_idle() && world_.choices.Below(4) != 0) {
-    relapse_micros = Relapse(/*has_clients=*/true);
+    relapse_micros = Relapse(/*has_users=*/true);
     context_.Reach(Goal::kDisasterUnderFaults);
   }
-  return Finish("DisasterSurvived", relapse_micros + world_.scenario.liveness_bound_micros) && Serve() &&
+  return Finish("DisasterSurvived", relapse_micros + world_.scenario.liveness_bound_micros) && Settle() && Serve() &&
          ReadObjectsOnAllReplicas();
 }
 
-// Lets the faults return now, and returns for how long. The clients go on until the steps queued so far are done too.
-int64_t Recovery::Relapse(bool has_clients) {
+// Lets the faults return now, and returns for how long. If `has_users`, so do the operator's procedures and the
+// clients, which go on until the steps queued so far are done too.
+int64_t Recovery::Relapse(bool has_users) {
   const int64_t micros = world_.choices.Between(1, kRelapseTimeouts * context_.election_micros());
   nemesis_.Relapse(micros);
-  if (has_clients) workload_.Start();
+  nemesis_.BeginRepair(has_users);
+  if (has_users) workload_.Start();
   context_.tasks.RunAfter(micros + kLoadedRepairTimeouts * context_.election_micros(), [this] { workload_.Stop(); });
   AwaitEndOfRelapse();
   return micros;
@@ -63,6 +65,14 @@ void Recovery::Administer(const std::string& what, const AdminCommand::Call& cal
   steps_.Retry(what, [this, call](StepQueue::Done done) { command_.Run(call, Conclude(std::move(done))); });
 }
 
+void Recovery::Administer(const std::string& what, const GroupRecord& group, std::function<client::Plan()> make_plan) {
+  steps_.Retry(absl::StrCat("group ", group.id, ": ", what),
+               [this, &group, make_plan = std::move(make_plan)](StepQueue::Done done) {
+                 if (group.is_destroyed) return done(true);
+                 command_.Run(group.id, make_plan(), Conclude(std::move(done)));
+               });
+}
+
 // Waits until `group` has as many voters as now, without `gone`.
 void Recovery::AwaitVoters(GroupRecord& group, NodeId gone) {
   group.replicas[gone].may_go = true;
@@ -76,8 +86,9 @@ void Recovery::AwaitVoters(GroupRecord& group, NodeId gone) {
       group.voters = members.voters;
       return true;
     }
-    return false;
+    return group.is_destroyed;
   });
+  steps_.Do([&group] { group.is_being_repaired = false; });
 }
 
 // A server loses its disk. It returns at once, or only after other servers have taken its members.
@@ -142,9 +153,7 @@ void Recovery::ForceRestart(Host& host) {
     if (other.process() != nullptr && (&other != &host || world_.choices.Below(2) == 0)) other.Crash();
   }
   const auto force = [this](const GroupRecord& group, uint32_t survivor) {
-    Administer("force a restart", [&group, survivor](client::AdminCaller& admin, auto done) {
-      admin.Run(group.id, client::PlanForceRestart(survivor), done);
-    });
+    Administer("force a restart", group, [survivor] { return client::PlanForceRestart(survivor); });
   };
   for (const GroupRecord* group : groups) force(*group, 0);
   // A former majority that runs beside the forced group can accept writes that are lost.
@@ -167,9 +176,7 @@ void Recovery::ForceRestart(Host& host) {
     std::erase(former, survivor);
     for (const NodeId voter : former) {
       group->replicas[voter].may_go = true;
-      Administer("add a voter", [group, voter](client::AdminCaller& admin, auto done) {
-        admin.Run(group->id, client::PlanMove(0, voter.number, 0), done);
-      });
+      Administer("add a voter", *group, [voter] { return client::PlanMove(0, voter.number, 0); });
     }
     AwaitVoters(*group, former.back());
     steps_.Do([this] { context_.Reach(Goal::kRestartForced); });

@@ -73,6 +73,8 @@ enum class Goal : uint8_t {
   kFormerMemberForced,
   kReadOffline,
   kDisasterUnderFaults,
+  kProcedureBesideRepair,
+  kOlderCopyReplaced,
 };
 
 inline constexpr auto kGoalNames = std::to_array<const char*>({
@@ -139,8 +141,10 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "group restarted from a former member",
     "objects read from a stopped process",
     "disaster repaired under faults and load",
+    "procedure begun beside a repair",
+    "older copy replaced",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kDisasterUnderFaults) + 1);
+static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kOlderCopyReplaced) + 1);
 
 }  // namespace lockstep::sim::multi
 

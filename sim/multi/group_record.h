@@ -75,8 +75,9 @@ struct GroupRecord {
   Configuration founders;
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
-  uint32_t destination = 0;        // A command is filling a replica on this server, and replaces it if it fails.
-  bool is_being_repaired = false;  // The same holds for any server without a voter.
+  uint32_t destination = 0;  // A command is filling a replica on this server, and replaces it if it fails.
+  // The same holds for any server without a voter. No procedure changes the group's members meanwhile.
+  bool is_being_repaired = false;
 
   History history{0};
   // For a group that stores registers, holds the executed commands by log index. For one that stores objects, holds the

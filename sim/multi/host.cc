@@ -160,23 +160,36 @@ void Host::ChangeFiles() {
   }
 }
 
+// Returns true if an operator has copied the label of another owner's packs into `directory`.
+bool Host::HasForeignLabel(const std::string& directory) const {
+  if (!damage_.has_value() || damage_->fault() != Fault::kForeignCopy) return false;
+  return std::ranges::any_of(damage_->misplaced(), [this, label = directory + "/owner-"](const std::string& file) {
+    // The source may itself have been a copy of this replica's packs.
+    const auto has_owner = [owner = file.substr(0, file.rfind('-') + 1)](const std::string& own) {
+      return own.starts_with(owner);
+    };
+    return file.starts_with(label) && std::ranges::none_of(own_files_, has_owner);
+  });
+}
+
 // Packs with another owner's label may be the only copy of its objects. Only the removal of a replica, which an
 // operator has asked for, deletes that replica's directory whatever it holds.
 void Host::CheckForeignPacksKept() {
   const bool is_of_replica = damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/"));
-  if (damage_->fault() != Fault::kForeignCopy || (has_removed_ && is_of_replica)) return;
+  if (has_removed_ && is_of_replica) return;
   for (const std::string& file : damage_->misplaced()) {
-    const auto is_label = [this, label = file.substr(0, file.rfind('/')) + "/owner-"](const std::string& other) {
-      // The source may itself have been a copy of this replica's packs.
-      const auto has_owner = [owner = other.substr(0, other.rfind('-') + 1)](const std::string& own) {
-        return own.starts_with(owner);
-      };
-      return other.starts_with(label) && std::ranges::none_of(own_files_, has_owner);
-    };
-    if (!file.ends_with(".pack") || disk_->Exists(file) || std::ranges::none_of(damage_->misplaced(), is_label))
-      continue;
+    if (!file.ends_with(".pack") || disk_->Exists(file) || !HasForeignLabel(file.substr(0, file.rfind('/')))) continue;
     world_.Fail("NothingDestroyed", id(),
                 absl::StrCat("after ", damage_->description(), ", the process has deleted ", file));
+  }
+}
+
+void Host::CheckOwnPacks(const GroupRecord& group, NodeId replica) {
+  if (!damage_.has_value() || has_removed_ || !group.stores_objects()) return;
+  const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group.id, replica);
+  for (const std::string& file : FilesAt(*disk_, directory)) {
+    if (!file.ends_with(".pack") || !HasForeignLabel(file.substr(0, file.rfind('/')))) continue;
+    return context_.Fail("ForeignCopyRefused", group, replica, "the replica starts after " + damage_->description());
   }
 }
 
@@ -239,6 +252,7 @@ runtime::GroupSetHooks Host::MakeHooks() {
         Index& copied = group.replicas[replica].copied_snapshot;
         copied = std::max(copied, state.snapshot.last_included.index);
       }
+      CheckOwnPacks(group, replica);
       for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
         if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
       }

@@ -72,6 +72,8 @@ class Host final : public Supervisor {
   bool OnEnded(bool has_crashed) override;
   void ChangeFiles();
   void ExcuseSnapshots();
+  bool HasForeignLabel(const std::string& directory) const;
+  void CheckOwnPacks(const GroupRecord& group, NodeId replica);
   void CheckForeignPacksKept();
   void EndDamage();
   void Open();

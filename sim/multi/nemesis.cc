@@ -14,8 +14,7 @@ Nemesis::Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& wor
     : ProcessNemesis(context), context_(context), hosts_(hosts), operator_(person), workload_(workload) {}
 
 void Nemesis::InjectOwnFaults() {
-  // The operator who repairs a disaster begins no other procedure.
-  if (!has_relapsed()) {
+  if (has_operator_) {
     operator_.ReplaceLostReplicas();
     StartProcedures();
     InjectFileFaults();
@@ -37,9 +36,11 @@ void Nemesis::InjectFileFaults() {
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }
+  // Mishandled files can be put back only if no leader rebuilds them, and no other replicas are discarded for them.
+  if (context_.rebuilds_replicas || context_.forces_restarts) return;
   const auto is_intact = [this](const Supervisor& any) {
     Host& host = hosts_[any.number() - 1];
-    return host.groups() != nullptr && !host.is_damaged();
+    return host.groups() != nullptr && !host.is_damaged() && !context_.IsStricken(any.number());
   };
   for (const Fault fault : {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy, Fault::kOlderCopy}) {
     if (auto* host = static_cast<Host*>(ProcessNemesis::Victim(fault, is_intact))) {
@@ -110,7 +111,9 @@ void Nemesis::InjectReplicaFaults() {
 
 void Nemesis::StartProcedures() {
   const auto maybe = [this](Fault fault, bool (Operator::*begin)()) {
-    if (world_.Strikes(fault) && (operator_.*begin)()) world_.Inject(fault, FaultPhase::kOnce, kNoNode);
+    if (!world_.Strikes(fault) || !(operator_.*begin)()) return;
+    world_.Inject(fault, FaultPhase::kOnce, kNoNode);
+    if (is_repairing_) context_.Reach(Goal::kProcedureBesideRepair);
   };
   maybe(Fault::kWipe, &Operator::WipeServer);
   maybe(Fault::kMembership, &Operator::MoveReplica);

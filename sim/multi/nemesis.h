@@ -32,6 +32,11 @@ class Nemesis final : public ProcessNemesis {
   // Sets the disks of another store with the same ids, by server. The fault foreign-copy needs them.
   void SetTwins(std::vector<runtime::MemoryDisk> disks) { twins_ = std::move(disks); }
   const std::optional<OlderCopy>& older_copy() const { return older_copy_; }
+  // Declares that a disaster or a rollback has struck. The operator goes on with its work only if `has_operator`.
+  void BeginRepair(bool has_operator) {
+    is_repairing_ = true;
+    has_operator_ = has_operator;
+  }
 
  private:
   void InjectOwnFaults() override;
@@ -51,6 +56,8 @@ class Nemesis final : public ProcessNemesis {
   Workload& workload_;
   std::optional<OlderCopy> older_copy_;
   std::vector<runtime::MemoryDisk> twins_;
+  bool is_repairing_ = false;
+  bool has_operator_ = true;
 };
 
 }  // namespace lockstep::sim::multi

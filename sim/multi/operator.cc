@@ -17,6 +17,8 @@ constexpr size_t kGroupsMax = 12;
 
 bool IsServing(const GroupRecord& group) { return group.is_open && !group.is_destroyed; }
 
+bool MayChangeMembers(const GroupRecord& group) { return IsServing(group) && !group.is_being_repaired; }
+
 std::vector<NodeId> VotersOf(const GroupRecord& group) { return {group.voters.begin(), group.voters.end()}; }
 
 // Returns a voter whose data is lost or damaged, or kNoNode.
@@ -29,7 +31,7 @@ NodeId FindWeakVoter(const GroupRecord& group) {
 
 bool HasLostVoter(const GroupRecord& group) {
   const NodeId weak = FindWeakVoter(group);
-  return IsServing(group) && weak != kNoNode && group.replicas.at(weak).is_lost;
+  return MayChangeMembers(group) && weak != kNoNode && group.replicas.at(weak).is_lost;
 }
 
 }  // namespace
@@ -53,17 +55,23 @@ Procedure* Operator::PickIdle(const std::function<bool(const GroupRecord&)>& con
   return suitable.empty() ? nullptr : context_.Pick(suitable);
 }
 
+std::vector<NodeId> Operator::FindSoundProcesses() const {
+  std::vector<NodeId> processes = context_.processes;
+  std::erase_if(processes, [this](NodeId process) { return context_.IsStricken(process.number); });
+  return processes;
+}
+
 std::vector<uint32_t> Operator::FindFreeServers(const GroupRecord& group) const {
   std::vector<uint32_t> free;
-  for (uint32_t server = 1; server <= hosts_.size(); ++server) {
-    if (std::ranges::count(group.voters, server, &NodeId::number) == 0) free.push_back(server);
+  for (const NodeId process : FindSoundProcesses()) {
+    if (std::ranges::count(group.voters, process.number, &NodeId::number) == 0) free.push_back(process.number);
   }
   return free;
 }
 
 bool Operator::CanLose(const GroupRecord& group, NodeId replica) const {
   const NodeId weak = FindWeakVoter(group);
-  return IsServing(group) && procedures_.at(group.id).is_idle() && group.voters.size() >= 3 &&
+  return MayChangeMembers(group) && procedures_.at(group.id).is_idle() && group.voters.size() >= 3 &&
          (weak == kNoNode || weak == replica);
 }
 
@@ -78,13 +86,15 @@ std::optional<std::string> Operator::DescribePending() const {
 // ---- Creating and destroying groups.
 
 bool Operator::CreateGroup() {
-  if (context_.OpenGroups().size() >= kOpenGroupsMax || context_.groups.size() >= kGroupsMax) return false;
+  std::vector<NodeId> processes = FindSoundProcesses();
+  if (context_.OpenGroups().size() >= kOpenGroupsMax || context_.groups.size() >= kGroupsMax || processes.empty()) {
+    return false;
+  }
   const bool stores_objects = world_.choices.Chance(context_.tuning.object_group_ppm);
   Procedure& procedure =
       AddGroup(stores_objects ? kObjectsKind : context_.Pick<const char*>({kRegistersKind, kThreadedRegistersKind}));
   GroupRecord& group = procedure.group();
   group.is_idle = context_.groups.size() > 1 && world_.choices.Below(3) == 2;
-  std::vector<NodeId> processes = context_.processes;
   for (const size_t size = context_.Pick<size_t>({3, 3, 3, 3, 3, 3, 1, 2, 5}); processes.size() > size;) {
     processes.erase(processes.begin() + static_cast<ptrdiff_t>(world_.choices.Below(processes.size())));
   }
@@ -130,7 +140,9 @@ bool Operator::DestroyGroup() {
       context_.Reach(Goal::kDestroyedRemotely);
     });
   }
-  const uint64_t first = world_.choices.Below(hosts_.size());
+  // A stricken server may be down for long, so it comes last.
+  const uint32_t stricken = std::max(context_.replaced_server, context_.rolled_back_server);
+  const uint64_t first = stricken != 0 ? stricken : world_.choices.Below(hosts_.size());
   for (size_t i = 0; i < hosts_.size(); ++i) {
     const uint32_t server = hosts_[(first + i) % hosts_.size()].number();
     procedure->RetryOn(server, "destroy the group", [this, &group](Host& host, runtime::Completion done) {
@@ -183,7 +195,8 @@ void Operator::Replace(Procedure& procedure, NodeId replica, uint32_t server) {
 }
 
 bool Operator::MoveReplica() {
-  Procedure* const procedure = PickIdle([](const GroupRecord& any) { return IsServing(any) && !HasLostVoter(any); });
+  Procedure* const procedure =
+      PickIdle([](const GroupRecord& any) { return MayChangeMembers(any) && !HasLostVoter(any); });
   if (procedure == nullptr) return false;
   GroupRecord& group = procedure->group();
   const NodeId replica = context_.Pick(VotersOf(group));
@@ -203,7 +216,7 @@ void Operator::ReplaceLostReplicas() {
     GroupRecord& group = procedure->group();
     const NodeId replica = FindWeakVoter(group);
     std::vector<uint32_t> servers = FindFreeServers(group);
-    servers.push_back(replica.number);
+    if (replica.number != context_.rolled_back_server) servers.push_back(replica.number);
     Replace(*procedure, replica, context_.Pick(servers));
     const bool was_wiped = runtime::ProcessOf(replica) != context_.processes[replica.number - 1];
     procedure->Do(
@@ -214,10 +227,11 @@ void Operator::ReplaceLostReplicas() {
 bool Operator::WipeServer() {
   Host& host = hosts_[world_.choices.Below(hosts_.size())];
   const uint32_t server = host.number();
+  if (context_.IsStricken(server)) return false;
   std::vector<ReplicaRecord*> lost;
   for (auto& [id, procedure] : procedures_) {
     GroupRecord& group = procedure.group();
-    if (Has(procedure.servers(), server)) return false;
+    if (Has(procedure.servers(), server) || group.is_being_repaired) return false;
     for (const NodeId voter : group.voters) {
       if (voter.number != server || group.is_destroyed) continue;
       if (!CanLose(group, voter)) return false;
@@ -273,7 +287,7 @@ void Operator::SeedRestoredHistory(GroupRecord& restored) {
 
 bool Operator::BackUpAndRestore() {
   Procedure* const source = PickIdle([](const GroupRecord& any) { return IsServing(any) && any.origin == nullptr; });
-  if (source == nullptr || context_.groups.size() >= kGroupsMax) return false;
+  if (source == nullptr || context_.groups.size() >= kGroupsMax || FindSoundProcesses().empty()) return false;
   GroupRecord& origin = source->group();
   struct Backup {
     std::shared_ptr<runtime::MemoryDisk> disk;
@@ -322,7 +336,7 @@ bool Operator::BackUpAndRestore() {
     Procedure& procedure = AddGroup(origin.kind);
     GroupRecord& group = procedure.group();
     group.origin = &origin;
-    const NodeId first = runtime::ReplicaId(context_.Pick(context_.processes), 0);
+    const NodeId first = runtime::ReplicaId(context_.Pick(FindSoundProcesses()), 0);
     group.voters.insert(first);
     if (is_remote) {
       context_.Reach(Goal::kBackedUpRemotely);
@@ -360,7 +374,7 @@ bool Operator::BackUpAndRestore() {
 
 bool Operator::AddStranger(bool founds) {
   Procedure* const procedure =
-      PickIdle([this](const GroupRecord& any) { return IsServing(any) && !FindFreeServers(any).empty(); });
+      PickIdle([this](const GroupRecord& any) { return MayChangeMembers(any) && !FindFreeServers(any).empty(); });
   if (procedure == nullptr) return false;
   const GroupRecord& group = procedure->group();
   const uint32_t server = context_.Pick(FindFreeServers(group));
@@ -408,14 +422,15 @@ bool Operator::MakeMistake() {
   Procedure* const procedure = PickIdle([](const GroupRecord&) { return true; });
   if (procedure == nullptr) return false;
   const GroupRecord& group = procedure->group();
-  const auto removed = std::ranges::find_if(group.founders.voters, [&group](NodeId founder) {
-    return group.replicas.contains(founder) && group.replicas.at(founder).is_removed;
+  const auto removed = std::ranges::find_if(group.founders.voters, [this, &group](NodeId founder) {
+    return group.replicas.contains(founder) && group.replicas.at(founder).is_removed &&
+           !context_.IsStricken(founder.number);
   });
   if (group.is_destroyed) {
     ReuseDestroyedId(*procedure);
   } else if (removed != group.founders.voters.end()) {
     ReuseRemovedId(*procedure, *removed);
-  } else if (DrawRemote()) {
+  } else if (!group.is_being_repaired && DrawRemote()) {
     const NodeId voter = context_.Pick(VotersOf(group));
     procedure->TryToLoseVoter(voter, context_.Pick(VotersOf(group)));
   } else {
@@ -427,7 +442,7 @@ bool Operator::MakeMistake() {
 void Operator::ReuseDestroyedId(Procedure& procedure) {
   const GroupRecord& group = procedure.group();
   const NodeId process = context_.Pick(context_.processes);
-  if (!Has(tombstones_[group.id], process.number)) return;
+  if (!Has(tombstones_[group.id], process.number) || context_.IsStricken(process.number)) return;
   const bool creates = world_.choices.Below(2) == 0;
   const auto reuse = [&group, process, creates](Host& host, runtime::Completion done) {
     if (!creates) return host.groups()->AddReplica(group.id, group.kind, StatusOfReplica(std::move(done)));

@@ -37,6 +37,8 @@ class Operator {
   // Begins to replace the lost replicas of the groups that have no procedure in progress.
   void ReplaceLostReplicas();
 
+  // Returns the servers without a voter of `group` that may get a new replica.
+  std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;
   // Returns true if `group` can survive losing the data of `replica`, and no operator procedure is about to change
   // that.
   bool CanLose(const GroupRecord& group, NodeId replica) const;
@@ -47,8 +49,8 @@ class Operator {
   Procedure& AddGroup(const std::string& kind);
   // Returns the Procedure of a random group that satisfies `condition` and has no steps queued, or null.
   Procedure* PickIdle(const std::function<bool(const GroupRecord&)>& condition);
-  // Returns the servers without a voter of `group`.
-  std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;
+  // Returns the processes that may get a new group.
+  std::vector<NodeId> FindSoundProcesses() const;
   void Replace(Procedure& procedure, NodeId replica, uint32_t server);
   // Returns true if the next procedure is to use a client instead of calls within the processes.
   bool DrawRemote() { return world_.choices.Below(3) == 2; }

@@ -8,6 +8,14 @@
 #include "runtime/multi/transport/replica_id.h"
 
 namespace lockstep::sim::multi {
+namespace {
+
+bool KnowsItselfAsVoter(const State& state) {
+  return state.configuration().IsVoter(state.id) ||
+         state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(state.id);
+}
+
+}  // namespace
 
 runtime::AnswerDone StatusOfAnswer(runtime::Completion done) {
   return [done = std::move(done)](const runtime::Answer& answer) { done(answer.status); };
@@ -123,9 +131,7 @@ void Procedure::TryToDeleteVoter(NodeId voter) {
   const auto remove = [this, &host, voter](runtime::Completion done) {
     const runtime::Group* const replica = host.FindWorking(group_.id);
     if (replica == nullptr || replica->state().id != voter || !replica->status().removed.ok()) return;
-    const State& state = replica->state();
-    if (state.configuration().IsVoter(voter) ||
-        state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(voter)) {
+    if (KnowsItselfAsVoter(replica->state())) {
       host.groups()->RemoveReplica(group_.id, runtime::Removal::kIfNotVoter, std::move(done));
     }
   };
@@ -178,7 +184,7 @@ void Procedure::Delete(NodeId replica, runtime::Removal removal) {
     if (record.is_removed) context_.Reach(Goal::kReplicaDeletedItself);
     // Force the deletion if the replica has not learned of its removal and still considers itself a voter.
     const runtime::Group* const running = host.groups()->Find(group_.id);
-    const bool believes = running == nullptr || running->state().configuration().IsVoter(replica);
+    const bool believes = running == nullptr || KnowsItselfAsVoter(running->state());
     host.groups()->RemoveReplica(group_.id, believes ? runtime::Removal::kForced : removal, std::move(done));
   });
   Do([this, replica] { group_.replicas[replica].is_removed = true; });

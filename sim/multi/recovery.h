@@ -55,10 +55,11 @@ class Recovery {
   bool RefuseOlderCopy(const OlderCopy& copy);
   bool RollBack(Host& host, const runtime::MemoryDisk& older);
   void RecreateReplicas(Host& host);
+  void ReplaceOlderReplicas(const Host& host, bool replaces);
 
   // The following methods are defined in disasters.cc.
   bool SurviveDisaster();
-  int64_t Relapse(bool has_clients);
+  int64_t Relapse(bool has_users);
   void AwaitEndOfRelapse();
   void ReplaceProcess(Host& host);
   void RebuildReplicas(Host& host);
@@ -67,6 +68,8 @@ class Recovery {
   void DeleteSurvivor(GroupRecord& group, Host& host);
   void ReadOffline(Host& host);
   void Administer(const std::string& what, const AdminCommand::Call& call);
+  // Repeats a command on `group` until it succeeds, or an operator destroys the group.
+  void Administer(const std::string& what, const GroupRecord& group, std::function<client::Plan()> make_plan);
   void AwaitVoters(GroupRecord& group, NodeId gone);
 
   std::string FindUnsettled();

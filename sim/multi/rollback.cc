@@ -77,6 +77,23 @@ bool Recovery::RollBack(Host& host, const runtime::MemoryDisk& older) {
   return is_emptied;
 }
 
+// If `replaces`, the operator moves the server's replicas to other servers where it can, without waiting for them to
+// stop. It changes no other member of their groups, which may need all of them for a majority.
+void Recovery::ReplaceOlderReplicas(const Host& host, bool replaces) {
+  for (GroupRecord* group : context_.OpenGroups()) {
+    const auto found = std::ranges::find(group->voters, host.number(), &NodeId::number);
+    if (found == group->voters.end()) continue;
+    const NodeId voter = *found;
+    group->is_being_repaired =
+        !replaces || !operator_.CanLose(*group, voter) || operator_.FindFreeServers(*group).empty();
+    if (group->is_being_repaired) continue;
+    group->replicas[voter].is_lost = true;
+    steps_.Await(absl::StrCat("group ", group->id, ": the older copy is replaced"),
+                 [group, voter] { return group->is_destroyed || !group->voters.contains(voter); });
+    steps_.Do([this] { context_.Reach(Goal::kOlderCopyReplaced); });
+  }
+}
+
 // Checks that the outdated replicas stop, and that their groups go on without them.
 bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   Host& host = hosts_[copy.process.number - 1];
@@ -103,7 +120,8 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   });
   const bool has_sole_voter =
       std::ranges::any_of(context_.groups, [&host](const auto& group) { return RunsSoleVoter(host, group.first); });
-  const int64_t relapse_micros = meets_faults ? Relapse(/*has_clients=*/!is_emptied && !has_sole_voter) : 0;
+  const bool has_users = !is_emptied && !has_sole_voter;
+  const int64_t relapse_micros = meets_faults ? Relapse(has_users) : 0;
   for (GroupRecord* group : context_.OpenGroups()) {
     const runtime::Group* const replica = host.FindWorking(group->id);
     if (replica == nullptr || group->voters.size() < 2 || !group->voters.contains(replica->state().id)) continue;
@@ -115,8 +133,11 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
       context_.Reach(is_mixed ? Goal::kOlderLogRefused : Goal::kOlderCopyRefused);
     });
   }
+  ReplaceOlderReplicas(host, has_users && world_.choices.Below(2) != 0);
   if (!Finish("OlderCopyRefused", relapse_micros + world_.scenario.liveness_bound_micros)) return false;
-  for (GroupRecord* group : unaffected) PlanWriteAndRead(*group);
+  for (GroupRecord* group : unaffected) {
+    if (!group->is_destroyed) PlanWriteAndRead(*group);
+  }
   return Finish("Liveness");
 }
 

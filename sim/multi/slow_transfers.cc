@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/crc32c.h"
 #include "sim/multi/recovery.h"
 
 namespace lockstep::sim::multi {
@@ -50,9 +51,11 @@ bool Recovery::TransferOverSlowLinks() {
   };
   ClientProcess process(context_, context_.tuning.caller);
   const client::ObjectCaller writer(process.caller(), {.chunk_bytes = link_bytes / 2, .window_chunks = 16});
+  const std::string large(kObjectTimeouts * link_bytes, 'x');
+  context_.object_values[{large.size(), runtime::Crc32c(large)}] = 0;  // A later backup may contain the object.
   for (const GroupRecord* group : groups) {
     ++pending;
-    writer.Put(group->id, kLargeKey, std::string(kObjectTimeouts * link_bytes, 'x'), nullptr,
+    writer.Put(group->id, kLargeKey, large, nullptr,
                [&end, group](const ObjectWriteResult& result) { end(*group, "a put", result.status); });
     if (!finish("a large put ends")) return false;
   }

@@ -13,7 +13,8 @@ constexpr int64_t kWallOffsetMillisMax = 1000;
 constexpr Fault kAimedFaults[] = {Fault::kCrash,      Fault::kCrashLeader, Fault::kShutdown,     Fault::kPause,
                                   Fault::kPartition,  Fault::kOneWay,      Fault::kPartial,      Fault::kIsolateLeader,
                                   Fault::kSlowDisk,   Fault::kDiskStall,   Fault::kDiskFull,     Fault::kSyncFailure,
-                                  Fault::kApplyStall, Fault::kSnapshot,    Fault::kEngineSwitch, Fault::kTransfer};
+                                  Fault::kApplyStall, Fault::kSnapshot,    Fault::kEngineSwitch, Fault::kTransfer,
+                                  Fault::kSuspend};
 
 bool IsTarget(const Supervisor& host) { return host.can_be_stopped() && host.process()->meets_faults(); }
 

@@ -40,7 +40,6 @@ class ProcessNemesis {
  protected:
   // Injects the stack's own faults. It is also called after Heal, when World::Strikes is always false.
   virtual void InjectOwnFaults() = 0;
-  bool has_relapsed() const { return relapse_timer_.is_set(); }
 
   // Decides at random whether `fault` strikes. If so, it reports the fault and returns a random supervisor whose
   // process can be stopped, and which `is_wanted` accepts unless that is null. Otherwise it returns null.

@@ -25,6 +25,10 @@ class ProcessNetwork {
   void Inject(const std::string& address, std::unique_ptr<runtime::Connection> connection);
   // Breaks all connections, as the end of a process does. Afterwards the handles from Open may only be destroyed.
   void Disconnect() { host_.reset(); }
+  // Ends the half-open connections. TCP's keep-alive takes minutes to do that, which is longer than a run.
+  void ExpireKeepAlives() {
+    if (host_ != nullptr) host_->ExpireKeepAlives();
+  }
   // Returns the peer addresses of the connections that the process has not closed yet.
   const std::multiset<std::string>& peers() const { return peers_; }
 

@@ -117,6 +117,31 @@ class IdentityTest(MemberTest):
             self.assertFalse(member.try_start())
             self.assertIn('another copy of member/', member.log())
         shutil.rmtree(member.directory / 'keys')
+        next(member.directory.glob('tie-*')).unlink()
+        self.assertEqual(member.start().count(), 20)
+
+    def test_a_sole_member_refuses_an_older_node_directory_and_an_older_copy_on_top(self):
+        member = self.member('memory').start()
+        older, newest = self.scratch / 'older', self.scratch / 'newest'
+        member.fill(5)
+        member.stop()
+        shutil.copytree(member.directory, older)
+        member.start().fill(20)
+        member.stop()
+        shutil.copytree(member.directory, newest)
+
+        shutil.rmtree(member.directory / 'member')
+        shutil.copytree(older / 'member', member.directory / 'member')
+        self.assertFalse(member.try_start())
+        self.assertIn('If member/ is the newest copy', member.log())
+        for last in older, newest:
+            shutil.rmtree(member.directory)
+            for copy in newest, older, last:
+                shutil.copytree(copy, member.directory, dirs_exist_ok=True)
+            self.assertFalse(member.try_start())
+            self.assertIn('has the files of two copies', member.log())
+        for tie in member.directory.glob('member/log/tie-*'):
+            tie.unlink()
         self.assertEqual(member.start().count(), 20)
 
     def test_a_directory_of_another_cluster_with_the_same_flags_is_refused(self):

@@ -192,10 +192,8 @@ void RollbackDetector::Poll() {
   const State& state = host_.state();
   const AcknowledgedPosition position = roster::PositionOf(state);
   const bool has_news = position != reported_ || roster_.group != reported_group_;
-  // In a larger group, the other members' reports cause a save. A roster in a store shares the fate of its log.
-  if (driver_ != nullptr && host_.store == nullptr && RecordOwnLog(roster_, state)) {
-    unsaved_ = unsaved_ || state.configuration().Members().size() == 1;
-  }
+  // A roster in a store shares the fate of its log.
+  if (driver_ != nullptr && host_.store == nullptr) unsaved_ = RecordOwnLog(roster_, state) || unsaved_;
   reported_ = position;
   reported_group_ = roster_.group;
   for (auto& [peer, contact] : contacts_) contact.was_asked = false;
