@@ -298,7 +298,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.stack = *sim::StackNamed(arguments.stack_name);
   if (arguments.disk_engine && arguments.stack != sim::Stack::kService) {
-    return FailUsage("--disk-engine: only --stack=service has keys");
+    return FailUsage("--disk-engine: it applies only to --stack=service; other stacks draw their engines");
   }
   if (arguments.saves_passes && arguments.seeds > kSavedSeedsMax) {
     return FailUsage(absl::StrCat("--save: a trace can take megabytes; use --seeds=", kSavedSeedsMax, " or fewer"));

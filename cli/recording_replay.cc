@@ -133,7 +133,8 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
     summary["forcedRestarts"].push_back({{"timeMicros", restart.time_micros},
                                          {"member", ToString(restart.member)},
                                          {"keptIndex", restart.kept_index},
-                                         {"lostEntries", restart.lost_entries()}});
+                                         {"lostEntries", restart.lost_entries()},
+                                         {"formerClusterCommitted", restart.is_split}});
   }
   if (const auto& pause = story.longest_pause(); pause.has_value()) {
     summary["longestPause"] = {{"micros", pause->micros()},

@@ -1,4 +1,4 @@
-// RestoreProgress tells a slow restore from one that hangs, by the state machine's reads of the snapshot.
+// RestoreProgressMeter tells a slow restore from one that hangs, by the state machine's reads of the snapshot.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_RESTORE_PROGRESS_H_
 #define LOCKSTEP_RUNTIME_DRIVER_RESTORE_PROGRESS_H_
 
@@ -12,13 +12,13 @@
 
 namespace lockstep::runtime {
 
-// RestoreProgress is thread-safe.
-class RestoreProgress {
+// RestoreProgressMeter is thread-safe.
+class RestoreProgressMeter {
  public:
   // A Source passes its calls on, and reports them. The arguments of its constructor outlive it.
   class Source final : public SnapshotSource {
    public:
-    Source(SnapshotSource& inner, RestoreProgress& progress) : inner_(inner), progress_(progress) {
+    Source(SnapshotSource& inner, RestoreProgressMeter& progress) : inner_(inner), progress_(progress) {
       progress_.has_read_ = true;
       progress_.is_hidden_ = inner.checkpoint() != nullptr;
     }
@@ -35,7 +35,7 @@ class RestoreProgress {
 
    private:
     SnapshotSource& inner_;
-    RestoreProgress& progress_;
+    RestoreProgressMeter& progress_;
   };
 
   // Returns true if the restore has begun or read since the previous call, or if its progress cannot be seen.

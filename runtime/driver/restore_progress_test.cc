@@ -25,9 +25,11 @@ TEST(RestoreProgressTest, ARestoreIsStalledOnlyWhileItLeavesTheSnapshotUnread) {
   std::vector<bool> reports;
   StallDetector stalls(clock, kTimeoutMicros, [&] { reports.push_back(stalls.is_stalled()); });
   TenPieces snapshot;
-  RestoreProgress progress;
+  RestoreProgressMeter progress;
+  const Completion earlier = stalls.Watch([](const absl::Status&) {});
   const Completion done = stalls.Watch([](const absl::Status&) {}, [&progress] { return progress.HasAdvanced(); });
-  RestoreProgress::Source source(snapshot, progress);
+  earlier(absl::OkStatus());
+  RestoreProgressMeter::Source source(snapshot, progress);
   for (int piece = 0; piece < 9; ++piece) {
     clock.Advance(kTimeoutMicros - 1);
     ASSERT_EQ(*source.Read(5), "piece");

@@ -283,10 +283,10 @@ void Snapshotter::Restore(LogPosition last) {
 
 void Snapshotter::RestoreFrom(LogPosition last, std::shared_ptr<SnapshotSource> source) {
   restoring_ = true;
-  const auto progress = std::make_shared<RestoreProgress>();
+  const auto progress = std::make_shared<RestoreProgressMeter>();
   calls_.RunLong(
       [&machine = host_.machine, last, source = std::move(source), progress, cluster = cluster_] {
-        RestoreProgress::Source observed(*source, *progress);
+        RestoreProgressMeter::Source observed(*source, *progress);
         return RestoreMachine(machine, last, observed, cluster);
       },
       [progress] { return progress->HasAdvanced(); },

@@ -23,11 +23,11 @@ class StallDetector {
       : tick_micros_((timeout_micros + kTicks - 1) / kTicks), changed_(std::move(changed)), timer_(scheduler) {}
 
   // Records the start of a call. Returns a completion that records its end and then runs `done`. A long call passes
-  // `has_advanced`, which is polled until the call ends. The timeout begins again whenever it returns true.
+  // `has_advanced`, which is polled until no call is open. The timeout begins again whenever it returns true.
   Completion Watch(Completion done, std::function<bool()> has_advanced = nullptr) {
     if (tick_micros_ == 0) return done;
     ++open_calls_;
-    has_advanced_ = std::move(has_advanced);
+    if (has_advanced != nullptr) has_advanced_ = std::move(has_advanced);
     if (!timer_.is_set() && !is_stalled()) timer_.Set(tick_micros_, [this] { Tick(); });
     return [this, alive = lifetime_.alive(), done = std::move(done)](absl::Status status) {
       if (*alive) OnReturned();
@@ -52,9 +52,8 @@ class StallDetector {
 
   void OnReturned() {
     const bool was_stalled = is_stalled();
-    --open_calls_;
+    if (--open_calls_ == 0) has_advanced_ = nullptr;
     ticks_ = 0;
-    has_advanced_ = nullptr;
     if (!was_stalled) return;
     timer_.Set(tick_micros_, [this] { Tick(); });
     changed_();

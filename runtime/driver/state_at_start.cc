@@ -17,7 +17,7 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
         "the state on disk is at entry ", ToString(state), " but the log ends at ", log.last_index(), ":",
         log.last_term(),
         ": either the log has lost entries that this node acknowledged, and it must not vote: rejoin it under a new "
-        "incarnation; or the state is another node's or an earlier incarnation's: remove it"));
+        "incarnation; or the state is another node's or an earlier incarnation's: remove it, but keep the log"));
   }
   if (has_snapshot) {
     // An on-disk state newer than the snapshot is usable only if the log contains both the state's last applied entry

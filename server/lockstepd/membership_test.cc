@@ -167,6 +167,8 @@ TEST(MembershipTest, AJoiningMemberIsIdentifiedByItsUrls) {
   EXPECT_FALSE(record->is_founder);
   page.members.pop_back();
   EXPECT_NE(RecordOfJoining(settings, page).status().message().find("etcdctl member add m3"), std::string::npos);
+  page.members.push_back({.id = 4});
+  EXPECT_NE(RecordOfJoining(settings, page).status().message().find("still replaying"), std::string::npos);
 }
 
 // A member that is replaying its log lists an earlier owner of the URL as one that has yet to start.

@@ -28,15 +28,22 @@ MemberRecord MakeRecord(const Settings& settings, uint64_t cluster, const std::v
   MemberRecord record{.cluster_id = cluster, .self = NodeOf(self), .name = settings.name};
   for (const ListedMember& member : members) {
     const std::string& first = record.addresses[NodeOf(member.id)] = AddressOf(member);
-    for (const std::string& text : member.peer_urls) {
-      const auto url = ParseUrl(text);
-      if (url.ok() && url->address != first) record.other_addresses[NodeOf(member.id)].insert(url->address);
-    }
+    std::set<std::string> others = AddressesOf(member.peer_urls);
+    others.erase(first);
+    if (!others.empty()) record.other_addresses[NodeOf(member.id)] = std::move(others);
   }
   return record;
 }
 
 }  // namespace
+
+std::set<std::string> AddressesOf(const std::vector<std::string>& urls) {
+  std::set<std::string> addresses;
+  for (const std::string& text : urls) {
+    if (const auto url = ParseUrl(text); url.ok()) addresses.insert(url->address);
+  }
+  return addresses;
+}
 
 std::vector<ListedMember> Founders(const Settings& settings) {
   std::vector<ListedMember> members;
@@ -95,6 +102,11 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const Mem
           member.id, settings.data_dir, member.id));
     }
     return MakeRecord(settings, page.cluster_id, page.members, member.id);
+  }
+  if (std::ranges::any_of(page.members, [](const ListedMember& member) { return member.peer_urls.empty(); })) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the member that has answered is still replaying its log, and cannot tell who has the peer URLs ",
+        absl::StrJoin(settings.peer_urls, ","), ": start a majority of the members, and then this one again"));
   }
   return absl::FailedPreconditionError(absl::StrCat("the cluster has no member with the peer URLs ",
                                                     absl::StrJoin(settings.peer_urls, ","),

@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVER_MEMBER_JOIN_H_
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,9 @@
 #include "server/member/settings.h"
 
 namespace lockstep::runtime {
+
+// Returns "host:port" of each valid URL.
+std::set<std::string> AddressesOf(const std::vector<std::string>& urls);
 
 // The members that found a cluster, numbered in the order of their names.
 std::vector<ListedMember> Founders(const Settings& settings);

@@ -32,7 +32,7 @@ struct MemberRecord {
 
   // Holds the members of `addresses` that have been added, and are not known to have started.
   std::set<NodeId> awaited;
-  // Holds the addresses of the second and later peer URLs, for the members of `addresses` that have several.
+  // Holds further addresses of some members: those of their later peer URLs, and those where they were last reached.
   std::map<NodeId, std::set<std::string>> other_addresses;
 
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
@@ -42,9 +42,9 @@ struct MemberRecord {
 absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& env, const std::string& folder);
 // Replaces the file, durably. Makes the folder if need be. Errors: those of the disk.
 absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
-// Stores a record whose `has_users` or `has_log` has just become true. If the member file cannot be replaced, as on a
-// full disk, it creates the empty files `has-users` and `has-log` instead, each if its flag is true. ReadMemberFile
-// reads those too. Errors: those of the disk, if both ways fail.
+// Stores a record whose `has_users` or `has_log` has just become true. It also creates the empty file `has-users` if
+// that flag is true, and `has-log` if that one is and the member file cannot be replaced, as on a full disk.
+// ReadMemberFile reads those too. Errors: those of the disk, if both ways fail.
 absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 
 // Creates the file `removed`, which says that the member of `record` has been removed. Errors: those of the disk.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/etcd/service/member_id.h"
+#include "server/member/join.h"
 #include "server/member/settings.h"
 
 namespace lockstep::runtime {
@@ -15,6 +16,7 @@ constexpr int64_t kAskEveryMicros = 2'000'000;
 constexpr int64_t kAnswerMicros = 1'000'000;
 constexpr int64_t kLeavePollMicros = 100'000;
 constexpr int64_t kForgetMicros = 10'000'000;
+constexpr size_t kFallbacksMax = 8;
 
 // Returns the first of a member's `urls`, which is tried first.
 template <typename Urls>
@@ -22,13 +24,19 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
   return urls.empty() ? absl::InvalidArgumentError("none") : ParseUrl(*urls.begin());
 }
 
-// Returns the addresses of all valid `urls`, except `first`.
-template <typename Urls>
-std::set<std::string> OtherAddresses(const Urls& urls, const std::string& first) {
-  std::set<std::string> addresses;
-  for (const std::string& text : urls) {
-    if (const auto url = ParseUrl(text); url.ok() && url->address != first) addresses.insert(url->address);
-  }
+// Returns the addresses at which `member` may be found if its URLs are mistyped: the one at which `node` has reached
+// it, or else some that `stored` has.
+std::set<std::string> FindFallbacks(Group& node, const MemberRecord& stored, NodeId member) {
+  // A certificate for a former host must not be accepted.
+  if (member == stored.self || node.options().checks_certificate_hosts) return {};
+  // The count of bytes begins anew with each address.
+  if (node.peers().traffic()[member].sent_bytes > 0) return {node.peers().AddressOf(member)};
+  const auto others = stored.other_addresses.find(member);
+  std::set<std::string> addresses = others != stored.other_addresses.end() ? others->second : std::set<std::string>();
+  const auto first = stored.addresses.find(member);
+  if (first != stored.addresses.end() && addresses.size() < kFallbacksMax) addresses.insert(first->second);
+  if (addresses.size() > kFallbacksMax) addresses.erase(std::next(addresses.begin(), kFallbacksMax), addresses.end());
+  addresses.erase("");
   return addresses;
 }
 
@@ -100,18 +108,20 @@ absl::Status MemberMonitor::StoreAddresses() {
     if (!addresses.contains(NodeOf(id))) awaited.insert(NodeOf(id));
     if (!member.clienturls().empty()) awaited.erase(NodeOf(id));
     std::string& address = addresses[NodeOf(id)];
-    std::set<std::string> listed = OtherAddresses(member.peerurls(), url->address);
     // A URL from before a `member update` could cut this member off from those that it needs to end the replay.
-    if (!address.empty() && (address != url->address || others[NodeOf(id)] != listed) &&
-        book_.IsReplaying(node_.state())) {
+    if (!address.empty() && book_.IsReplaying(node_.state())) {
       has_postponed_ = true;
       continue;
     }
+    std::set<std::string> listed = AddressesOf({member.peerurls().begin(), member.peerurls().end()});
+    listed.erase(url->address);
     // Another address would break the connection, and with it the call that has changed the members.
     const std::string used = node_.peers().AddressOf(NodeOf(id));
     const bool keeps_used = !used.empty() && (address == url->address || listed.contains(used));
     address = url->address;
-    others[NodeOf(id)] = std::move(listed);
+    std::set<std::string>& other = others[NodeOf(id)] = FindFallbacks(node_, book_.record(), NodeOf(id));
+    other.merge(listed);
+    other.erase(address);
     if (id != MemberOf(book_.record().self) && !keeps_used) node_.SetAddress(NodeOf(id), url->address);
   }
   std::erase_if(others, [&](const auto& entry) { return entry.second.empty() || !addresses.contains(entry.first); });
@@ -154,7 +164,10 @@ void MemberMonitor::LeaveWhenRemoved() {
 // knows no leader periodically asks them whether it has been removed.
 void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
-  if (has_failed_to_store_ || has_postponed_) UpdateAddresses();
+  // A member may have been reached at another address meanwhile.
+  if (has_failed_to_store_ || has_postponed_ || !tried_addresses_.empty() || !book_.record().other_addresses.empty()) {
+    UpdateAddresses();
+  }
   if (!address_timer_.is_set()) TryOtherAddresses();
   if (services_.figures().has_leader) return;
   peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
@@ -175,7 +188,7 @@ void MemberMonitor::TryNextAddress(NodeId member, const std::string& first) {
   const std::string failing = peers.AddressOf(member);
   std::set<std::string> addresses = {first, failing};
   if (const auto listed = book_.table().find(MemberOf(member)); listed != book_.table().end()) {
-    addresses.merge(OtherAddresses(listed->second.peerurls(), first));
+    addresses.merge(AddressesOf({listed->second.peerurls().begin(), listed->second.peerurls().end()}));
   }
   // After a restart, the table lacks what only a quorum can replay.
   const auto& stored = book_.record().other_addresses;

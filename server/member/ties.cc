@@ -38,8 +38,20 @@ absl::Status RemoveOtherTies(Files& files, const std::string& directory, const s
   return status;
 }
 
+// The data directory's ties outlast a `member/` that was deleted, and would not match the first tie of the next one.
+absl::Status RemoveOrphanedTies(Files& files) {
+  const auto own = ListTies(files, "member");
+  if (!own.ok() || !own->empty()) return own.status();
+  const auto orphans = ListTies(files, kTop);
+  if (!orphans.ok() || orphans->empty()) return orphans.status();
+  const absl::Status status = RemoveOtherTies(files, kTop, "");
+  return status.ok() ? files.SyncDirectory(kTop) : status;
+}
+
 absl::Status OtherCopyError(const std::string& data_dir, const std::string& part, const std::string& tie) {
-  std::string remedy = "If no other copy survives and you accept the loss of writes, create that empty file";
+  std::string remedy =
+      "If no other copy survives and you accept the loss of writes, create that empty file, and move keys/ away if it "
+      "is newer";
   if (part == "keys") {
     remedy =
         "If member/ is right, you can also move keys/ away: the start then rebuilds it if the log reaches back "
@@ -55,6 +67,16 @@ absl::Status OtherCopyError(const std::string& data_dir, const std::string& part
       remedy));
 }
 
+// `member/` may be deleted as long as the node has not taken part. Only the member file records whether it has.
+absl::Status CheckMemberFileKept(MemberEnvironment& env, const std::string& data_dir, const std::string& tie) {
+  const auto exists = env.Exists(data_dir + "/member.json");
+  if (!exists.ok() || *exists) return exists.status();
+  return absl::FailedPreconditionError(
+      absl::StrCat(data_dir, "/", tie,
+                   " shows that a member has used this directory, but member.json and member/ are missing. No file has "
+                   "been changed. Put them back, or empty the directory to start without any data"));
+}
+
 // RenewTies leaves one tie in the log before it gives the snapshots a new one, so no crash leaves two ties in both.
 absl::Status CheckOneCopy(Files& files, const std::string& data_dir) {
   auto shared = ListTies(files, "member/log");
@@ -65,9 +87,9 @@ absl::Status CheckOneCopy(Files& files, const std::string& data_dir) {
   return absl::FailedPreconditionError(absl::StrCat(
       data_dir, "/member has the files of two copies, because its log and its snapshots have both ", (*shared)[0],
       " and ", (*shared)[1],
-      ". No file has been changed. Move the data directory away, and put the newest copy in its place, or replace this "
-      "member as if it had lost its disk. If the newest copy was written last, or you accept the loss of writes, you "
-      "can also delete member/log/tie-*"));
+      ". No file has been changed. Move the data directory away, and put one whole copy in its place, or replace this "
+      "member as if it had lost its disk. Only if the newest copy has overwritten every file that both have, you can "
+      "delete member/log/tie-* instead"));
 }
 
 }  // namespace
@@ -78,10 +100,9 @@ absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir) {
   const auto own = ListTies(**files, "member");
   if (!own.ok()) return own.status();
   for (const std::string& part : TiedParts(/*has_keys=*/true)) {
-    // An operator may delete `member/` as long as the node has not taken part.
-    if (part == kTop && own->empty()) continue;
     const auto ties = ListTies(**files, part);
     if (!ties.ok()) return ties.status();
+    if (part == kTop && own->empty() && !ties->empty()) return CheckMemberFileKept(env, data_dir, ties->front());
     const auto foreign =
         std::ranges::find_if(*ties, [&own](const std::string& tie) { return std::ranges::count(*own, tie) == 0; });
     if (foreign != ties->end()) return OtherCopyError(data_dir, part, *foreign);
@@ -94,7 +115,8 @@ absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
   const std::string name = absl::StrCat(kTiePrefix, absl::Hex(env.entropy().Draw(), absl::kZeroPad16));
-  absl::Status status = files.Open("member/" + name, OpenMode::kCreate).status();
+  absl::Status status = RemoveOrphanedTies(files);
+  if (status.ok()) status = files.Open("member/" + name, OpenMode::kCreate).status();
   if (status.ok()) status = files.SyncDirectory("member");
   for (const std::string& part : TiedParts(has_keys)) {
     if (status.ok()) status = files.Open(PathOfTie(part, name), OpenMode::kCreate).status();

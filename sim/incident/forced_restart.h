@@ -19,6 +19,7 @@ struct ForcedRestart {
   Index last_index = 0;       // The member's log ended at this index when it was restarted.
   Index kept_index = 0;       // Up to this index, the member's log agrees with what the former cluster committed.
   Index committed_index = 0;  // The former cluster had committed up to this index, as far as the recordings show.
+  bool is_split = false;      // The former cluster has committed more entries since.
 
   // Returns the number of committed entries that the new cluster lacks.
   Index lost_entries() const { return committed_index > kept_index ? committed_index - kept_index : 0; }

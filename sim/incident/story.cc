@@ -74,9 +74,13 @@ std::string LossText(const ForcedRestart& restart) {
   const std::string text =
       absl::StrCat("was forced to continue alone as a new cluster (--force-new-cluster), with its log up to ",
                    restart.last_index, ": ");
-  if (restart.lost_entries() == 0) return text + "these recordings show no committed entry that it lacks";
+  const char* const split = "the former cluster STILL COMMITTED afterwards, and the new one lacks those entries";
+  if (restart.lost_entries() == 0) {
+    return text + (restart.is_split ? split : "these recordings show no committed entry that it lacks");
+  }
   return absl::StrCat(text, "it LOST ", restart.lost_entries(), " entries that the former cluster had committed (",
-                      restart.kept_index + 1, " to ", restart.committed_index, ")");
+                      restart.kept_index + 1, " to ", restart.committed_index, ")", restart.is_split ? "; " : "",
+                      restart.is_split ? split : "");
 }
 
 void Story::AddLine(const char* kind, const std::string& words) { emit_({now_, view_->id, kind, words}); }
@@ -112,6 +116,8 @@ void Story::OnMoment(const Happened& happened) {
   } else if (happened.moment.kind == RecordedEventKind::kStep && happened.state.role == Role::kLeader &&
              happened.state.commit_index > happened.commit_before &&
              !std::exchange(has_reported_former_cluster_, true)) {
+    for (ForcedRestart& restart : forced_restarts_)
+      restart.is_split |= restart.former_cluster == happened.moment.cluster;
     AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
   }
   if (happened.pause_micros > 0) {

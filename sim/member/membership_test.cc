@@ -60,11 +60,11 @@ class QuietCluster {
     remove.set_id(number);
     operator_.procedure().Send<etcdserverpb::MemberRemoveResponse>(kRemove, remove, kvsm::Error::kMemberNotFound);
   }
-  void MistypeFirstUrl(uint32_t number) {
+  void MistypeFirstUrl(uint32_t number, bool has_second) {
     etcdserverpb::MemberUpdateRequest update;
     update.set_id(number);
     update.add_peerurls(PeerUrl(number) + "0");
-    update.add_peerurls(PeerUrl(number));
+    if (has_second) update.add_peerurls(PeerUrl(number));
     operator_.procedure().Send<etcdserverpb::MemberUpdateResponse>(kUpdate, update, kvsm::Error::kNone);
   }
   void AccuseOfCorruption(uint32_t number) {
@@ -122,17 +122,21 @@ TEST(MembershipTest, ARestartedLeaderSendsAnOlderReleaseNothingThatItWouldSkip) 
   EXPECT_TRUE(cluster.RunUntil([&] { return second.is_ready(); }));
 }
 
-TEST(MembershipTest, RestartedMembersMeetAtTheirSecondUrls) {
-  QuietCluster cluster(2);
-  for (const uint32_t number : {1, 2}) cluster.MistypeFirstUrl(number);
-  for (const uint32_t number : {1, 2}) {
-    const auto& table = cluster.host(number).store()->members().all();
-    ASSERT_TRUE(cluster.RunUntil([&] { return table.at(3 - number).peerurls_size() == 2; }));
+TEST(MembershipTest, RestartedMembersMeetAtTheirSecondOrFormerUrls) {
+  for (const bool has_second : {true, false}) {
+    QuietCluster cluster(2);
+    for (const uint32_t number : {1, 2}) cluster.MistypeFirstUrl(number, has_second);
+    for (const uint32_t number : {1, 2}) {
+      const auto& table = cluster.host(number).store()->members().all();
+      ASSERT_TRUE(cluster.RunUntil([&] { return table.at(3 - number).peerurls(0) != PeerUrl(3 - number); }));
+    }
+    for (const int64_t micros : {100'000, 5'000'000}) {
+      const int64_t later = cluster.now() + micros;
+      ASSERT_TRUE(cluster.RunUntil([&] { return cluster.now() >= later; }));
+      for (const uint32_t number : {1, 2}) cluster.host(number).Crash();
+      ASSERT_TRUE(cluster.RunUntil([&] { return cluster.host(1).is_ready() && cluster.host(2).is_ready(); }));
+    }
   }
-  const int64_t later = cluster.now() + 100'000;
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.now() >= later; }));
-  for (const uint32_t number : {1, 2}) cluster.host(number).Crash();
-  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.host(1).is_ready() && cluster.host(2).is_ready(); }));
 }
 
 // A single member adds a second voter. If the first member restarted with the new configuration but without the new

@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,7 @@ struct Context : StackContext {
   bool forces_restarts = false;     // An operator has begun to restart groups by force.
   uint32_t replaced_server = 0;     // An operator repeats `replace` for this server, which moves its new replicas too.
   bool rebuilds_replicas = false;   // The processes that start from now on set the option of this name.
+  std::set<std::string> rotten_snapshots;  // Holds the content of each snapshot file after a bit of it has flipped.
   // Holds the backups that clients have asked for, by their paths. All processes can reach them.
   std::map<std::string, std::shared_ptr<runtime::MemoryDisk>> backups;
   // Maps the length and the checksum of each object that a client has written to its value in the history.

@@ -153,6 +153,12 @@ void Host::ChangeFiles() {
       for (const std::string& file : own_files_) {
         if (Overlap(file, damage_->path())) put_back_.insert(file);
       }
+      // No replica can have built on a copy of a rotten snapshot, even if it has begun to start with it.
+      for (const std::string& file : damage_->misplaced()) {
+        if (!disk_->IsDirectory(file) && disk_->Exists(file) &&
+            context_.rotten_snapshots.contains(disk_->Content(file)))
+          Erase(*disk_, file);
+      }
       damage_->Undo(*disk_);
       ExcuseSnapshots();
     }

@@ -216,10 +216,22 @@ TEST(StoryTest, ARealRunWithOverlappingSavesAndAForcedRestart) {
   EXPECT_EQ(story.outages()[1].cause, OutageCause::kPaused) << text;
   ASSERT_EQ(story.forced_restarts().size(), 1u);
   EXPECT_GE(story.forced_restarts()[0].lost_entries(), 3u) << text;
+  EXPECT_FALSE(story.forced_restarts()[0].is_split);
 
   const auto report = CheckAnswers(RealRun(), {}, [](const auto&, const auto& found) { ADD_FAILURE() << found.words; });
   ASSERT_TRUE(report.ok()) << report.status();
   EXPECT_EQ(report->totals.changes, 7u);
+}
+
+// Member 1 was forced to form a new cluster, while members 2 and 3 went on and accepted five puts.
+TEST(StoryTest, TheSummaryOfAForcedRestartSaysThatTheFormerClusterWentOn) {
+  const std::string prefix = "tests/recording/kept/split";
+  auto incident = Incident::Open({prefix + "1.recording", prefix + "2.recording", prefix + "3.recording"});
+  ASSERT_TRUE(incident.ok()) << incident.status();
+  Story story([](const StoryLine&) {});
+  incident->Run(story);
+  ASSERT_EQ(story.forced_restarts().size(), 1u);
+  EXPECT_NE(LossText(story.forced_restarts()[0]).find("STILL COMMITTED"), std::string::npos);
 }
 
 TEST(StoryTest, ThePageShowsAKilledLeaderAsDownBeforeItsSuccessorLeads) {

@@ -134,6 +134,10 @@ class IdentityTest(MemberTest):
         shutil.copytree(older / 'member', member.directory / 'member')
         self.assertFalse(member.try_start())
         self.assertIn('If member/ is the newest copy', member.log())
+        shutil.rmtree(member.directory / 'member')
+        (member.directory / 'member.json').unlink()
+        self.assertFalse(member.try_start())
+        self.assertIn('member.json and member/ are missing', member.log())
         for last in older, newest:
             shutil.rmtree(member.directory)
             for copy in newest, older, last:
