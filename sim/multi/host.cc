@@ -361,8 +361,9 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   if (is_being_filled || (context_.rebuilds_replicas && absl::IsDataLoss(why))) group.replicas[replica].may_go = true;
   if (damage_.has_value() || context_.rolled_back_server == number_) return;
   ReplicaRecord& record = group.replicas[replica];
-  // A former member stops when it learns of a forced restart.
-  if (record.has_started && record.lineage != group.serving && absl::IsFailedPrecondition(why)) return;
+  // A former member stops when it learns of a forced restart, even of one that was given up to destroy the group.
+  const bool is_former = record.lineage != group.serving || (context_.forces_restarts && group.is_destroyed);
+  if (record.has_started && is_former && absl::IsFailedPrecondition(why)) return;
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
   if (group.origin != nullptr && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
