@@ -81,7 +81,7 @@ TEST_F(ProcessTest, ReportsAFileSizeLimit) {
 // operator to do so.
 TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
   ExpectServes();
-  ExpectRefuses("data/member/log: cannot list: Cannot allocate memory", [] {
+  ExpectRefuses("data/member: cannot list: Cannot allocate memory", [] {
     setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer would fail, because it lists directories too.
     if (!DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
   });
