@@ -288,6 +288,41 @@ TEST_F(AdminCallerTest, AFormerMemberCanBeRestartedOnceTheSurvivorIsLost) {
   EXPECT_EQ(Read(7, "key").reply, "old");
 }
 
+// Leaves process 1 with the new identity of a forced restart that has not changed the members yet.
+class InterruptedRestartTest : public AdminCallerTest {
+ protected:
+  void SetUp() override {
+    Begin();
+    for (const uint32_t number : {2, 3}) Kill(number);
+    clock_.Advance(10 * kSecond);
+    At(1).ForceRestart(7, [](const auto&) {});
+    ASSERT_TRUE(clock_.RunUntil([this] { return At(1).log().GetMetadata(7, "forced").has_value(); }));
+  }
+
+  void ExpectSoleVoter() {
+    EXPECT_EQ(Read(7, "key").reply, "old");
+    EXPECT_EQ(At(1).Find(7)->state().configuration().voters, NodeSet{Id(1)});
+  }
+};
+
+TEST_F(InterruptedRestartTest, TheNextStartCompletesItOnce) {
+  Serve(1);
+  EXPECT_EQ(At(1).Find(7), nullptr);
+  ExpectSoleVoter();
+  ASSERT_EQ(Follow(PlanMove(0, 4, 0)), absl::OkStatus());
+  Serve(1);
+  EXPECT_EQ(At(1).Find(7)->state().configuration().voters.size(), 2);
+}
+
+TEST_F(InterruptedRestartTest, ItCanBeRepeatedAfterAFullDisk) {
+  ProcessAt(1).faults.writes = absl::ResourceExhaustedError("the disk is full");
+  clock_.Advance(kSecond);
+  ASSERT_EQ(At(1).status(7)->phase, ReplicaPhase::kFailed);
+  ProcessAt(1).faults.writes = absl::OkStatus();
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  ExpectSoleVoter();
+}
+
 TEST_F(AdminCallerTest, AProcessWithoutGroupsLeadsAClientToTheOthers) {
   Begin();
   for (uint32_t number = 1; number <= 5; ++number) Kill(number);

@@ -61,6 +61,8 @@ class Replica {
   void Restore(Files& backup, Completion done);
   // Makes this replica, which is not running, its group's only member.
   void Force(Completion done);
+  // Completes a call of Force that was interrupted (HasUnfinishedRestart).
+  void FinishForce(Completion done);
   // Opens the replica's log and snapshots, and starts its Group. See ReplicaMachine::RecognizeBulkData.
   absl::Status Start(bool is_new, bool checks_bulk_data);
   // Destroys the Group, which completes its pending requests, and releases the log and the transport. `drained`

@@ -17,6 +17,7 @@ constexpr const char* kRestoringKey = "restoring";
 constexpr const char* kPositionsKey = "positions";
 constexpr const char* kRefusedKey = "refused";
 constexpr const char* kForcedKey = "forced";
+constexpr const char* kForcedTermKey = "forced_term";
 constexpr const char* kSupersededKey = "superseded";
 constexpr const char* kRecordsFormat = "1";
 
@@ -38,16 +39,27 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
   const std::string bootstrap = get(kBootstrapKey);
   auto founding = ParseFoundingRecord(bootstrap);
   uint64_t forced = 0;
+  Term forced_term = 0;
+  const auto parse = [&get](const char* key, auto* number) {
+    return get(key).empty() || absl::SimpleAtoi(get(key), number);
+  };
   if (get(kFormatKey) != kRecordsFormat || machine != ToString(kind) || bootstrap.empty() || !founding.ok() ||
-      (!get(kForcedKey).empty() && !absl::SimpleAtoi(get(kForcedKey), &forced))) {
+      !parse(kForcedKey, &forced) || !parse(kForcedTermKey, &forced_term)) {
     return absl::DataLossError(
         "the replica's records in the shared log are malformed, or of a later version: start that version, or remove "
         "the replica and add a new one");
   }
-  return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty(), forced};
+  return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty(), forced, forced_term};
 }
 
 bool IsSuperseded(const SharedLog& log, GroupId group) { return log.GetMetadata(group, kSupersededKey).has_value(); }
+
+bool HasUnfinishedRestart(SharedLog& log, GroupId group) {
+  const auto descriptor = ReadDescriptor(log, group);
+  if (!descriptor.ok() || descriptor->forced_term == 0 || IsSuperseded(log, group)) return false;
+  const auto opened = log.OpenReplica(group);
+  return opened.ok() && opened->stored.term < descriptor->forced_term;
+}
 
 absl::Status ReplicaRecords::CheckNotRefused() const {
   if (const auto why = log_.GetMetadata(group_, kSupersededKey)) return absl::FailedPreconditionError(*why);
@@ -57,10 +69,11 @@ absl::Status ReplicaRecords::CheckNotRefused() const {
 
 void ReplicaRecords::SaveRestored(Completion done) { Save({{kRestoringKey, ""}}, std::move(done)); }
 
-void ReplicaRecords::SaveForced(uint64_t random, Completion done) {
+void ReplicaRecords::SaveForced(uint64_t random, Term term, Completion done) {
   const uint64_t identity = ForcedIdentityOf(roster::Decode(LoadPositions()).value_or(roster::Roster()).group, random);
   Save({{kSupersededKey, ""},
         {kForcedKey, std::to_string(identity)},
+        {kForcedTermKey, std::to_string(term)},
         {kPositionsKey, roster::Encode({.group = identity})}},
        std::move(done));
 }

@@ -24,6 +24,7 @@ struct ReplicaDescriptor {
   FoundingRecord founding;
   bool is_restoring = false;     // The replica is being restored from a backup, and its state is not durable yet.
   uint64_t forced_identity = 0;  // Holds the group's identity if a forced restart began at this replica.
+  Term forced_term = 0;          // That restart is complete once the replica's stored term has reached this one.
 };
 
 SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
@@ -32,6 +33,9 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
 
 // Returns true if `group` was restarted by force without the replica in `log`.
 bool IsSuperseded(const SharedLog& log, GroupId group);
+// Returns true if a forced restart has given `group` a new identity, but has not yet made the replica in `log` its only
+// member. Requires: that replica's LogStore is not open.
+bool HasUnfinishedRestart(SharedLog& log, GroupId group);
 
 // ReplicaRecords stores a Group's metadata records in the shared log. Completions are not called once this
 // object has been destroyed.
@@ -47,8 +51,9 @@ class ReplicaRecords final : public GroupRecords {
   absl::Status CheckNotRefused() const;
   // Durably clears ReplicaDescriptor::is_restoring, to record that the restore from a backup has completed.
   void SaveRestored(Completion done);
-  // Durably gives the group a new identity, which derives from `random`, and forgets all other members.
-  void SaveForced(uint64_t random, Completion done);
+  // Durably gives the group a new identity, which derives from `random`, and forgets all other members. `term` becomes
+  // ReplicaDescriptor::forced_term.
+  void SaveForced(uint64_t random, Term term, Completion done);
 
   // Records that the group was restarted without this replica. CheckNotRefused then returns FailedPrecondition.
   void SaveSuperseded(const absl::Status& why);

@@ -148,17 +148,27 @@ void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const 
 
 // The new identity is durable first, so that the replica never acts alone while it admits the former members.
 void Replica::Force(Completion done) {
-  const auto finish = lifetime_.Guard([this, done](const absl::Status& status) {
+  const Completion finish = [this, done](const absl::Status& status) {
+    status.ok() ? FinishForce(done) : done(status);
+  };
+  host_.log.AwaitPending(lifetime_.Guard([this, finish](const absl::Status&) {
+    const auto opened = host_.log.OpenReplica(group_id_);
+    if (!opened.ok()) return finish(opened.status());
+    records_->SaveForced(host_.environment.entropy.Draw(), opened->stored.term + kForcedTerms, finish);
+  }));
+}
+
+void Replica::FinishForce(Completion done) {
+  const auto release = lifetime_.Guard([this, done = std::move(done)](const absl::Status& status) {
     log_.reset();
     done(status);
   });
-  records_->SaveForced(host_.environment.entropy.Draw(), [this, finish](absl::Status status) {
-    if (status.ok()) status = AppendSoleVoter();
-    if (!status.ok()) return finish(status);
-    log_->Commit([this, finish](const absl::Status& result) {
-      host_.environment.scheduler.RunAfter(0, [finish, result] { finish(result); });
-    });
-  });
+  // `log_` must not be destroyed within its own callback.
+  const auto finish = [this, release](const absl::Status& status) {
+    host_.environment.scheduler.RunAfter(0, [release, status] { release(status); });
+  };
+  const absl::Status status = AppendSoleVoter();
+  status.ok() ? log_->Commit(finish) : finish(status);
 }
 
 absl::Status Replica::AppendSoleVoter() {

@@ -56,8 +56,12 @@ void ReplicaTable::ReopenReplica(GroupId group) {
   if (!descriptor.ok()) return Fail(entry, descriptor.status());
   entry.founders = descriptor->founding.founders;
   entry.is_restoring = descriptor->is_restoring;
+  const auto start = [this, &entry](const absl::Status& status) {
+    status.ok() ? Start(entry, /*is_new=*/false) : Fail(entry, status);
+  };
   const absl::Status status = Prepare(entry);
-  status.ok() ? Start(entry, /*is_new=*/false) : Fail(entry, status);
+  // With its new identity, the replica stops the former members, and so it must go on without them.
+  status.ok() && HasUnfinishedRestart(host_.log, group) ? entry.replica->FinishForce(start) : start(status);
 }
 
 void ReplicaTable::AnswerLater(absl::StatusOr<NodeId> result, ReplicaDone done) const {
@@ -197,7 +201,9 @@ void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
   if (Entry* const failed = FindEntry(group);
       failed != nullptr && failed->phase == ReplicaPhase::kFailed && !failed->is_releasing) {
     // A former member has the last copy if the survivor of an earlier restart is lost as well.
-    if (IsSuperseded(host_.log, group)) return Force(*failed, std::move(done));
+    if (IsSuperseded(host_.log, group) || HasUnfinishedRestart(host_.log, group)) {
+      return Force(*failed, std::move(done));
+    }
     return AnswerLater(absl::FailedPreconditionError(CheckRunning(group).message()), std::move(done));
   }
   if (absl::Status status = CheckRunning(group); !status.ok()) return AnswerLater(status, std::move(done));
