@@ -114,11 +114,12 @@ void Story::OnMoment(const Happened& happened) {
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
     if (const Pause* outage = leadership_.Take(happened)) ReportOutage(*outage);
   } else if (happened.moment.kind == RecordedEventKind::kStep && happened.state.role == Role::kLeader &&
-             happened.state.commit_index > happened.commit_before &&
-             !std::exchange(has_reported_former_cluster_, true)) {
+             happened.state.commit_index > happened.commit_before) {
     for (ForcedRestart& restart : forced_restarts_)
       restart.is_split |= restart.former_cluster == happened.moment.cluster;
-    AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
+    if (!std::exchange(has_reported_former_cluster_, true)) {
+      AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
+    }
   }
   if (happened.pause_micros > 0) {
     AddLine("paused", absl::StrCat("is paused: it does not run for ", DurationText(happened.pause_micros),
