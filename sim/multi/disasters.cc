@@ -21,11 +21,6 @@ constexpr int64_t kRelapseTimeouts = 12;
 // The clients go on for at most this many more. They can write faster than a lagging replica receives entries.
 constexpr int64_t kLoadedRepairTimeouts = 100;
 
-NodeId VoterOn(const GroupRecord& group, const Host& host) {
-  const auto voter = std::ranges::find(group.voters, host.number(), &NodeId::number);
-  return voter == group.voters.end() ? kNoNode : *voter;
-}
-
 }  // namespace
 
 // All replicas have applied all entries, so no disaster may lose a write.
@@ -77,26 +72,27 @@ void Recovery::Administer(const std::string& what, const GroupRecord& group, std
 void Recovery::AwaitVoters(GroupRecord& group, NodeId gone) {
   group.replicas[gone].may_go = true;
   group.is_being_repaired = true;
-  steps_.Await(absl::StrCat("group ", group.id, " has replaced ", ToString(gone)), [this, &group, gone] {
+  const size_t voters = group.voters.size();
+  steps_.Await(absl::StrCat("group ", group.id, " has replaced ", ToString(gone)), [this, &group, gone, voters] {
     for (Host* leader : FindLeaders(hosts_, group.id)) {
       const State& state = leader->FindWorking(group.id)->state();
       const Configuration& members = state.configuration();
       steps_.SetError("the members are " + ToString(members));
-      if (!group.IsSettled(state) || members.IsMember(gone) || members.voters.size() != group.voters.size()) continue;
+      if (!group.IsSettled(state) || members.IsMember(gone) || members.voters.size() != voters) continue;
       group.voters = members.voters;
       return true;
     }
     return group.is_destroyed;
   });
-  steps_.Do([&group] { group.is_being_repaired = false; });
+  steps_.Do([this, &group] { group.is_being_repaired = context_.rebuilds_replicas; });
 }
 
 // A server loses its disk. It returns at once, or only after other servers have taken its members.
 void Recovery::ReplaceProcess(Host& host) {
   bool stays_down = world_.choices.Below(2) == 0;
   for (const GroupRecord* group : context_.OpenGroups()) {
-    if (VoterOn(*group, host) == kNoNode) continue;
-    if (!operator_.CanLose(*group, VoterOn(*group, host))) return;
+    if (group->VoterOn(host.number()) == kNoNode) continue;
+    if (!operator_.CanLose(*group, group->VoterOn(host.number()))) return;
     stays_down = stays_down && group->voters.size() < hosts_.size();
   }
   context_.Log(host.number(), "loses its disk");
@@ -108,8 +104,8 @@ void Recovery::ReplaceProcess(Host& host) {
   Administer("replace the process",
              [&host](client::AdminCaller& admin, auto done) { admin.Replace(host.number(), 0, 0, done); });
   for (GroupRecord* group : context_.OpenGroups()) {
-    if (VoterOn(*group, host) == kNoNode) continue;
-    AwaitVoters(*group, VoterOn(*group, host));
+    if (group->VoterOn(host.number()) == kNoNode) continue;
+    AwaitVoters(*group, group->VoterOn(host.number()));
     steps_.Do([this] { context_.Reach(Goal::kProcessReplaced); });
   }
   steps_.Do([&host] { host.SetHeldDown(false); });
@@ -126,7 +122,7 @@ void Recovery::RebuildReplicas(Host& host) {
   steps_.Sleep(2 * context_.election_micros() + context_.DrawDuration());
   steps_.Do([this, crash] { crash(hosts_[world_.choices.Below(hosts_.size())]); });
   for (GroupRecord* group : context_.OpenGroups()) {
-    const NodeId voter = VoterOn(*group, host);
+    const NodeId voter = group->VoterOn(host.number());
     if (voter == kNoNode || !operator_.CanLose(*group, voter)) continue;
     auto paths = FilesAt(host.disk(), DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group->id, voter));
     std::erase_if(paths, [](const std::string& path) { return path.find("/snapshot-") == std::string::npos; });
@@ -136,6 +132,8 @@ void Recovery::RebuildReplicas(Host& host) {
     AwaitVoters(*group, voter);
     steps_.Do([this] { context_.Reach(Goal::kReplicaRebuilt); });
   }
+  // From now on, a leader also replaces any voter that an I/O error stops.
+  for (GroupRecord* group : context_.OpenGroups()) group->is_being_repaired = true;
 }
 
 // All other servers are gone. They return after the forced restarts, and must get new replicas. Sometimes the survivor
@@ -143,7 +141,7 @@ void Recovery::RebuildReplicas(Host& host) {
 void Recovery::ForceRestart(Host& host) {
   std::vector<GroupRecord*> groups = context_.OpenGroups();
   std::erase_if(groups, [&host](GroupRecord* group) {
-    const NodeId voter = VoterOn(*group, host);
+    const NodeId voter = group->VoterOn(host.number());
     return voter == kNoNode || group->voters.size() == 1 || group->replicas[voter].is_damaged;
   });
   if (groups.empty() || Has(context_.once_damaged, host.number()) || context_.has_fault(Fault::kDamagedBlock)) return;
@@ -167,7 +165,7 @@ void Recovery::ForceRestart(Host& host) {
   }
   for (GroupRecord* group : groups) {
     std::vector<NodeId> former(group->voters.begin(), group->voters.end());
-    NodeId survivor = VoterOn(*group, host);
+    NodeId survivor = group->VoterOn(host.number());
     if (loses_survivor) {
       survivor = former[former.front() == survivor ? 1 : 0];
       force(*group, survivor.number);
@@ -195,7 +193,7 @@ void Recovery::AwaitFormerMembers(const GroupRecord& group, const Host& survivor
 
 // No client has written to the forced group, so the former members have all of its data.
 void Recovery::DeleteSurvivor(GroupRecord& group, Host& host) {
-  group.replicas[VoterOn(group, host)].may_go = true;
+  group.replicas[group.VoterOn(host.number())].may_go = true;
   const auto remove = [&host, &group](runtime::Completion done) {
     host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, std::move(done));
   };
@@ -214,7 +212,7 @@ void Recovery::ReadOffline(Host& host) {
   const auto log = runtime::SharedLog::Open(own, context_.tasks, MakeLogOptions(host.groups()->options()));
   if (!log.ok()) return world_.Fail("DisasterSurvived", host.id(), log.status().ToString());
   for (GroupRecord* group : context_.OpenGroups()) {
-    const NodeId voter = VoterOn(*group, host);
+    const NodeId voter = group->VoterOn(host.number());
     if (voter == kNoNode || group->replicas[voter].is_damaged) continue;
     runtime::objects::StoredObjects stored(own, bulk, {group->id, voter.incarnation});
     absl::Status status = stored.Open(context_.tuning.process.cluster, log->get()).status();

@@ -75,6 +75,8 @@ enum class Goal : uint8_t {
   kDisasterUnderFaults,
   kProcedureBesideRepair,
   kOlderCopyReplaced,
+  kMovedByRival,
+  kCommandRunTwice,
 };
 
 inline constexpr auto kGoalNames = std::to_array<const char*>({
@@ -143,8 +145,10 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "disaster repaired under faults and load",
     "procedure begun beside a repair",
     "older copy replaced",
+    "voter moved by a second operator",
+    "command run twice at once",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kOlderCopyReplaced) + 1);
+static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kCommandRunTwice) + 1);
 
 }  // namespace lockstep::sim::multi
 

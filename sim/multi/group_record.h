@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
 #define LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -12,6 +13,7 @@
 #include "core/configuration.h"
 #include "runtime/multi/group_id.h"
 #include "sim/history.h"
+#include "sim/links.h"
 #include "sim/process/step_checker.h"
 
 namespace lockstep::sim::multi {
@@ -49,6 +51,11 @@ struct GroupRecord {
   GroupChecks& checks() { return lineages[serving]; }
   const GroupChecks& checks() const { return lineages[serving]; }
   bool stores_objects() const { return kind == kObjectsKind; }
+  // Returns the one of `voters` on `server`, or kNoNode.
+  NodeId VoterOn(uint32_t server) const {
+    const auto voter = std::ranges::find(voters, server, &NodeId::number);
+    return voter == voters.end() ? kNoNode : *voter;
+  }
   // Returns true if the leader's latest configuration is committed and not joint. A deposed leader may be out of date,
   // so the configuration must also be as new as the last one that the monitor has seen committed.
   bool IsSettled(const State& leader) const {
@@ -76,7 +83,9 @@ struct GroupRecord {
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
   uint32_t destination = 0;  // A command is filling a replica on this server, and replaces it if it fails.
-  // The same holds for any server without a voter. No procedure changes the group's members meanwhile.
+  // A second operator is moving a voter between these servers, and likewise replaces a new replica that fails.
+  ServerSet rival_servers = 0;
+  // A disaster or a rollback has struck the group. Only its repair and a second operator change its members meanwhile.
   bool is_being_repaired = false;
 
   History history{0};

@@ -11,7 +11,6 @@
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/replica_checker.h"
-#include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
 namespace {
@@ -57,7 +56,10 @@ struct Host::Program {
 };
 
 Host::Host(Context& context, uint32_t number)
-    : Supervisor(context, number), context_(context), restart_timer_(context.tasks) {
+    : Supervisor(context, number),
+      context_(context),
+      mishandled_(context, number, [this] { Stop(); }),
+      restart_timer_(context.tasks) {
   StartSoon(world_.NetworkDelay());
 }
 
@@ -124,97 +126,12 @@ void Host::Shutdown() {
 void Host::ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk) {
   if (process_ != nullptr) Crash();
   disk_ = std::move(disk);
-  EndDamage();
+  mishandled_.Forget();
 }
 
 void Host::Mishandle(std::function<std::optional<Damage>()> make) {
-  next_damage_ = std::move(make);
+  mishandled_.Plan(std::move(make));
   Stop();
-}
-
-void Host::ChangeFiles() {
-  if (next_damage_ != nullptr) {
-    own_files_ = disk_->Paths();
-    damage_ = std::exchange(next_damage_, nullptr)();
-    if (!damage_.has_value()) return;
-    context_.Log(number_, damage_->description());
-    ExcuseSnapshots();
-    context_.damaged |= Only(number_);
-    context_.once_damaged |= Only(number_);
-    has_opened_damaged_ = false;
-    undo_timer_.Set(context_.DrawDuration(), [this] { Stop(); });
-  } else if (damage_.has_value() && !undo_timer_.is_set()) {
-    context_.Reach(has_opened_damaged_ ? Goal::kDamageTolerated : Goal::kDamageRefused);
-    CheckForeignPacksKept();
-    if (!has_opened_damaged_) Erase(*disk_, damage_->path());
-    // Putting back a part of a log that has been written since would be a rollback.
-    if (!has_opened_damaged_ || !Overlap(damage_->path(), kSharedLogPath)) {
-      context_.Log(number_, "the original files are put back");
-      for (const std::string& file : own_files_) {
-        if (Overlap(file, damage_->path())) put_back_.insert(file);
-      }
-      // No replica can have built on a copy of a rotten snapshot, even if it has begun to start with it.
-      for (const std::string& file : damage_->misplaced()) {
-        if (!disk_->IsDirectory(file) && disk_->Exists(file) &&
-            context_.rotten_snapshots.contains(disk_->Content(file)))
-          Erase(*disk_, file);
-      }
-      damage_->Undo(*disk_);
-      ExcuseSnapshots();
-    }
-    EndDamage();
-  }
-}
-
-// Returns true if an operator has copied the label of another owner's packs into `directory`.
-bool Host::HasForeignLabel(const std::string& directory) const {
-  if (!damage_.has_value() || damage_->fault() != Fault::kForeignCopy) return false;
-  return std::ranges::any_of(damage_->misplaced(), [this, label = directory + "/owner-"](const std::string& file) {
-    // The source may itself have been a copy of this replica's packs.
-    const auto has_owner = [owner = file.substr(0, file.rfind('-') + 1)](const std::string& own) {
-      return own.starts_with(owner);
-    };
-    return file.starts_with(label) && std::ranges::none_of(own_files_, has_owner);
-  });
-}
-
-// Packs with another owner's label may be the only copy of its objects. Only the removal of a replica, which an
-// operator has asked for, deletes that replica's directory whatever it holds.
-void Host::CheckForeignPacksKept() {
-  const bool is_of_replica = damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/"));
-  if (has_removed_ && is_of_replica) return;
-  for (const std::string& file : damage_->misplaced()) {
-    if (!file.ends_with(".pack") || disk_->Exists(file) || !HasForeignLabel(file.substr(0, file.rfind('/')))) continue;
-    world_.Fail("NothingDestroyed", id(),
-                absl::StrCat("after ", damage_->description(), ", the process has deleted ", file));
-  }
-}
-
-void Host::CheckOwnPacks(const GroupRecord& group, NodeId replica) {
-  if (!damage_.has_value() || has_removed_ || !group.stores_objects()) return;
-  const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group.id, replica);
-  for (const std::string& file : FilesAt(*disk_, directory)) {
-    if (!file.ends_with(".pack") || !HasForeignLabel(file.substr(0, file.rfind('/')))) continue;
-    return context_.Fail("ForeignCopyRefused", group, replica, "the replica starts after " + damage_->description());
-  }
-}
-
-// A replica may start without a snapshot that its log replaces, and later with that snapshot again.
-void Host::ExcuseSnapshots() {
-  for (auto& [id, group] : context_.groups) {
-    for (const auto& [replica, record] : group.replicas) {
-      const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, id, replica);
-      if (replica.number == number_ && Overlap(damage_->path(), directory))
-        group.checks().monitor.DiskLost(world_.step, replica);
-    }
-  }
-}
-
-void Host::EndDamage() {
-  next_damage_ = nullptr;
-  damage_.reset();
-  undo_timer_.Stop();
-  context_.damaged &= ~Only(number_);
 }
 
 void Host::Retire() {
@@ -225,7 +142,7 @@ void Host::Retire() {
 // ---- Starting and ending processes.
 
 void Host::Start() {
-  ChangeFiles();
+  mishandled_.BeforeStart(*disk_);
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, *process());
   process_->MaybeStartOnFullDisk();
@@ -251,18 +168,7 @@ runtime::GroupSetHooks Host::MakeHooks() {
     GroupRecord& group = *context_.FindRecord(id, number_);
     const NodeId replica = options.id;
     ReplicaChecker::Events events;
-    events.started = [this, &group, replica](const State& state) {
-      const std::string snapshots = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kLog, group.id, replica);
-      if (damage_.has_value() && !damage_->misplaced().empty() && damage_->fault() != Fault::kTruncatedFile &&
-          Overlap(damage_->path(), snapshots)) {
-        Index& copied = group.replicas[replica].copied_snapshot;
-        copied = std::max(copied, state.snapshot.last_included.index);
-      }
-      CheckOwnPacks(group, replica);
-      for (const runtime::DiskRole disk : {runtime::DiskRole::kLog, runtime::DiskRole::kData}) {
-        if (damage_.has_value()) damage_->Adopt(DirectoryOfReplica(context_.tuning, disk, group.id, replica));
-      }
-    };
+    events.started = [this, &group](const State& state) { mishandled_.OnReplicaStarted(group, state, *disk_); };
     events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
       program.checker.OnStep(group, replica, input, effects);
       const bool serves_beside_failure = !program.thrown.empty() && !program.thrown.contains(group.id) &&
@@ -298,7 +204,7 @@ void Host::Open() {
                                         MakeOptions());
   absl::Status status = opened.status();
   if (opened.ok()) {
-    has_opened_damaged_ = true;
+    mishandled_.OnOpened();
     program_->groups = *std::move(opened);
     status = program_->groups->ServeClients(process.sockets(), StackWires::ClientAddress(number_));
   }
@@ -338,10 +244,12 @@ void Host::ServeAdministrators() {
 void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   context_.Log(number_, absl::StrCat("group ", group.id, ": removes ", ToString(replica)));
   program_->removing.insert(group.id);
-  has_removed_ = true;
+  mishandled_.OnRemoving();
   process()->cleanups().removes_replica = true;
   bool& may_go = group.replicas[replica].may_go;
   may_go = may_go || context_.replaced_server == number_ || context_.rolled_back_server == number_;
+  // A command names servers, so the second operator may move a replica that a repair has just put there.
+  may_go = may_go || (group.is_being_repaired && Has(group.rival_servers, number_));
   if (group.is_destroyed || may_go) return;
   context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
 }
@@ -357,13 +265,13 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
   // The command or the leader that is responsible for this replica replaces it.
   const bool is_being_filled =
-      group.destination == number_ || (group.is_being_repaired && !group.voters.contains(replica));
+      group.destination == number_ ||
+      ((group.is_being_repaired || Has(group.rival_servers, number_)) && !group.voters.contains(replica));
   if (is_being_filled || (context_.rebuilds_replicas && absl::IsDataLoss(why))) group.replicas[replica].may_go = true;
-  if (damage_.has_value() || context_.rolled_back_server == number_) return;
+  if (Has(context_.damaged, number_) || context_.rolled_back_server == number_) return;
   ReplicaRecord& record = group.replicas[replica];
-  // A former member stops when it learns of a forced restart, even of one that was given up to destroy the group.
-  const bool is_former = record.lineage != group.serving || (context_.forces_restarts && group.is_destroyed);
-  if (record.has_started && is_former && absl::IsFailedPrecondition(why)) return;
+  // A former member stops when it learns of a forced restart.
+  if (record.has_started && record.lineage != group.serving && absl::IsFailedPrecondition(why)) return;
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
   if (group.origin != nullptr && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);

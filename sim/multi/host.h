@@ -13,6 +13,7 @@
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/placement/placement.h"
 #include "sim/multi/context.h"
+#include "sim/multi/mishandled_files.h"
 #include "sim/multi/process.h"
 #include "sim/process/damage.h"
 #include "sim/process/supervisor.h"
@@ -48,9 +49,9 @@ class Host final : public Supervisor {
   // Stops the process, and lets `make` damage its disk. After a while, stops the process again and undoes the damage.
   // Requires: !is_damaged().
   void Mishandle(std::function<std::optional<Damage>()> make);
-  bool is_damaged() const { return next_damage_ != nullptr || damage_.has_value(); }
+  bool is_damaged() const { return mishandled_.is_active(); }
   // Returns the files that an operator has ever put back.
-  const std::set<std::string>& put_back() const { return put_back_; }
+  const std::set<std::string>& put_back() const { return mishandled_.put_back(); }
   // Returns true if an earlier process on this host has met an I/O error.
   bool has_had_io_error() const { return has_had_io_error_; }
   // Returns the number of processes that have exited with an error while they started.
@@ -70,12 +71,6 @@ class Host final : public Supervisor {
   void Start() override;
   void StopProgram() override;
   bool OnEnded(bool has_crashed) override;
-  void ChangeFiles();
-  void ExcuseSnapshots();
-  bool HasForeignLabel(const std::string& directory) const;
-  void CheckOwnPacks(const GroupRecord& group, NodeId replica);
-  void CheckForeignPacksKept();
-  void EndDamage();
   void Open();
   void ServeAdministrators();
   runtime::GroupSetOptions MakeOptions() const;
@@ -86,15 +81,9 @@ class Host final : public Supervisor {
 
   Context& context_;
   std::unique_ptr<Program> program_;
-  std::function<std::optional<Damage>()> next_damage_;
-  std::optional<Damage> damage_;
-  std::vector<std::string> own_files_;  // The disk had these files before `damage_`.
-  std::set<std::string> put_back_;
+  MishandledFiles mishandled_;
   uint64_t failed_starts_ = 0;
   bool has_had_io_error_ = false;
-  bool has_removed_ = false;  // A process on this host has begun to remove a replica.
-  bool has_opened_damaged_ = false;
-  runtime::Timer undo_timer_{context_.tasks};
   runtime::Timer restart_timer_;  // After a replica has failed, this timer restarts the process, as an operator would.
 };
 

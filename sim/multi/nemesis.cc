@@ -118,6 +118,7 @@ void Nemesis::StartProcedures() {
   };
   maybe(Fault::kWipe, &Operator::WipeServer);
   maybe(Fault::kMembership, &Operator::MoveReplica);
+  maybe(Fault::kMembership, &Operator::MoveAsRival);
   maybe(Fault::kBackup, &Operator::BackUpAndRestore);
   maybe(Fault::kReusedId, &Operator::MakeMistake);
   const bool destroys = world_.faults_on && world_.choices.Below(2) == 0;

@@ -44,13 +44,15 @@ Procedure& Operator::AddGroup(const std::string& kind) {
   GroupRecord& group = context_.groups[id];
   group.id = group.checks().id = id;
   group.kind = kind;
+  group.is_being_repaired = context_.rebuilds_replicas;
+  rivals_.try_emplace(id, context_, hosts_, group);
   return procedures_.try_emplace(id, context_, hosts_, group).first->second;
 }
 
 Procedure* Operator::PickIdle(const std::function<bool(const GroupRecord&)>& condition) {
   std::vector<Procedure*> suitable;
   for (auto& [id, procedure] : procedures_) {
-    if (procedure.is_idle() && condition(procedure.group())) suitable.push_back(&procedure);
+    if (IsIdle(id) && condition(procedure.group())) suitable.push_back(&procedure);
   }
   return suitable.empty() ? nullptr : context_.Pick(suitable);
 }
@@ -64,20 +66,21 @@ std::vector<NodeId> Operator::FindSoundProcesses() const {
 std::vector<uint32_t> Operator::FindFreeServers(const GroupRecord& group) const {
   std::vector<uint32_t> free;
   for (const NodeId process : FindSoundProcesses()) {
-    if (std::ranges::count(group.voters, process.number, &NodeId::number) == 0) free.push_back(process.number);
+    if (group.VoterOn(process.number) == kNoNode) free.push_back(process.number);
   }
   return free;
 }
 
 bool Operator::CanLose(const GroupRecord& group, NodeId replica) const {
   const NodeId weak = FindWeakVoter(group);
-  return MayChangeMembers(group) && procedures_.at(group.id).is_idle() && group.voters.size() >= 3 &&
+  return MayChangeMembers(group) && IsIdle(group.id) && group.voters.size() >= 3 &&
          (weak == kNoNode || weak == replica);
 }
 
 std::optional<std::string> Operator::DescribePending() const {
   for (const auto& [id, procedure] : procedures_) {
     if (!procedure.is_idle()) return absl::StrCat("group ", id, ": ", procedure.Describe());
+    if (!IsIdle(id)) return absl::StrCat("group ", id, ": ", rivals_.at(id).Describe());
     if (HasLostVoter(context_.groups.at(id))) return absl::StrCat("group ", id, ": replace a lost replica");
   }
   return std::nullopt;
@@ -110,6 +113,8 @@ bool Operator::CreateGroup() {
   for (const NodeId process : processes) {
     procedure.RetryOn(process.number, "create the group of " + group.kind,
                       [this, &group](Host& host, runtime::Completion done) {
+                        // The leader may be rebuilding a founder that has failed.
+                        if (group.replicas[group.VoterOn(host.number())].may_go) return done(absl::OkStatus());
                         // An impatient operator repeats the call, and relies on the second answer.
                         if (world_.choices.Below(4) == 3)
                           host.groups()->CreateGroup(group.id, group.kind, group.founders, [](const auto&) {});
@@ -132,10 +137,14 @@ bool Operator::DestroyGroup() {
   group.is_destroyed = true;
   if (DrawRemote()) {
     procedure->Administer("destroy the group", client::PlanDestroy);
-    procedure->Do([this, &group] {
+    procedure->Do([this, &group, is_being_repaired = group.is_being_repaired] {
       for (Host& host : hosts_) {
-        if (host.FindWorking(group.id) != nullptr)
-          context_.Fail("RemovedStaysRemoved", group, host.id(), "the destroyed group runs");
+        const runtime::Group* const replica = host.FindWorking(group.id);
+        if (replica == nullptr) continue;
+        // The command cannot know a silent process's replica that is not a member yet, or no longer.
+        const NodeId id = replica->state().id;
+        if (is_being_repaired && (!group.voters.contains(id) || group.replicas[id].may_go)) continue;
+        context_.Fail("RemovedStaysRemoved", group, id, "the destroyed group runs");
       }
       context_.Reach(Goal::kDestroyedRemotely);
     });
@@ -211,6 +220,32 @@ bool Operator::MoveReplica() {
   return true;
 }
 
+bool Operator::MoveAsRival() {
+  std::vector<Procedure*> busy;
+  for (auto& [id, procedure] : procedures_) {
+    const GroupRecord& group = procedure.group();
+    if (!IsServing(group) || !rivals_.at(id).is_idle()) continue;
+    if (!procedure.is_idle() || group.is_being_repaired) busy.push_back(&procedure);
+  }
+  // Former members stop only if they reach the survivor, which therefore has to stay.
+  if (busy.empty() || context_.forces_restarts) return false;
+  Procedure& first = *context_.Pick(busy);
+  GroupRecord& group = first.group();
+  const auto is_taken = [this, &first](uint32_t server) {
+    return Has(first.servers(), server) || context_.IsStricken(server);
+  };
+  std::vector<NodeId> voters = VotersOf(group);
+  std::erase_if(voters, [&](NodeId voter) {
+    return is_taken(voter.number) || group.replicas[voter].may_go || group.replicas[voter].is_lost;
+  });
+  std::vector<uint32_t> servers = FindFreeServers(group);
+  std::erase_if(servers, is_taken);
+  if (voters.empty() || servers.empty()) return false;
+  const NodeId voter = context_.Pick(voters);
+  rivals_.at(group.id).MoveAsRival(voter, context_.Pick(servers));
+  return true;
+}
+
 void Operator::ReplaceLostReplicas() {
   while (Procedure* const procedure = PickIdle(HasLostVoter)) {
     GroupRecord& group = procedure->group();
@@ -231,7 +266,7 @@ bool Operator::WipeServer() {
   std::vector<ReplicaRecord*> lost;
   for (auto& [id, procedure] : procedures_) {
     GroupRecord& group = procedure.group();
-    if (Has(procedure.servers(), server) || group.is_being_repaired) return false;
+    if (Has(procedure.servers() | group.rival_servers, server) || group.is_being_repaired) return false;
     for (const NodeId voter : group.voters) {
       if (voter.number != server || group.is_destroyed) continue;
       if (!CanLose(group, voter)) return false;
@@ -365,7 +400,11 @@ bool Operator::BackUpAndRestore() {
     });
     std::vector<uint32_t> servers = FindFreeServers(group);
     servers.resize(std::min<size_t>(servers.size(), 2));
-    for (const uint32_t server : servers) procedure.Join(procedure.AddReplica(server));
+    for (const uint32_t server : servers) {
+      // A command names the server, and so also finds a replica that the leader has rebuilt meanwhile.
+      context_.rebuilds_replicas || DrawRemote() ? procedure.MoveRemotely(kNoNode, server)
+                                                 : procedure.Join(procedure.AddReplica(server));
+    }
   });
   return true;
 }

@@ -29,6 +29,8 @@ class Operator {
   bool MoveReplica();
   bool BackUpAndRestore();
   bool MakeMistake();
+  // Lets a second operator move a voter of a group on which a procedure or a repair is under way.
+  bool MoveAsRival();
   // Creates a stranger (Context::strangers), tries to join it and its namesake in any way, and deletes it. Clients
   // cannot tell two groups with one id apart, so they must be idle if the stranger `founds` a group.
   bool AddStranger(bool founds);
@@ -47,6 +49,7 @@ class Operator {
 
  private:
   Procedure& AddGroup(const std::string& kind);
+  bool IsIdle(GroupId group) const { return procedures_.at(group).is_idle() && rivals_.at(group).is_idle(); }
   // Returns the Procedure of a random group that satisfies `condition` and has no steps queued, or null.
   Procedure* PickIdle(const std::function<bool(const GroupRecord&)>& condition);
   // Returns the processes that may get a new group.
@@ -63,6 +66,7 @@ class Operator {
   World& world_;
   Hosts& hosts_;
   std::map<GroupId, Procedure> procedures_;
+  std::map<GroupId, Procedure> rivals_;      // Holds the second operator's steps.
   std::map<GroupId, ServerSet> tombstones_;  // Maps each destroyed group to the servers that must refuse its id.
 };
 

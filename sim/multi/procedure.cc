@@ -182,6 +182,9 @@ void Procedure::Delete(NodeId replica, runtime::Removal removal) {
     ReplicaRecord& record = group_.replicas[replica];
     record.may_go = true;
     if (record.is_removed) context_.Reach(Goal::kReplicaDeletedItself);
+    // Another operator may have put a new replica there.
+    const auto present = host.groups()->status(group_.id);
+    if (present.has_value() && present->id.incarnation > replica.incarnation) return done(absl::OkStatus());
     // Force the deletion if the replica has not learned of its removal and still considers itself a voter.
     const runtime::Group* const running = host.groups()->Find(group_.id);
     const bool believes = running == nullptr || KnowsItselfAsVoter(running->state());
@@ -225,6 +228,37 @@ void Procedure::MoveRemotely(NodeId from, uint32_t server) {
   Do([this] { context_.Reach(Goal::kMovedRemotely); });
 }
 
+bool Procedure::HasVoterOn(uint32_t server) {
+  return std::ranges::any_of(FindLeaders(hosts_, group_.id), [this, server](Host* leader) {
+    const State& state = leader->FindWorking(group_.id)->state();
+    return group_.IsSettled(state) && std::ranges::count(state.configuration().voters, server, &NodeId::number) != 0;
+  });
+}
+
+void Procedure::MoveAsRival(NodeId from, uint32_t server) {
+  BeginToRemove(from);
+  Involve(server);
+  group_.rival_servers = servers();
+  const auto is_refused = std::make_shared<bool>(false);
+  Retry(absl::StrCat("a second operator moves ", ToString(from), " to server ", server),
+        [=, this, may_refuse = group_.is_being_repaired](const Done& done) {
+          command_.Run(group_.id, client::PlanMove(from.number, server, 0), [=, this](const absl::Status& status) {
+            SetError(status.ToString());
+            *is_refused = may_refuse && absl::IsFailedPrecondition(status) && HasVoterOn(server);
+            done(status.ok() || *is_refused);
+          });
+        });
+  VerifyMembers([=](const Configuration& now) { return *is_refused || !now.IsMember(from); });
+  Do([this, from] {
+    group_.replicas[from].may_go = !group_.voters.contains(from);
+    if (group_.replicas[from].may_go) {
+      context_.Reach(Goal::kMovedByRival);
+      Delete(from, runtime::Removal::kIfNotVoter);
+    }
+    Do([this] { group_.rival_servers = 0; });
+  });
+}
+
 void Procedure::RemoveRemotely(NodeId replica) {
   BeginToRemove(replica);
   Administer("remove the member " + ToString(replica), [this, replica] {
@@ -241,6 +275,8 @@ void Procedure::TryToLoseVoter(NodeId voter, NodeId other) {
         return voter == other ? client::PlanRemove(voter.number, 0) : client::PlanMove(voter.number, other.number, 0);
       },
       absl::StatusCode::kFailedPrecondition);
+  Involve(voter.number);
+  Involve(other.number);
   VerifyMembers([voter](const Configuration& now) { return now.IsVoter(voter); });
   Do([this] { context_.Reach(Goal::kTooFewVotersRefused); });
 }

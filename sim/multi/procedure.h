@@ -63,6 +63,9 @@ class Procedure : public StepQueue {
                   absl::StatusCode tolerated = absl::StatusCode::kOk);
   // Replaces the member `from` with a voter on `server`. If `from` is kNoNode, it only adds that voter.
   void MoveRemotely(NodeId from, uint32_t server);
+  // Moves the voter `from` to `server` while others change the group's members too. It stays if a repair takes that
+  // server first.
+  void MoveAsRival(NodeId from, uint32_t server);
   void RemoveRemotely(NodeId replica);
   // Tries to move `voter` onto the server of another one, or to remove it, without accepting fewer voters.
   void TryToLoseVoter(NodeId voter, NodeId other);
@@ -76,6 +79,7 @@ class Procedure : public StepQueue {
 
   void BeginToRemove(NodeId replica);
   void Involve(uint32_t server);
+  bool HasVoterOn(uint32_t server);
   void VerifyMembers(Condition condition);
   void AttemptOn(Host& host, const Action& action, Done done);
   // Repeats `request` until the group has committed a configuration for which `condition` holds.

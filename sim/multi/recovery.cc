@@ -159,8 +159,8 @@ bool Recovery::ServeWithoutServer() {
   host.SetHeldDown(true);
   host.Stop();
   for (GroupRecord* group : context_.OpenGroups()) {
-    const auto voter = std::ranges::find(group->voters, host.number(), &NodeId::number);
-    if (voter == group->voters.end() || !operator_.CanLose(*group, *voter)) continue;
+    const NodeId voter = group->VoterOn(host.number());
+    if (voter == kNoNode || !operator_.CanLose(*group, voter)) continue;
     steps_.Await(absl::StrCat("group ", group->id, " commits without server ", host.number()),
                  [group, index = group->checks().monitor.committed_index()] {
                    group->is_written = false;

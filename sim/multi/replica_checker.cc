@@ -22,8 +22,8 @@ GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
   ReplicaRecord& record = group_.replicas[id_];
   const std::optional<Index> needed = std::exchange(record.needed_index, std::nullopt);
   // A removed replica does no harm on older files, unless they make it the only voter.
-  const bool is_outdated =
-      needed == 0 ? state.configuration().voters.size() == 1 : state.log.last_index() < needed.value_or(0);
+  const bool is_alone = state.configuration().voters == NodeSet{id_} && !state.configuration().joint();
+  const bool is_outdated = needed == 0 ? is_alone : state.log.last_index() < needed.value_or(0);
   // Only a forced restart raises the term of a replica that does not run.
   const bool is_forced = context_.forces_restarts && !is_first_start_ && state.current_term > record.term;
   record.term = state.current_term;

@@ -78,12 +78,11 @@ bool Recovery::RollBack(Host& host, const runtime::MemoryDisk& older) {
 }
 
 // If `replaces`, the operator moves the server's replicas to other servers where it can, without waiting for them to
-// stop. It changes no other member of their groups, which may need all of them for a majority.
+// stop. It removes no other member of their groups, which may need all of them for a majority.
 void Recovery::ReplaceOlderReplicas(const Host& host, bool replaces) {
   for (GroupRecord* group : context_.OpenGroups()) {
-    const auto found = std::ranges::find(group->voters, host.number(), &NodeId::number);
-    if (found == group->voters.end()) continue;
-    const NodeId voter = *found;
+    const NodeId voter = group->VoterOn(host.number());
+    if (voter == kNoNode) continue;
     group->is_being_repaired =
         !replaces || !operator_.CanLose(*group, voter) || operator_.FindFreeServers(*group).empty();
     if (group->is_being_repaired) continue;

@@ -25,8 +25,8 @@ bool Recovery::TransferOverSlowLinks() {
   Host& host = hosts_[world_.choices.Below(hosts_.size())];
   std::vector<GroupRecord*> groups = context_.OpenGroups();
   std::erase_if(groups, [&](const GroupRecord* group) {
-    const auto voter = std::ranges::find(group->voters, host.number(), &NodeId::number);
-    return !group->stores_objects() || (voter != group->voters.end() && !operator_.CanLose(*group, *voter));
+    const NodeId voter = group->VoterOn(host.number());
+    return !group->stores_objects() || (voter != kNoNode && !operator_.CanLose(*group, voter));
   });
   if (groups.empty()) return true;
   groups.resize(std::min(groups.size(), kSlowGroupsMax));
