@@ -80,6 +80,7 @@ enum class Goal : uint8_t {
   kStalledClientPaused,
   kOlderLogRefused,
   kOlderRosterDeleted,
+  kLaggardCompletedMajority,
 };
 
 // These are the names of the coverage goals, in the order of the enumeration above.
@@ -151,8 +152,9 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "stalled client paused",
     "older log refused under faults",
     "older roster deleted",
+    "majority completed by a snapshot",
 });
-static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kOlderRosterDeleted) + 1);
+static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kLaggardCompletedMajority) + 1);
 
 // This lists the names of all coverage goals: those above, followed by those of the ZooKeeper clients.
 inline constexpr auto kGoalNames = [] {

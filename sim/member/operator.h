@@ -42,6 +42,7 @@ class Operator {
 
   // Saves a copy of the data directory of some member that has none yet.
   void CopyDirectory();
+  void DiscardCopies() { copies_.clear(); }
   // Restarts a member with any one file or directory from its copy, or on the whole copy.
   void RollBackPart();
   // Appends steps that restart a member on its copy, and check that the member refuses to run.

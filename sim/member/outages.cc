@@ -4,16 +4,17 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "sim/member/process.h"
 
 namespace lockstep::sim::member {
 namespace {
 
-void RestartWithAnyEngine(Context& context, Host& host) {
+void RestartWithAnyEngine(Context& context, Host& host, bool kills) {
   if (!host.can_be_stopped()) return;
   bool& uses_disk_engine = host.command_line().uses_disk_engine;
   if (context.tuning.disk_engine_ppm != 0 && context.world.choices.Below(4) != 0) uses_disk_engine = !uses_disk_engine;
-  host.Stop();
+  kills ? host.Crash() : host.Stop();
 }
 
 enum class Outage : uint8_t { kNone, kDown, kFullDisk };
@@ -35,11 +36,65 @@ void BeginOutage(Context& context, Host& host, Outage outage) {
     return host.Stop();
   }
   const uint64_t moment = context.world.choices.Below(8);
-  if (moment == 7) return RestartWithAnyEngine(context, host);
-  if (moment >= 2) host.OnSnapshotArriving([&context, &host] { RestartWithAnyEngine(context, host); });
+  if (moment == 7) return RestartWithAnyEngine(context, host, /*kills=*/false);
+  // A transfer would usually end before a clean shutdown does.
+  const auto restart = [&context, &host, kills = moment != 1] { RestartWithAnyEngine(context, host, kills); };
+  if (moment != 0) host.OnSnapshotArriving(restart);
+}
+
+void EndOutages(const std::vector<Host*>& members) {
+  for (Host* host : members) {
+    EndOutage(*host);
+    host->OnSnapshotArriving(nullptr);
+  }
+}
+
+void PlanStop(Context& context, StepQueue& steps, Host& host) {
+  steps.Await(absl::StrCat("server ", host.number(), " is down"), [&context, &host] {
+    BeginOutage(context, host, Outage::kDown);
+    return host.process() == nullptr;
+  });
+}
+
+// Stops so many members that `leader` can commit nothing without `laggard`, and lets that one return.
+void PlanReturn(Context& context, const std::vector<Host*>& members, StepQueue& steps, const Host& leader,
+                Host& laggard) {
+  size_t spare = (members.size() - 1) / 2;
+  for (Host* host : members) {
+    if (host == &leader || host == &laggard || spare == 0) continue;
+    --spare;
+    PlanStop(context, steps, *host);
+  }
+  steps.Do([&context, &laggard] { BeginOutage(context, laggard, Outage::kNone); });
+  steps.Await(absl::StrCat("server ", laggard.number(), " catches up, although the majority needs it"),
+              [&laggard, index = leader.state()->commit_index] {
+                return laggard.is_ready() && laggard.state()->applied_index >= index;
+              });
+  steps.Do([&context, members, needs_snapshot = leader.state()->log.base_index() > laggard.stable_index()] {
+    if (needs_snapshot) context.Reach(Goal::kLaggardCompletedMajority);
+    EndOutages(members);
+  });
 }
 
 }  // namespace
+
+void PlanLaggard(Context& context, Fleet& fleet, StepQueue& steps, const std::function<void(const Host&)>& plan_write) {
+  const std::vector<Host*> members = fleet.Members();
+  const Options& options = context.world.scenario.options;
+  if (members.size() < 3 || options.snapshot_interval_entries == 0) return;
+  Host& laggard = *context.Pick(members);
+  std::vector<Host*> others = members;
+  std::erase(others, &laggard);
+  PlanStop(context, steps, laggard);
+  for (uint64_t i = 0; i <= options.snapshot_interval_entries + options.snapshot_trailing_entries; ++i) {
+    plan_write(*context.Pick(others));
+  }
+  steps.Await("another member leads", [&context, &steps, &laggard, members, others] {
+    const auto leader = std::ranges::find_if(others, &Host::Leads);
+    if (leader != others.end()) PlanReturn(context, members, steps, **leader, laggard);
+    return leader != others.end();
+  });
+}
 
 void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
                  const std::function<void(const Host&)>& plan_service) {
@@ -63,12 +118,7 @@ void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
     if (majority != members) steps.Do([&context] { context.Reach(Goal::kMajorityServed); });
     steps.Sleep(context.DrawDuration());
   }
-  steps.Do([members] {
-    for (Host* host : members) {
-      EndOutage(*host);
-      host->OnSnapshotArriving(nullptr);
-    }
-  });
+  steps.Do([members] { EndOutages(members); });
 }
 
 }  // namespace lockstep::sim::member

@@ -16,6 +16,11 @@ namespace lockstep::sim::member {
 void PlanOutages(Context& context, Fleet& fleet, StepQueue& steps,
                  const std::function<void(const Host&)>& plan_service);
 
+// Appends an outage of one member, during which `plan_write` has the others write until it needs a snapshot. It returns
+// when no entry can be committed without it. Requires: the same as PlanOutages, and no further steps are appended until
+// `steps` is idle.
+void PlanLaggard(Context& context, Fleet& fleet, StepQueue& steps, const std::function<void(const Host&)>& plan_write);
+
 }  // namespace lockstep::sim::member
 
 #endif  // LOCKSTEP_SIM_MEMBER_OUTAGES_H_

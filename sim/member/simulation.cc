@@ -101,20 +101,25 @@ class Simulation {
     if (!finish(operator_.backup()) || !finish(operators)) return;
     if (context_.has_fault(Fault::kMembership) && fleet_.Members().size() == 1) operator_.ChangeMembership();
     if (!finish(operators)) return;
-    if (world_.choices.Chance(context_.tuning.disk_engine_ppm == 1'000'000 ? 800'000 : 200'000)) {
-      PlanOutages(context_, fleet_, recovery_, [this](const Host& host) { PlanCall(host, OperationKind::kWrite, 0); });
+    const auto plan_write = [this](const Host& host) { PlanCall(host, OperationKind::kWrite, 0); };
+    // Only members that all use the disk engine send each other checkpoints.
+    const uint32_t outage_ppm = context_.tuning.disk_engine_ppm == 1'000'000 ? 800'000 : 200'000;
+    for (const auto plan : {PlanLaggard, PlanOutages}) {
+      if (world_.choices.Chance(outage_ppm)) plan(context_, fleet_, recovery_, plan_write);
       if (!finish(recovery_)) return;
-      nemesis_.ExtendUnrest();
     }
     PlanUpgrade();
     PlanService();
     zookeeper_.PlanRecovery(recovery_);
     recovery_.Await("every waiter gets the lock", [this] { return locks_.is_finished(); });
-    PlanLoad();
+    if (!finish(recovery_)) return;
+    if (context_.has_fault(Fault::kOlderCopy) && world_.choices.Below(3) != 0) PlanRecentCopy();
     if (!finish(recovery_)) return;
     operator_.TryOlderCopy();
     if (operators.is_idle()) operator_.EmptySoleFounder();
     if (!finish(operators)) return;
+    nemesis_.ExtendUnrest();
+    PlanLoad();
     PlanSnapshots();
     if (careless_.is_enabled()) {
       recovery_.Do([this] { careless_.SendLastRequests(); });
@@ -199,6 +204,16 @@ class Simulation {
     locks_.PlanAbandonment(recovery_);
     zookeeper_.PlanLoad(recovery_);
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
+  }
+
+  // Appends steps that leave the operator with a copy that lacks only the last write, which is the hardest to notice.
+  void PlanRecentCopy() {
+    recovery_.Do([this] {
+      operator_.DiscardCopies();
+      operator_.CopyDirectory();
+    });
+    PlanCall(*context_.Pick(fleet_.Members()), OperationKind::kWrite, 0);
+    recovery_.Sleep(context_.election_micros() / 2);
   }
 
   // Appends steps that check that every member still compacts its log.

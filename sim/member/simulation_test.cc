@@ -179,7 +179,7 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kPartition},
        {Goal::kWebSocketResponse, Goal::kEventsWatched, Goal::kUnhealthyReported, Goal::kHashesCompared,
         Goal::kLeaseGranted, Goal::kLockRetried, Goal::kHolderReported, Goal::kServedUnderLoad,
-        Goal::kBadRequestRefused}},
+        Goal::kBadRequestRefused, Goal::kLaggardCompletedMajority}},
   };
   for (const Case& each : cases) {
     std::vector<Goal> missing = each.goals;
