@@ -323,6 +323,57 @@ TEST_F(InterruptedRestartTest, ItCanBeRepeatedAfterAFullDisk) {
   ExpectSoleVoter();
 }
 
+TEST_F(AdminCallerTest, ARestartFromAnotherSurvivorIsRefusedAndItsBackupToo) {
+  Begin();
+  Kill(2);
+  ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
+  for (const uint32_t number : {1, 3}) Kill(number);
+  Serve(2);
+  ASSERT_EQ(Follow(PlanForceRestart(2)), absl::OkStatus());
+  Serve(1);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(Follow(PlanForceRestart(2)), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(1)).message(), "has been restarted from process 2"));
+  EXPECT_TRUE(absl::StrContains(Follow(client::PlanBackup("name", 1, true)).message(), "a replica that runs"));
+  Kill(2);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  EXPECT_EQ(Read(7, "key").reply, "new");
+}
+
+TEST_F(AdminCallerTest, ARestartFromAnOlderLogNamesTheNewerOne) {
+  Begin();
+  for (const uint32_t number : {4, 5}) ASSERT_EQ(Follow(PlanMove(0, number, 0)), absl::OkStatus());
+  Kill(2);
+  ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
+  clock_.Advance(kSecond);
+  for (const uint32_t number : {3, 4, 5}) Kill(number);
+  for (const uint32_t number : {1, 2}) Serve(number);
+  const client::Plan look = [](const client::Survey& survey) {
+    return client::Decision{absl::UnknownError(PlanForceRestart(2)(survey).activity)};
+  };
+  EXPECT_TRUE(absl::StrContains(Follow(look).message(), "although process 1 has a newer one"));
+}
+
+TEST_F(AdminCallerTest, TheLoserOfARaceLearnsWhatItHasLeft) {
+  Begin();
+  ASSERT_TRUE(AddReplica(5, 7).ok());
+  ASSERT_EQ(Follow(PlanMove(1, 4, 0)), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(Follow(PlanMove(1, 5, 0)).message(), "`remove 7 5`"));
+
+  ASSERT_TRUE(Create(1, 8, "map", founders_).ok());
+  ASSERT_TRUE(Create(3, 8, "map", FoundersOn({Id(3), Id(4), Id(5)})).ok());
+  EXPECT_TRUE(absl::StrContains(Follow(PlanCreate("map", {1, 2, 3}), 8).message(), "destroy it"));
+
+  const client::Plan restore = [](const client::Survey& survey) {
+    const client::Plan plan = client::PlanRestore("map", "monday", 6, 5);
+    client::Survey before = survey;
+    for (ProcessReport& process : before.processes) process.replicas.clear();
+    EXPECT_TRUE(plan(before).step.has_value());
+    return plan(survey);
+  };
+  EXPECT_TRUE(absl::StrContains(Follow(restore).message(), "two copies"));
+}
+
 TEST_F(AdminCallerTest, AProcessWithoutGroupsLeadsAClientToTheOthers) {
   Begin();
   for (uint32_t number = 1; number <= 5; ++number) Kill(number);

@@ -100,6 +100,49 @@ std::string Copied(const ReplicaReport* replica) {
   return replica == nullptr || replica->copied_bytes == 0 ? "" : absl::StrCat(", ", replica->copied_bytes, " bytes");
 }
 
+// Advises on a replica that a refused move may have created on `process`.
+std::string DescribeUnused(const Survey& survey, const ReplicaReport& leader, uint32_t process) {
+  const ReplicaReport* const replica = survey.FindReplica(process);
+  if (replica == nullptr || IsMember(leader, replica->id)) return "";
+  return absl::StrCat("; `remove ", leader.group, " ", process, "` deletes the unused replica on process ", process);
+}
+
+// Returns true if the replicas are those of founders that have not started, and wait for different processes.
+bool HasRivalFounders(const Survey& survey) {
+  const std::vector<const ReplicaReport*> replicas = survey.ListReplicas();
+  std::set<std::set<uint32_t>> founders;
+  for (const ReplicaReport* replica : replicas) {
+    if (!replica->is_working || replica->last_term != 0) return false;
+    if (!replica->voters.empty()) founders.insert(ProcessesOf(replica->voters));
+  }
+  return founders.size() > 1;
+}
+
+// Ends a forced restart from `survivor`, which may be 0 for any, once a majority works.
+Decision ConcludeRestart(const Survey& survey, uint32_t survivor) {
+  std::set<uint32_t> forced;
+  for (const ReplicaReport* replica : survey.ListReplicas()) {
+    if (replica->was_forced) forced.insert(replica->id.number);
+  }
+  if (forced.empty()) return Refuse("a majority of its voters work, so it needs no forced restart");
+  if (survivor != 0 && !forced.contains(survivor)) {
+    return Refuse(absl::StrCat("it has been restarted from process ", *forced.begin(),
+                               ", and works: to continue from process ", survivor,
+                               " instead, first stop the processes of its present members"));
+  }
+  return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
+}
+
+std::string DescribeLogs(const ReplicaReport& chosen, const ReplicaReport* newest) {
+  if (!chosen.is_working) return "";
+  const std::string own = absl::StrCat(", whose log ends at entry ", chosen.last_index);
+  if (newest == nullptr ||
+      std::tie(newest->last_term, newest->last_index) <= std::tie(chosen.last_term, chosen.last_index))
+    return own;
+  return absl::StrCat(own, ", although process ", newest->id.number, " has a newer one, up to entry ",
+                      newest->last_index);
+}
+
 class MovePlan {
  public:
   MovePlan(uint32_t from, uint32_t to, uint32_t voters) : from_(from), to_(to), voters_(voters) {}
@@ -110,7 +153,7 @@ class MovePlan {
     const ReplicaReport* const leader = survey.FindLeader();
     if (leader == nullptr) return AwaitLeader(survey);
     if (survey.FindProcess(to_) == nullptr) return Unreachable(survey, to_);
-    if (std::optional<Decision> objection = Check(*leader)) return *objection;
+    if (std::optional<Decision> objection = Check(survey, *leader)) return *objection;
     const ReplicaReport* const target = survey.FindReplica(to_);
     if (target == nullptr) {
       return Step(survey, to_, absl::StrCat("creating a replica on process ", to_),
@@ -130,11 +173,11 @@ class MovePlan {
   }
 
  private:
-  std::optional<Decision> Check(const ReplicaReport& leader) {
+  std::optional<Decision> Check(const Survey& survey, const ReplicaReport& leader) {
     if (from_ == 0) return std::nullopt;
     if (FindMember(leader, from_) == kNoNode) {
       if (FindMember(leader, to_) != kNoNode) return std::nullopt;
-      return Refuse(absl::StrCat("it has no member on process ", from_));
+      return Refuse(absl::StrCat("it has no member on process ", from_, DescribeUnused(survey, leader, to_)));
     }
     std::set<uint32_t> after = ProcessesOf(leader.voters);
     const auto wanted = voters_ != 0 ? voters_ : static_cast<uint32_t>(after.size());
@@ -219,6 +262,11 @@ Plan PlanCreate(std::string kind, std::vector<uint32_t> processes) {
       return Decision{absl::InvalidArgumentError("name at least one process, and none twice")};
     }
     if (IsDestroyed(survey)) return RefuseDestroyed();
+    if (HasRivalFounders(survey)) {
+      return Decision{absl::AlreadyExistsError(
+          "two calls have begun to create it on different processes, and may block each other: unless it gets a leader "
+          "soon, destroy it, and choose another id")};
+    }
     const ReplicaReport* const leader = survey.FindLeader();
     for (const ReplicaReport* replica : leader != nullptr ? std::vector{leader} : survey.ListReplicas()) {
       const std::set<uint32_t> voters =
@@ -288,17 +336,14 @@ Plan PlanForceRestart(uint32_t survivor) {
     }
     const ReplicaReport* const newest = survey.FindNewest();
     if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest))) {
-      if (std::ranges::none_of(replicas, &ReplicaReport::was_forced))
-        return Refuse("a majority of its voters work, so it needs no forced restart");
-      return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
+      return ConcludeRestart(survey, survivor);
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
     if (chosen == nullptr)
       return Refuse("there is no working replica to restart it from; a former member must be named" +
                     survey.DescribeSilence());
     return Step(survey, chosen->id.number,
-                absl::StrCat("restarting it from process ", chosen->id.number,
-                             chosen->is_working ? absl::StrCat(", whose log ends at entry ", chosen->last_index) : ""),
+                absl::StrCat("restarting it from process ", chosen->id.number, DescribeLogs(*chosen, newest)),
                 {.verb = AdminVerb::kForceRestart});
   };
 }
@@ -306,6 +351,13 @@ Plan PlanForceRestart(uint32_t survivor) {
 Plan PlanBackup(std::string name, uint32_t process, bool is_stale) {
   return [name = std::move(name), process, is_stale, before = std::optional<uint64_t>()](const Survey& survey) mutable {
     if (!before.has_value()) {
+      if (const ReplicaReport* const named = survey.FindReplica(process);
+          named != nullptr && !named->is_working && !named->is_changing) {
+        return Refuse(
+            absl::StrCat("only a replica that runs can be backed up (docs/groups.md, \"A lost majority\", says "
+                         "how to run a former member), and the one on process ",
+                         process, " has stopped: ", named->trouble));
+      }
       if (auto refusal = RefuseIfSplit(survey); refusal.has_value() && process == 0) return *refusal;
       const ReplicaReport* const best = is_stale ? survey.FindNewest() : survey.FindLeader();
       if (best == nullptr) return AwaitLeader(survey);
@@ -330,8 +382,11 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
     if (survey.FindProcess(process) == nullptr) return Unreachable(survey, process);
     for (const ReplicaReport* replica : survey.ListReplicas()) {
       if (replica->id.number == process && (has_begun || !replica->is_working)) continue;
-      return Decision{absl::AlreadyExistsError(
-          absl::StrCat("it exists already on process ", replica->id.number, ", and has not been changed"))};
+      return Decision{absl::AlreadyExistsError(absl::StrCat(
+          "it exists already on process ", replica->id.number,
+          has_begun ? ", where another call has restored it meanwhile: `list` shows whether there are two copies now, "
+                      "and how to remove one"
+                    : ", and has not been changed"))};
     }
     if (!has_begun && !survey.DescribeSilence().empty()) {
       return Decision{
