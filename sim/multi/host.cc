@@ -32,6 +32,16 @@ class PendingCall {
   runtime::Completion done_;
 };
 
+// Returns true if `replica` is a voter in the committed configuration of any running replica.
+bool IsCommittedVoter(const Context& context, GroupId group, NodeId replica) {
+  return std::ranges::any_of(context.supervisors, [group, replica](Supervisor* host) {
+    const runtime::Group* const running = static_cast<Host*>(host)->FindWorking(group);
+    if (running == nullptr) return false;
+    const State& state = running->state();
+    return state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(replica);
+  });
+}
+
 }  // namespace
 
 // Program holds the objects that live in one process. Each field may use the fields declared before it.
@@ -250,6 +260,10 @@ void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   may_go = may_go || context_.replaced_server == number_ || context_.rolled_back_server == number_;
   // A command names servers, so the second operator may move a replica that a repair has just put there.
   may_go = may_go || (group.is_being_repaired && Has(group.rival_servers, number_));
+  // A command also replaces its own new replica if a later leader has overwritten the entry that added it.
+  const bool is_destination = group.destination == number_ || Has(group.rival_servers, number_);
+  may_go =
+      may_go || (is_destination && !group.voters.contains(replica) && !IsCommittedVoter(context_, group.id, replica));
   if (group.is_destroyed || may_go) return;
   context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
 }
