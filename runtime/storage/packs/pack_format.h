@@ -32,7 +32,7 @@ struct PackId {
 struct Record {
   DataReference reference;
   uint32_t offset = 0;  // The record's header starts at this offset.
-  bool torn = false;    // Recovery found the header, but not all of the data.
+  bool torn = false;    // Recovery found the header, but not the intact data.
 
   uint64_t data_offset() const { return uint64_t{offset} + kRecordHeaderBytes; }
   uint64_t end() const { return data_offset() + reference.bytes; }

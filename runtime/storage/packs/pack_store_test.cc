@@ -249,6 +249,29 @@ TEST_F(PackStoreTest, ADamagedLiveEntryKeepsItsPack) {
   EXPECT_TRUE(Has(data[0]) && Has(data[1]));
 }
 
+TEST_F(PackStoreTest, ADamagedCopyDoesNotSupersedeAnIntactOne) {
+  // The second copy is in the pack of the first, in a sealed pack, or in an earlier batch of the last pack.
+  for (const auto& [before, after] : {std::pair(0, 1), {7, 7}, {7, 1}}) {
+    const Datum datum = MakeDatum(++last_index_, std::string(500, '!'));
+    ASSERT_TRUE(store_->Put({&datum, 1}).ok());
+    StoreEntries(before, 500);
+    ASSERT_TRUE(store_->Put({&datum, 1}).ok());
+    StoreEntries(after, 500);
+    std::string newest;
+    for (const std::string& path : disk_.Paths()) {
+      if (disk_.Content(path).find(datum.data.view()) != std::string::npos) newest = path;
+    }
+    disk_.Damage(newest, disk_.Content(newest).rfind(datum.data.view()), 1);
+    for (int start = 0; start < 2; ++start) {
+      ASSERT_TRUE(Reopen({datum.reference}).ok());
+      CollectAll();
+      EXPECT_TRUE(Has(datum)) << before << ", " << after;
+    }
+    Forget(datum);
+    CollectAll();
+  }
+}
+
 TEST_F(PackStoreTest, AReadFollowsAnEntryThatMovesMeanwhile) {
   const std::vector<Datum> data = StoreEntries(8, 500);
   for (size_t i = 1; i < data.size(); ++i) Forget(data[i]);

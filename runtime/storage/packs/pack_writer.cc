@@ -38,7 +38,7 @@ absl::Status PackWriter::Recover() {
     last_number_ = std::max(last_number_, id->number);
     const auto pack = RecoverPack(files_, options_.directory, *id);
     if (!pack.ok()) return pack.status();
-    Publish(*id, pack->file_bytes, pack->records, pack->written_bytes);
+    PublishRecovered(*id, *pack);
     const bool is_kept = std::ranges::binary_search(*names, name + kKeepSuffix);
     if (pack->needs_index) WriteIndex(*id);
     recovered_bytes_[*id] = pack->file_bytes;
@@ -51,6 +51,23 @@ absl::Status PackWriter::Recover() {
   }
   AdjustReserve();
   return absl::OkStatus();
+}
+
+// A record that would supersede another copy is verified first, and counts as torn if it cannot be read. Otherwise
+// garbage collection could delete the only intact copy.
+void PackWriter::PublishRecovered(PackId id, const RecoveredPack& pack) {
+  const auto has_copy = [this](const Record& record) {
+    const std::lock_guard lock(state_.mutex);
+    return state_.catalog.IsIntact(record.reference);
+  };
+  Publish(id, pack.file_bytes, {}, pack.written_bytes);
+  for (Record record : pack.records) {
+    if (!record.torn && has_copy(record)) {
+      const auto file = files_.Open(PathOf(id), OpenMode::kRead);
+      record.torn = !file.ok() || !ReadRecord(**file, PathOf(id), record).ok();
+    }
+    Publish(id, pack.file_bytes, {&record, 1}, 0);
+  }
 }
 
 absl::Status PackWriter::Append(std::span<const Datum> data) {

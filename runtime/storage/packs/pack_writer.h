@@ -80,6 +80,7 @@ class PackWriter {
   absl::Status AppendToOnePack(std::span<const Datum>& data);
   bool IsFull(uint64_t bytes, size_t records) const;
   void Publish(PackId id, uint64_t file_bytes, std::span<const Record> records, uint64_t written_bytes);
+  void PublishRecovered(PackId id, const RecoveredPack& pack);
   void WriteIndex(PackId id);
   bool HasGrownSinceRecovery(PackId id);
   void AdjustReserve();
