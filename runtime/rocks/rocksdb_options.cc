@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <cstdarg>
 
+#include "runtime/rocks/rocksdb_versions.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -61,7 +63,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.block_size = thresholds.block_bytes;
-  table.format_version = 5;
+  table.format_version = kTableFormat;
   // Indexes and filters are partitioned, and share the block cache with the data.
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;

@@ -5,11 +5,18 @@
 #include <rocksdb/db.h>
 // secondary_cache.h is included to get rocksdb::Cache, whose header it includes in every RocksDB version.
 #include <rocksdb/secondary_cache.h>
+#include <rocksdb/version.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 namespace lockstep::runtime {
+
+// New table files have this format. In format 6, a block's checksum also covers its file and its offset, so a block
+// that the disk has misdirected is detected. RocksDB 8.6 introduced that format, but members exchange their files
+// within a major version.
+inline constexpr uint32_t kTableFormat = ROCKSDB_MAJOR >= 9 ? 6 : 5;
 
 // Inserts `value` into `cache`, which takes ownership of it. `handle` is as in Cache::Insert.
 template <typename Cache, typename Value>

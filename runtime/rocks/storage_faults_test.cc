@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <atomic>
 #include <filesystem>
@@ -10,9 +11,11 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/rocks/disk_tables.h"
+#include "runtime/rocks/rocksdb_versions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -196,6 +199,27 @@ TEST_F(StorageFaultsTest, DamagedTablePropertiesAreRefused) {
   EXPECT_GT(tables, 0);
   ASSERT_TRUE(Open().ok());
   EXPECT_EQ(CountRows(), 1U);
+}
+
+// Before format 6, the simulator does not inject this fault, because RocksDB's checksums accept it.
+TEST_F(StorageFaultsTest, ABlockOfAnotherTableIsDetectedSinceFormat6) {
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(AddRow().ok());
+  tables_.reset();
+  std::vector<std::pair<fs::path, std::string>> rows;
+  for (const auto& [path, content] : ReadFiles()) {
+    if (path.extension() == ".sst" && content.find("rows") != std::string::npos) rows.emplace_back(path, content);
+  }
+  ASSERT_EQ(rows.size(), 2U);
+  auto& [path, content] = rows.back();
+  rocksdb::SstFileReader intact({});
+  ASSERT_TRUE(intact.Open(path).ok());
+  const size_t block_bytes = intact.GetTableProperties()->data_size;
+  const std::string other = rows.front().second.substr(0, block_bytes);
+  ASSERT_FALSE(content.starts_with(other));
+  std::ofstream(path, std::ios::binary) << content.replace(0, block_bytes, other);
+  rocksdb::SstFileReader damaged({});
+  ASSERT_TRUE(damaged.Open(path).ok());
+  EXPECT_EQ(damaged.VerifyChecksum().IsCorruption(), kTableFormat >= 6);
 }
 
 TEST_F(StorageFaultsTest, OpeningDamagedFilesOfACheckpointChangesNothing) {

@@ -81,7 +81,7 @@ void Atlas::Misdirect(StackNode& node) {
   const Block to = DrawBlock(node);
   if (to.path.empty()) return;
   const Block from = DrawBlock(node);
-  if (from.path.empty()) return;
+  if (from.path.empty() || !ShowsMisdirection(node.disk(), from.path, to.path)) return;
   const std::string other = node.disk().Content(from.path).substr(from.offset, from.size);
   const std::string mine = node.disk().Content(to.path).substr(to.offset, std::min(from.size, to.size));
   if (other.substr(0, mine.size()) == mine) return;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 
 #include "runtime/memory/memory_clock.h"
 #include "runtime/storage/blobs/file_data_store.h"
@@ -36,6 +37,12 @@ bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& id
   const auto holds = [&path](uint32_t segment) { return path == "log/" + runtime::SegmentName(segment); };
   if (std::none_of(replayed->segments.begin(), replayed->segments.end(), holds)) return false;
   return !holds(replayed->end.segment) || offset + size <= replayed->rewrite.begin;
+}
+
+bool ShowsMisdirection(const runtime::MemoryDisk& disk, const std::string& from, const std::string& to) {
+  // A table ends with the number of its format, and a magic number.
+  constexpr std::string_view kEndOfFormat6("\6\0\0\0\xf7\xcf\xf4\x85\xb7\x41\xe2\x88", 12);
+  return !from.ends_with(".sst") || !to.ends_with(".sst") || disk.Content(to).ends_with(kEndOfFormat6);
 }
 
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {

@@ -19,6 +19,10 @@ namespace lockstep::sim {
 bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity, const std::string& path,
                  uint64_t offset, uint64_t size);
 
+// Returns true if the reader of the file `to` always notices a sector that belongs to the file `from`. Before format 6,
+// RocksDB accepts a block of another table that has the same size (docs/limits.md).
+bool ShowsMisdirection(const runtime::MemoryDisk& disk, const std::string& from, const std::string& to);
+
 // The segments that a log cannot do without and whose loss it must notice: they hold entries that are not compacted,
 // and later ones follow them. As a process would read it.
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
