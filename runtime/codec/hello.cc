@@ -91,8 +91,10 @@ HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
     return Refuse(self, "this is a node of a single group, and the caller hosts many groups: check the address");
   }
   if (hello.dest != self) {
-    return Refuse(self, absl::StrCat("this is node ", ToString(self), ", not ", ToString(hello.dest),
-                                     ": if it lost its disk, replace the member by its new incarnation"));
+    const char* const advice = hello.dest.number == self.number
+                                   ? ": if it lost its disk, replace the member by its new incarnation"
+                                   : ": correct that member's address, or remove it if it is gone";
+    return Refuse(self, absl::StrCat("this is node ", ToString(self), ", not ", ToString(hello.dest), advice));
   }
   if (hello.source.number == 0 || hello.source == self) {
     return Refuse(self, absl::StrCat("the caller says it is node ", ToString(hello.source)));

@@ -1,6 +1,8 @@
 #include "server/etcd/service/cluster_service.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
 #include <utility>
 
 #include "runtime/group/promotion.h"
@@ -30,7 +32,9 @@ bool IsPeerUrl(std::string_view url) {
     const size_t colon = url.rfind(':');
     if (colon == std::string_view::npos || colon == 0 || colon + 1 == url.size()) return false;
     const std::string_view port = url.substr(colon + 1);
-    return std::all_of(port.begin(), port.end(), [](char c) { return c >= '0' && c <= '9'; });
+    uint16_t number = 0;
+    const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
+    return error == std::errc() && end == port.data() + port.size();
   }
   return false;
 }
