@@ -336,6 +336,16 @@ void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenari
   MaybeAdd(choices, options, {Fault::kMembership, Fault::kGroupChange, Fault::kReusedId}, scenario);
   static constexpr Fault kFileMistakes[] = {Fault::kLostFile, Fault::kTruncatedFile, Fault::kForeignCopy};
   MaybeAdd(choices, options, {OneOf(choices, kFileMistakes)}, scenario);
+  // A cleanup can lose only data that outlives its neighbours, so these runs have many keys. Other faults would keep
+  // the groups from writing enough.
+  if (!options.faults.has_value() && choices.Below(6) == 0) {
+    scenario.fault_ppm = {};
+    for (const Fault fault : {Fault::kCrashAtCleanup, Fault::kTornWrite})
+      scenario.fault_ppm[fault] = RowOf(fault).rate_max;
+    scenario.fault_ppm[Fault::kLoseUnsynced] = 600'000;
+    scenario.keys = 8;
+    scenario.read_ppm = 100'000;
+  }
   DropUnknownFaults(scenario);
 }
 

@@ -25,7 +25,7 @@ GroupRecord* Context::FindRecord(GroupId group, uint32_t server) {
 std::vector<GroupRecord*> Context::OpenGroups() {
   std::vector<GroupRecord*> open;
   for (auto& [id, group] : groups) {
-    if (group.is_open && !group.is_destroyed) open.push_back(&group);
+    if (group.is_serving()) open.push_back(&group);
   }
   return open;
 }

@@ -164,7 +164,7 @@ void Recovery::ForceRestart(Host& host) {
     if (!Finish("DisasterSurvived")) return;
   }
   for (GroupRecord* group : groups) {
-    std::vector<NodeId> former(group->voters.begin(), group->voters.end());
+    std::vector<NodeId> former = group->ListVoters();
     NodeId survivor = group->VoterOn(host.number());
     if (loses_survivor) {
       survivor = former[former.front() == survivor ? 1 : 0];
@@ -193,7 +193,8 @@ void Recovery::AwaitFormerMembers(const GroupRecord& group, const Host& survivor
 
 // No client has written to the forced group, so the former members have all of its data.
 void Recovery::DeleteSurvivor(GroupRecord& group, Host& host) {
-  group.replicas[group.VoterOn(host.number())].may_go = true;
+  ReplicaRecord& survivor = group.replicas[group.VoterOn(host.number())];
+  survivor.may_go = survivor.is_expendable = true;
   const auto remove = [&host, &group](runtime::Completion done) {
     host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, std::move(done));
   };

@@ -77,6 +77,7 @@ enum class Goal : uint8_t {
   kOlderCopyReplaced,
   kMovedByRival,
   kCommandRunTwice,
+  kOverloadRefused,
 };
 
 inline constexpr auto kGoalNames = std::to_array<const char*>({
@@ -147,8 +148,9 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "older copy replaced",
     "voter moved by a second operator",
     "command run twice at once",
+    "call refused as overload",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kCommandRunTwice) + 1);
+static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kOverloadRefused) + 1);
 
 }  // namespace lockstep::sim::multi
 

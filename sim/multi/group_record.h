@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/configuration.h"
 #include "runtime/multi/group_id.h"
@@ -31,8 +32,10 @@ inline std::string KeyName(uint32_t key) { return "key" + std::to_string(key); }
 struct ReplicaRecord {
   bool has_started = false;  // The replica has run, so its creation is durable.
   bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
-  bool is_removed = false;   // The replica's process has reported that its removal is durable.
-  bool is_lost = false;      // The replica's data is gone or unusable, and an operator must replace it.
+  // The replica may be deleted even while it is a voter, because it has failed or an operator uses force.
+  bool is_expendable = false;
+  bool is_removed = false;  // The replica's process has reported that its removal is durable.
+  bool is_lost = false;     // The replica's data is gone or unusable, and an operator must replace it.
   // The replica has started on a snapshot with this index, which an operator has copied without its chunks.
   Index copied_snapshot = 0;
   bool is_damaged = false;  // A bit has been flipped in one of the replica's files.
@@ -51,6 +54,9 @@ struct GroupRecord {
   GroupChecks& checks() { return lineages[serving]; }
   const GroupChecks& checks() const { return lineages[serving]; }
   bool stores_objects() const { return kind == kObjectsKind; }
+  bool is_serving() const { return is_open && !is_destroyed; }
+  bool may_change_members() const { return is_serving() && !is_being_repaired; }
+  std::vector<NodeId> ListVoters() const { return {voters.begin(), voters.end()}; }
   // Returns the one of `voters` on `server`, or kNoNode.
   NodeId VoterOn(uint32_t server) const {
     const auto voter = std::ranges::find(voters, server, &NodeId::number);
@@ -82,10 +88,12 @@ struct GroupRecord {
   Configuration founders;
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
-  uint32_t destination = 0;  // A command is filling a replica on this server, and replaces it if it fails.
-  // A second operator is moving a voter between these servers, and likewise replaces a new replica that fails.
-  ServerSet rival_servers = 0;
-  // A disaster or a rollback has struck the group. Only its repair and a second operator change its members meanwhile.
+  ConfigurationEntry committed;  // This is the latest configuration that the serving lineage has committed.
+  // Commands are moving voters from or to these servers. A command names a server, so it may move any replica there,
+  // and replaces its own new replica if that fails or a later leader has overwritten its addition.
+  ServerSet commanded_servers = 0;
+  // A disaster or a rollback has struck the group, or its leaders rebuild failed replicas. Only that repair and a
+  // second operator change its members meanwhile.
   bool is_being_repaired = false;
 
   History history{0};

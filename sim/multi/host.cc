@@ -32,16 +32,6 @@ class PendingCall {
   runtime::Completion done_;
 };
 
-// Returns true if `replica` is a voter in the committed configuration of any running replica.
-bool IsCommittedVoter(const Context& context, GroupId group, NodeId replica) {
-  return std::ranges::any_of(context.supervisors, [group, replica](Supervisor* host) {
-    const runtime::Group* const running = static_cast<Host*>(host)->FindWorking(group);
-    if (running == nullptr) return false;
-    const State& state = running->state();
-    return state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(replica);
-  });
-}
-
 }  // namespace
 
 // Program holds the objects that live in one process. Each field may use the fields declared before it.
@@ -256,16 +246,14 @@ void Host::OnRemoving(GroupRecord& group, NodeId replica) {
   program_->removing.insert(group.id);
   mishandled_.OnRemoving();
   process()->cleanups().removes_replica = true;
-  bool& may_go = group.replicas[replica].may_go;
-  may_go = may_go || context_.replaced_server == number_ || context_.rolled_back_server == number_;
-  // A command names servers, so the second operator may move a replica that a repair has just put there.
-  may_go = may_go || (group.is_being_repaired && Has(group.rival_servers, number_));
-  // A command also replaces its own new replica if a later leader has overwritten the entry that added it.
-  const bool is_destination = group.destination == number_ || Has(group.rival_servers, number_);
-  may_go =
-      may_go || (is_destination && !group.voters.contains(replica) && !IsCommittedVoter(context_, group.id, replica));
-  if (group.is_destroyed || may_go) return;
-  context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
+  ReplicaRecord& record = group.replicas[replica];
+  record.may_go = record.may_go || context_.IsStricken(number_) || Has(group.commanded_servers, number_);
+  if (group.is_destroyed) return;
+  if (!record.may_go) {
+    context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
+  } else if (group.committed.configuration.IsVoter(replica) && !record.is_expendable) {
+    context_.Fail("MembersKept", group, replica, "the process deletes a voter of the committed configuration");
+  }
 }
 
 void Host::OnRemoved(GroupRecord& group, NodeId replica) {
@@ -279,11 +267,12 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
   // The command or the leader that is responsible for this replica replaces it.
   const bool is_being_filled =
-      group.destination == number_ ||
-      ((group.is_being_repaired || Has(group.rival_servers, number_)) && !group.voters.contains(replica));
-  if (is_being_filled || (context_.rebuilds_replicas && absl::IsDataLoss(why))) group.replicas[replica].may_go = true;
-  if (Has(context_.damaged, number_) || context_.rolled_back_server == number_) return;
+      (group.is_being_repaired || Has(group.commanded_servers, number_)) && !group.voters.contains(replica);
   ReplicaRecord& record = group.replicas[replica];
+  if (is_being_filled || (context_.rebuilds_replicas && absl::IsDataLoss(why))) {
+    record.may_go = record.is_expendable = true;
+  }
+  if (Has(context_.damaged, number_) || context_.rolled_back_server == number_) return;
   // A former member stops when it learns of a forced restart.
   if (record.has_started && record.lineage != group.serving && absl::IsFailedPrecondition(why)) return;
   // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.

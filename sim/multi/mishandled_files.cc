@@ -10,8 +10,12 @@ namespace lockstep::sim::multi {
 void MishandledFiles::BeforeStart(runtime::MemoryDisk& disk) {
   if (next_damage_ != nullptr) {
     own_files_ = disk.Paths();
+    const std::string marker = PathOn(context_.tuning, runtime::DiskRole::kData, "data/store");
+    const auto read_marker = [&] { return disk.Exists(marker) ? disk.Content(marker) : ""; };
+    const std::string own_marker = read_marker();
     damage_ = std::exchange(next_damage_, nullptr)();
     if (!damage_.has_value()) return;
+    is_own_store_ = read_marker() == own_marker;
     context_.Log(server_, damage_->description());
     ExcuseSnapshots();
     context_.damaged |= Only(server_);
@@ -53,10 +57,9 @@ bool MishandledFiles::HasForeignLabel(const std::string& directory) const {
 }
 
 // Packs with another owner's label may be the only copy of its objects. Only the removal of a replica, which an
-// operator has asked for, deletes that replica's directory whatever it holds.
+// operator has asked for, deletes that replica's directory in the process's own store whatever it holds.
 void MishandledFiles::CheckForeignPacksKept(const runtime::MemoryDisk& disk) {
-  const bool is_of_replica = damage_->path().starts_with(PathOn(context_.tuning, runtime::DiskRole::kData, "data/"));
-  if (has_removed_ && is_of_replica) return;
+  if (has_removed_ && is_own_store_) return;
   for (const std::string& file : damage_->misplaced()) {
     if (!file.ends_with(".pack") || disk.Exists(file) || !HasForeignLabel(file.substr(0, file.rfind('/')))) continue;
     context_.world.Fail("NothingDestroyed", context_.processes[server_ - 1],

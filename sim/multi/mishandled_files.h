@@ -54,6 +54,7 @@ class MishandledFiles {
   std::vector<std::string> own_files_;  // The disk had these files before `damage_`.
   std::set<std::string> put_back_;
   bool has_removed_ = false;  // A process on this server has begun to remove a replica.
+  bool is_own_store_ = true;  // `damage_` has left the number that ties the bulk data to this server's log.
   bool has_opened_ = false;   // A process has opened the files since `damage_`.
   runtime::Timer undo_timer_{context_.tasks};
 };

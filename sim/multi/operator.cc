@@ -4,22 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/machine/map_machine.h"
 #include "runtime/multi/transport/replica_id.h"
-#include "runtime/objects/object_format.h"
-#include "sim/multi/machines.h"
 
 namespace lockstep::sim::multi {
 namespace {
 
 constexpr size_t kOpenGroupsMax = 6;
-constexpr size_t kGroupsMax = 12;
-
-bool IsServing(const GroupRecord& group) { return group.is_open && !group.is_destroyed; }
-
-bool MayChangeMembers(const GroupRecord& group) { return IsServing(group) && !group.is_being_repaired; }
-
-std::vector<NodeId> VotersOf(const GroupRecord& group) { return {group.voters.begin(), group.voters.end()}; }
 
 // Returns a voter whose data is lost or damaged, or kNoNode.
 NodeId FindWeakVoter(const GroupRecord& group) {
@@ -31,7 +21,7 @@ NodeId FindWeakVoter(const GroupRecord& group) {
 
 bool HasLostVoter(const GroupRecord& group) {
   const NodeId weak = FindWeakVoter(group);
-  return MayChangeMembers(group) && weak != kNoNode && group.replicas.at(weak).is_lost;
+  return group.may_change_members() && weak != kNoNode && group.replicas.at(weak).is_lost;
 }
 
 }  // namespace
@@ -73,7 +63,7 @@ std::vector<uint32_t> Operator::FindFreeServers(const GroupRecord& group) const 
 
 bool Operator::CanLose(const GroupRecord& group, NodeId replica) const {
   const NodeId weak = FindWeakVoter(group);
-  return MayChangeMembers(group) && IsIdle(group.id) && group.voters.size() >= 3 &&
+  return group.may_change_members() && IsIdle(group.id) && group.voters.size() >= 3 &&
          (weak == kNoNode || weak == replica);
 }
 
@@ -131,7 +121,7 @@ bool Operator::CreateGroup() {
 }
 
 bool Operator::DestroyGroup() {
-  Procedure* const procedure = context_.OpenGroups().size() > 1 ? PickIdle(IsServing) : nullptr;
+  Procedure* const procedure = context_.OpenGroups().size() > 1 ? PickIdle(&GroupRecord::is_serving) : nullptr;
   if (procedure == nullptr) return false;
   GroupRecord& group = procedure->group();
   group.is_destroyed = true;
@@ -141,9 +131,9 @@ bool Operator::DestroyGroup() {
       for (Host& host : hosts_) {
         const runtime::Group* const replica = host.FindWorking(group.id);
         if (replica == nullptr) continue;
-        // The command cannot know a silent process's replica that is not a member yet, or no longer.
+        // The command cannot know a silent process's replica that is not a voter yet, or no longer.
         const NodeId id = replica->state().id;
-        if (is_being_repaired && (!group.voters.contains(id) || group.replicas[id].may_go)) continue;
+        if (is_being_repaired && !group.committed.configuration.IsVoter(id)) continue;
         context_.Fail("RemovedStaysRemoved", group, id, "the destroyed group runs");
       }
       context_.Reach(Goal::kDestroyedRemotely);
@@ -205,10 +195,10 @@ void Operator::Replace(Procedure& procedure, NodeId replica, uint32_t server) {
 
 bool Operator::MoveReplica() {
   Procedure* const procedure =
-      PickIdle([](const GroupRecord& any) { return MayChangeMembers(any) && !HasLostVoter(any); });
+      PickIdle([](const GroupRecord& any) { return any.may_change_members() && !HasLostVoter(any); });
   if (procedure == nullptr) return false;
   GroupRecord& group = procedure->group();
-  const NodeId replica = context_.Pick(VotersOf(group));
+  const NodeId replica = context_.Pick(group.ListVoters());
   std::vector<uint32_t> servers = FindFreeServers(group);
   const bool can_lose = CanLose(group, replica);
   if (can_lose) servers.push_back(replica.number);
@@ -224,7 +214,7 @@ bool Operator::MoveAsRival() {
   std::vector<Procedure*> busy;
   for (auto& [id, procedure] : procedures_) {
     const GroupRecord& group = procedure.group();
-    if (!IsServing(group) || !rivals_.at(id).is_idle()) continue;
+    if (!group.is_serving() || !rivals_.at(id).is_idle()) continue;
     if (!procedure.is_idle() || group.is_being_repaired) busy.push_back(&procedure);
   }
   // Former members stop only if they reach the survivor, which therefore has to stay.
@@ -234,7 +224,7 @@ bool Operator::MoveAsRival() {
   const auto is_taken = [this, &first](uint32_t server) {
     return Has(first.servers(), server) || context_.IsStricken(server);
   };
-  std::vector<NodeId> voters = VotersOf(group);
+  std::vector<NodeId> voters = group.ListVoters();
   std::erase_if(voters, [&](NodeId voter) {
     return is_taken(voter.number) || group.replicas[voter].may_go || group.replicas[voter].is_lost;
   });
@@ -266,7 +256,7 @@ bool Operator::WipeServer() {
   std::vector<ReplicaRecord*> lost;
   for (auto& [id, procedure] : procedures_) {
     GroupRecord& group = procedure.group();
-    if (Has(procedure.servers() | group.rival_servers, server) || group.is_being_repaired) return false;
+    if (Has(procedure.servers() | rivals_.at(id).servers(), server) || group.is_being_repaired) return false;
     for (const NodeId voter : group.voters) {
       if (voter.number != server || group.is_destroyed) continue;
       if (!CanLose(group, voter)) return false;
@@ -279,230 +269,6 @@ bool Operator::WipeServer() {
   host.ReplaceDisk(std::make_shared<runtime::MemoryDisk>());
   ++context_.processes[server - 1].incarnation;
   return true;
-}
-
-// ---- Backups.
-
-// Returns the value of each key that follows from the origin's commands up to the backup's snapshot, and from the
-// commands in the backup's log.
-std::map<std::string, uint64_t> Operator::FindRestoredValues(const GroupRecord& restored) {
-  const auto& inherited = restored.origin->executed;
-  std::map<Index, std::string> commands(inherited.begin(), inherited.upper_bound(restored.first_snapshot_index));
-  commands.insert(restored.executed.begin(), restored.executed.end());
-  if (!restored.executed.empty()) context_.Reach(Goal::kLogRestored);
-  std::map<std::string, uint64_t> values;
-  if (restored.stores_objects()) {
-    if (commands.empty()) return values;
-    const auto listing = runtime::objects::DecodeListReply(commands.rbegin()->second);
-    for (const ObjectInfo& object : listing.value().objects)
-      values[object.key] = context_.object_values.at({object.length, object.crc32c});
-    if (!values.empty()) context_.Reach(Goal::kObjectsRestored);
-    return values;
-  }
-  runtime::MapMachine model;
-  std::vector<std::string> replies;
-  for (const auto& [index, text] : commands) {
-    const runtime::Command command{index, 0, text};
-    model.Apply({&command, 1}, replies);
-  }
-  for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
-    values[KeyName(key)] = DecodeRegisterValue(model.Lookup(KeyName(key)).value_or("")).value_or(0);
-  }
-  return values;
-}
-
-// Begins the linearizability history of the group `restored` with one write per key.
-void Operator::SeedRestoredHistory(GroupRecord& restored) {
-  std::map<std::string, uint64_t> values = FindRestoredValues(restored);
-  for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
-    restored.history.Begin(0, {.kind = OperationKind::kWrite, .key = key, .argument = values[KeyName(key)]});
-    restored.history.End(0, Answer::kOk, 0);
-  }
-}
-
-bool Operator::BackUpAndRestore() {
-  Procedure* const source = PickIdle([](const GroupRecord& any) { return IsServing(any) && any.origin == nullptr; });
-  if (source == nullptr || context_.groups.size() >= kGroupsMax || FindSoundProcesses().empty()) return false;
-  GroupRecord& origin = source->group();
-  struct Backup {
-    std::shared_ptr<runtime::MemoryDisk> disk;
-    Index needed = 0;
-    std::string name;  // Only a backup that a client has asked for has a name.
-  };
-  const auto backup = std::make_shared<Backup>();
-  const ReadLevel level = context_.Pick<ReadLevel>({ReadLevel::kLinearizable, ReadLevel::kStale});
-  // A stale backup is the recovery from a lost majority, so it is often taken of a replica that cannot apply its log.
-  // Another is often taken of a leader that has just been elected or deposed, and lacks committed entries.
-  const bool awaits_trouble = world_.choices.Below(3) != 0;
-  const auto take = [=, this, &origin](Host& host, const runtime::Completion& done) {
-    runtime::Group* const replica = host.FindWorking(origin.id);
-    if (replica == nullptr) return done(absl::UnavailableError("the replica does not work"));
-    const State& state = replica->state();
-    const Index stored = state.storage.durable_index;
-    const bool is_stale = level == ReadLevel::kStale;
-    const bool has_trouble = state.commit_index < (is_stale ? stored : origin.checks().monitor.committed_index());
-    if (awaits_trouble && world_.faults_on && !has_trouble)
-      return done(absl::UnavailableError("the replica has no trouble"));
-    *backup = {std::make_shared<runtime::MemoryDisk>(),
-               is_stale ? state.applied_index : origin.checks().monitor.committed_index()};
-    // A stale backup has all that the replica has stored. Only the entries of an earlier term can be replaced
-    // meanwhile.
-    const Term term = is_stale && state.log.Matches({stored, state.current_term}) ? state.current_term : 0;
-    host.groups()->Backup(origin.id, host.Mount(backup->disk), level, [=, &state](const runtime::Answer& answer) {
-      if (answer.status.ok() && state.current_term == term) backup->needed = stored;
-      done(answer.status);
-    });
-  };
-  const auto plan = [this, &origin, backup, is_stale = level == ReadLevel::kStale] {
-    *backup = {nullptr, is_stale ? 0 : origin.checks().monitor.committed_index(), absl::StrCat(world_.now)};
-    return client::PlanBackup(backup->name, 0, is_stale);
-  };
-  if (!awaits_trouble && DrawRemote()) {
-    source->Administer("take a backup", plan);
-  } else if (level == ReadLevel::kStale) {
-    source->RetryOnVoter("take a stale backup", take);
-  } else {
-    source->RetryOnLeader("take a backup", take);
-  }
-  source->Do([this, &origin, backup] {
-    const bool is_remote = !backup->name.empty();
-    if (is_remote) backup->disk = context_.backups.at(absl::StrCat("backups/", backup->name, "/", origin.id));
-    backup->disk->Crash([] { return false; });
-    Procedure& procedure = AddGroup(origin.kind);
-    GroupRecord& group = procedure.group();
-    group.origin = &origin;
-    const NodeId first = runtime::ReplicaId(context_.Pick(FindSoundProcesses()), 0);
-    group.voters.insert(first);
-    if (is_remote) {
-      context_.Reach(Goal::kBackedUpRemotely);
-      const auto restore = [&origin, backup, first] {
-        return client::PlanRestore(origin.kind, backup->name, origin.id, first.number);
-      };
-      procedure.Administer("restore a backup", restore, absl::StatusCode::kAlreadyExists);
-    }
-    procedure.RetryOn(first.number, "restore a backup", [&group, backup](Host& host, runtime::Completion done) {
-      // An earlier attempt may have succeeded even though the operator did not receive its result.
-      if (host.FindWorking(group.id) != nullptr) return done(absl::OkStatus());
-      host.groups()->RestoreGroup(group.id, group.kind, host.Mount(backup->disk), StatusOfReplica(std::move(done)));
-    });
-    procedure.Await("the restored log is applied", [&host = hosts_[first.number - 1], &group] {
-      const runtime::Group* const replica = host.FindWorking(group.id);
-      return replica != nullptr && replica->state().applied_index >= group.first_last_index;
-    });
-    procedure.Do([this, &group, needed = backup->needed] {
-      if (group.first_last_index < needed) {
-        context_.Fail("BackupComplete", group, kNoNode,
-                      absl::StrCat("the backup ends at ", group.first_last_index.value_or(0), ", before ", needed));
-      }
-      SeedRestoredHistory(group);
-      group.is_open = true;
-      context_.Reach(Goal::kGroupRestored);
-    });
-    std::vector<uint32_t> servers = FindFreeServers(group);
-    servers.resize(std::min<size_t>(servers.size(), 2));
-    for (const uint32_t server : servers) {
-      // A command names the server, and so also finds a replica that the leader has rebuilt meanwhile.
-      context_.rebuilds_replicas || DrawRemote() ? procedure.MoveRemotely(kNoNode, server)
-                                                 : procedure.Join(procedure.AddReplica(server));
-    }
-  });
-  return true;
-}
-
-// ---- Operator mistakes.
-
-bool Operator::AddStranger(bool founds) {
-  Procedure* const procedure =
-      PickIdle([this](const GroupRecord& any) { return MayChangeMembers(any) && !FindFreeServers(any).empty(); });
-  if (procedure == nullptr) return false;
-  const GroupRecord& group = procedure->group();
-  const uint32_t server = context_.Pick(FindFreeServers(group));
-  GroupRecord& stranger = context_.stranger_records.emplace_back();
-  stranger.id = stranger.checks().id = context_.MakeAlias();
-  stranger.kind = founds ? group.kind : group.stores_objects() ? kRegistersKind : kObjectsKind;
-  stranger.is_destroyed = true;
-  context_.strangers[{group.id, server}] = &stranger;
-  const auto id = std::make_shared<NodeId>();
-  const auto create = [&group, &stranger, founds, id](Host& host, const runtime::Completion& done) {
-    const auto created = [id, done](const absl::StatusOr<NodeId>& replica) {
-      *id = replica.value_or(kNoNode);
-      done(replica.status());
-    };
-    if (!founds) return host.groups()->AddReplica(group.id, stranger.kind, created);
-    host.groups()->CreateGroup(group.id, stranger.kind, runtime::FoundersOn({host.id()}), created);
-  };
-  procedure->TryOn(server, "create a stranger", create, [](const absl::Status&) {});
-  procedure->Sleep(context_.DrawDuration());
-  const NodeId voter = context_.Pick(VotersOf(group));
-  const bool moves = world_.choices.Below(2) != 0;
-  procedure->RetryOnLeader("try to join the stranger", [=, this, &group](Host& host, const runtime::Completion& done) {
-    if (*id == kNoNode) return done(absl::OkStatus());
-    const auto [from, to] = host.number() == server ? std::pair(*id, voter) : std::pair(voter, *id);
-    const auto check = [this, &group, id, done](const runtime::Answer& answer) {
-      if (answer.status.ok()) context_.Fail("GroupIsolation", group, *id, "a stranger and the group have been joined");
-      if (!world_.over) context_.Reach(Goal::kStrangerRefused);
-      done(absl::OkStatus());
-    };
-    const std::string address = StackWires::Address(to.number);
-    if (moves) return host.placement()->MoveReplica({group.id, from, to, address}, check);
-    host.FindWorking(group.id)->AddMember(to, address, check);
-  });
-  procedure->RetryOn(server, "delete the stranger", [&group](Host& host, const runtime::Completion& done) {
-    host.groups()->RemoveReplica(group.id, runtime::Removal::kForced, [done](const absl::Status& status) {
-      done(absl::IsNotFound(status) ? absl::OkStatus() : status);
-    });
-  });
-  procedure->Do([this, &group, server] { context_.strangers.erase({group.id, server}); });
-  return true;
-}
-
-bool Operator::MakeMistake() {
-  if (world_.choices.Below(4) == 3) return AddStranger(/*founds=*/false);
-  Procedure* const procedure = PickIdle([](const GroupRecord&) { return true; });
-  if (procedure == nullptr) return false;
-  const GroupRecord& group = procedure->group();
-  const auto removed = std::ranges::find_if(group.founders.voters, [this, &group](NodeId founder) {
-    return group.replicas.contains(founder) && group.replicas.at(founder).is_removed &&
-           !context_.IsStricken(founder.number);
-  });
-  if (group.is_destroyed) {
-    ReuseDestroyedId(*procedure);
-  } else if (removed != group.founders.voters.end()) {
-    ReuseRemovedId(*procedure, *removed);
-  } else if (!group.is_being_repaired && DrawRemote()) {
-    const NodeId voter = context_.Pick(VotersOf(group));
-    procedure->TryToLoseVoter(voter, context_.Pick(VotersOf(group)));
-  } else {
-    procedure->TryToDeleteVoter(context_.Pick(VotersOf(group)));
-  }
-  return true;
-}
-
-void Operator::ReuseDestroyedId(Procedure& procedure) {
-  const GroupRecord& group = procedure.group();
-  const NodeId process = context_.Pick(context_.processes);
-  if (!Has(tombstones_[group.id], process.number) || context_.IsStricken(process.number)) return;
-  const bool creates = world_.choices.Below(2) == 0;
-  const auto reuse = [&group, process, creates](Host& host, runtime::Completion done) {
-    if (!creates) return host.groups()->AddReplica(group.id, group.kind, StatusOfReplica(std::move(done)));
-    host.groups()->CreateGroup(group.id, group.kind, runtime::FoundersOn({process}), StatusOfReplica(std::move(done)));
-  };
-  procedure.TryOn(process.number, "use the id again", reuse, [this, &group, process](const absl::Status& status) {
-    if (absl::IsFailedPrecondition(status)) context_.Reach(Goal::kDestroyedIdRefused);
-    if (status.ok()) context_.Fail("RemovedStaysRemoved", group, process, "the destroyed group has been created again");
-  });
-}
-
-// Simulates a startup script that creates its groups every time it runs, and so reuses the id of a removed replica.
-void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
-  const GroupRecord& group = procedure.group();
-  const auto reuse = [&group](Host& host, runtime::Completion done) {
-    host.groups()->CreateGroup(group.id, group.kind, group.founders, StatusOfReplica(std::move(done)));
-  };
-  procedure.TryOn(founder.number, "create the founder again", reuse, [=, this, &group](const absl::Status& status) {
-    if (absl::IsFailedPrecondition(status)) context_.Reach(Goal::kRemovedIdRefused);
-    if (status.ok()) context_.Fail("RemovedStaysRemoved", group, founder, "the removed founder has been created again");
-  });
 }
 
 }  // namespace lockstep::sim::multi

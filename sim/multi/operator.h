@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_SIM_MULTI_OPERATOR_H_
 #define LOCKSTEP_SIM_MULTI_OPERATOR_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -48,6 +49,8 @@ class Operator {
   std::optional<std::string> DescribePending() const;
 
  private:
+  static constexpr size_t kGroupsMax = 12;
+
   Procedure& AddGroup(const std::string& kind);
   bool IsIdle(GroupId group) const { return procedures_.at(group).is_idle() && rivals_.at(group).is_idle(); }
   // Returns the Procedure of a random group that satisfies `condition` and has no steps queued, or null.

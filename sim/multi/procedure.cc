@@ -66,7 +66,7 @@ void Procedure::RetryOnLeader(const std::string& what, Action action) {
 
 void Procedure::RetryOnVoter(const std::string& what, const Action& action) {
   Retry(what, [this, action](Done done) {
-    const NodeId voter = context_.Pick(std::vector(group_.voters.begin(), group_.voters.end()));
+    const NodeId voter = context_.Pick(group_.ListVoters());
     AttemptOn(hosts_[voter.number - 1], action, std::move(done));
   });
 }
@@ -181,6 +181,7 @@ void Procedure::Delete(NodeId replica, runtime::Removal removal) {
   RetryOn(replica.number, "delete the replica", [this, replica, removal](Host& host, runtime::Completion done) {
     ReplicaRecord& record = group_.replicas[replica];
     record.may_go = true;
+    record.is_expendable = record.is_expendable || removal == runtime::Removal::kForced;
     if (record.is_removed) context_.Reach(Goal::kReplicaDeletedItself);
     // Another operator may have put a new replica there.
     const auto present = host.groups()->status(group_.id);
@@ -215,12 +216,12 @@ void Procedure::MoveRemotely(NodeId from, uint32_t server) {
   Involve(server);
   const auto voters = std::make_shared<uint32_t>();
   Do([this, from, server, voters] {
-    group_.destination = server;
+    group_.commanded_servers |= Only(server);
     *voters = static_cast<uint32_t>(group_.voters.size() + (from == kNoNode ? 1 : 0));
   });
   Administer(absl::StrCat("put a voter on server ", server),
              [=] { return client::PlanMove(from.number, server, *voters); });
-  Do([this] { group_.destination = 0; });
+  Do([this, server] { group_.commanded_servers &= ~Only(server); });
   VerifyMembers([=](const Configuration& now) {
     return !now.IsMember(from) && now.voters.size() == *voters &&
            std::ranges::count(now.voters, server, &NodeId::number) == 1;
@@ -228,34 +229,29 @@ void Procedure::MoveRemotely(NodeId from, uint32_t server) {
   Do([this] { context_.Reach(Goal::kMovedRemotely); });
 }
 
-bool Procedure::HasVoterOn(uint32_t server) {
-  return std::ranges::any_of(FindLeaders(hosts_, group_.id), [this, server](Host* leader) {
-    const State& state = leader->FindWorking(group_.id)->state();
-    return group_.IsSettled(state) && std::ranges::count(state.configuration().voters, server, &NodeId::number) != 0;
-  });
-}
-
 void Procedure::MoveAsRival(NodeId from, uint32_t server) {
   BeginToRemove(from);
   Involve(server);
-  group_.rival_servers = servers();
+  group_.commanded_servers |= servers();
   const auto is_refused = std::make_shared<bool>(false);
   Retry(absl::StrCat("a second operator moves ", ToString(from), " to server ", server),
         [=, this, may_refuse = group_.is_being_repaired](const Done& done) {
           command_.Run(group_.id, client::PlanMove(from.number, server, 0), [=, this](const absl::Status& status) {
             SetError(status.ToString());
-            *is_refused = may_refuse && absl::IsFailedPrecondition(status) && HasVoterOn(server);
+            const bool is_taken =
+                std::ranges::count(group_.committed.configuration.voters, server, &NodeId::number) != 0;
+            *is_refused = may_refuse && absl::IsFailedPrecondition(status) && is_taken;
             done(status.ok() || *is_refused);
           });
         });
   VerifyMembers([=](const Configuration& now) { return *is_refused || !now.IsMember(from); });
-  Do([this, from] {
+  Do([this, from, commanded = servers()] {
     group_.replicas[from].may_go = !group_.voters.contains(from);
     if (group_.replicas[from].may_go) {
       context_.Reach(Goal::kMovedByRival);
       Delete(from, runtime::Removal::kIfNotVoter);
     }
-    Do([this] { group_.rival_servers = 0; });
+    Do([this, commanded] { group_.commanded_servers &= ~commanded; });
   });
 }
 

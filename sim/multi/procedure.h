@@ -79,7 +79,6 @@ class Procedure : public StepQueue {
 
   void BeginToRemove(NodeId replica);
   void Involve(uint32_t server);
-  bool HasVoterOn(uint32_t server);
   void VerifyMembers(Condition condition);
   void AttemptOn(Host& host, const Action& action, Done done);
   // Repeats `request` until the group has committed a configuration for which `condition` holds.

@@ -97,7 +97,9 @@ std::optional<Fault> Process::DrawDeath(const std::string& path, uint32_t weight
   std::optional<Fault> fault = SimulatedProcess::DrawDeath(path, weight);
   const std::optional<Goal> cleanup = FindCleanup(path);
   if (!cleanup.has_value()) return fault;
-  if (!fault.has_value() && world_.Strikes(Fault::kCrashAtCleanup)) fault = Fault::kCrashAtCleanup;
+  uint32_t ppm = world_.scenario.fault_ppm[Fault::kCrashAtCleanup];
+  if (context_.tuning.aims_at_packs) ppm = weight > 1 && path.ends_with(".pack") ? 2 * ppm : 0;
+  if (!fault.has_value() && world_.Strikes(Fault::kCrashAtCleanup, ppm)) fault = Fault::kCrashAtCleanup;
   if (fault.has_value()) context_.Reach(*cleanup);
   return fault;
 }

@@ -22,15 +22,17 @@ GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
   ReplicaRecord& record = group_.replicas[id_];
   const std::optional<Index> needed = std::exchange(record.needed_index, std::nullopt);
   // A removed replica does no harm on older files, unless they make it the only voter.
-  const bool is_alone = state.configuration().voters == NodeSet{id_} && !state.configuration().joint();
-  const bool is_outdated = needed == 0 ? is_alone : state.log.last_index() < needed.value_or(0);
+  const bool is_outdated = needed == 0 ? IsSoleVoter(state) : state.log.last_index() < needed.value_or(0);
   // Only a forced restart raises the term of a replica that does not run.
   const bool is_forced = context_.forces_restarts && !is_first_start_ && state.current_term > record.term;
   record.term = state.current_term;
   if (is_outdated || is_forced) {
     record.lineage = group_.lineages.size();
     const GroupId alias = group_.lineages.emplace_back().id = context_.MakeAlias();
-    if (is_forced) group_.serving = record.lineage;
+    if (is_forced) {
+      group_.serving = record.lineage;
+      group_.committed = {};
+    }
     context_.Log(process_.server(),
                  absl::StrCat("group ", group_.id, ": ", ToString(id_), " goes on as group ", alias));
   } else if (needed.has_value()) {
@@ -51,7 +53,11 @@ void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, 
 void ReplicaChecker::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   StepChecker::OnStep(input, state, effects);
   if (!is_checking()) return;
-  group_.replicas[id_].term = state.current_term;
+  ReplicaRecord& record = group_.replicas[id_];
+  record.term = state.current_term;
+  const ConfigurationEntry& committed = state.log.ConfigurationAt(state.commit_index);
+  const bool is_newer = committed.index > group_.committed.index || group_.committed.configuration.voters.empty();
+  if (record.lineage == group_.serving && is_newer) group_.committed = committed;
   events_.stepped(input, effects);
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/multi/recovery.h"
+#include "sim/multi/replica_checker.h"
 #include "sim/process/damage.h"
 #include "sim/process/directories.h"
 
@@ -21,7 +22,7 @@ constexpr int64_t kStoreTimeouts = 7;
 
 bool RunsSoleVoter(Host& host, GroupId group) {
   const runtime::Group* const replica = host.FindWorking(group);
-  return replica != nullptr && replica->state().configuration().voters.size() == 1;
+  return replica != nullptr && IsSoleVoter(replica->state());
 }
 
 }  // namespace

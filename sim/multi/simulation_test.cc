@@ -97,6 +97,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
       {{Fault::kBackup, Fault::kOlderCopy},
        {kGroupRestored, kLogRestored, kOlderCopyRefused, kOlderLogRefused, kBackedUpRemotely, kObjectsRestored}},
       {{Fault::kMachineException, Fault::kClientRestart}, {kMachineFailedAlone, kUploadAbandoned}},
+      {{Fault::kApplyStall}, {kOverloadRefused}},
       {{Fault::kDiskFull}, {kFullDiskReported}},
       {{Fault::kDamagedBlock}, {kChunkRepaired, kScrubRepaired}},
   };

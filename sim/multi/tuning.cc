@@ -87,6 +87,15 @@ client::MultiCallerOptions MakeCallerOptions(const Scenario& scenario) {
   return options;
 }
 
+// A few busy groups rewrite their packs as early and as often as the options allow.
+void AimAtPacks(Tuning& tuning, int64_t election) {
+  tuning.aims_at_packs = true;
+  tuning.first_groups = 2;
+  tuning.object_group_ppm = 1'000'000;
+  tuning.objects.packs.rewrite_live_percent = 90;
+  tuning.objects.reclaim_micros = election;
+}
+
 // Slow links matter only for large objects, so the limits must admit those.
 void DrawSlowLinks(Choices& choices, Tuning& tuning) {
   tuning.link_bytes = DrawOneOf<size_t>(choices, {128 << 10, 160 << 10});
@@ -116,9 +125,11 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.object_client.read_attempts = 6;
   tuning.first_groups = DrawOneOf<uint32_t>(choices, {2, 3, 3, 4, 6});
   tuning.object_group_ppm = DrawOneOf<uint32_t>(choices, {0, 400'000, 400'000, 800'000});
+  tuning.burst_ppm = DrawOneOf<uint32_t>(choices, {0, 0, 0, 30'000});
   tuning.has_data_disk = choices.Below(2) != 0;
   tuning.rotting_server = 1 + static_cast<uint32_t>(choices.Below(scenario.servers));
   if (choices.Below(3) != 0) tuning.completions = Completions::kDelayed;
+  if (scenario.fault_ppm[Fault::kCrashAtCleanup] != 0 && choices.Below(2) != 0) AimAtPacks(tuning, election);
   if (choices.Below(8) == 7) DrawSlowLinks(choices, tuning);
   return tuning;
 }

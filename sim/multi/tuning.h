@@ -29,6 +29,10 @@ struct Tuning {
 
   uint32_t first_groups = 1;      // The operator creates this many groups at the start.
   uint32_t object_group_ppm = 0;  // This is the probability that a new group stores objects.
+  uint32_t burst_ppm = 0;         // This is the probability that a client sends many commands at once.
+  // If true, the fault `crash-at-cleanup` strikes only where a pack is created, synced or removed. Log rewriting is
+  // far more frequent, and would otherwise take most of its strikes.
+  bool aims_at_packs = false;
   // If true, bulk data has a separate disk, which can fill up independently of the log's disk.
   bool has_data_disk = false;
   uint32_t rotting_server = 1;  // Only this server's files are damaged, so that every chunk keeps an intact copy.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "sim/multi/machines.h"
 
@@ -10,6 +11,8 @@ namespace {
 
 constexpr uint32_t kClientsPerProcess = 4;
 constexpr int64_t kPatientTimeouts = 100;
+constexpr int64_t kBurstMin = 20;
+constexpr int64_t kBurstMax = 100;
 // Values are this many times larger than in the other simulations, so that log writes span disk sectors and the log
 // fills many segments.
 constexpr uint32_t kPaddingFactor = 3;
@@ -53,6 +56,9 @@ void Workload::Think(uint32_t client) {
     const auto acting = world_.DrawAs(StreamKind::kClient, client);
     GroupRecord* const group = DrawGroup();
     if (group == nullptr) return Think(client);
+    if (world_.faults_on && !group->stores_objects() && world_.choices.Chance(context_.tuning.burst_ppm)) {
+      return SendBurst(client, *group);
+    }
     Begin(*group, DrawCommand(client, *group), [this, client](bool) { Think(client); });
   });
 }
@@ -88,6 +94,27 @@ Command Workload::DrawCommand(uint32_t client, const GroupRecord& group) {
   return command;
 }
 
+// Proposes enough commands at once to overload a group that is slow. So many concurrent writes would make the history
+// undecidable, so they go to a register that nobody reads, and Finish checks that no refused one was executed.
+void Workload::SendBurst(uint32_t client, GroupRecord& group) {
+  const auto pending = std::make_shared<int64_t>(world_.choices.Between(kBurstMin, kBurstMax));
+  context_.Log(0, absl::StrCat("group ", group.id, ": client ", client, " proposes ", *pending, " commands at once"));
+  for (int64_t left = *pending; left > 0; --left) {
+    const std::string request = "burst=" + EncodeRegisterValue(++last_value_, group.id, 0);
+    const auto record = [this, client, request, pending](const lockstep::Answer& answer) {
+      if (world_.over) return;
+      if (answer.outcome == Outcome::kRefused) refused_.insert(request);
+      if (absl::StrContains(answer.why.message(), "overloaded")) context_.Reach(Goal::kOverloadRefused);
+      if (--*pending == 0) Think(client);
+    };
+    ProcessOf(client).caller().Call(group.id, client::MultiCaller::CallKind::kPropose, request, record);
+  }
+}
+
+ClientProcess& Workload::ProcessOf(uint32_t client) {
+  return *processes_[client / kClientsPerProcess % processes_.size()];
+}
+
 void Workload::Read(GroupRecord& group, uint32_t key, Done done) {
   Begin(group, {.client = next_client_++, .kind = OperationKind::kRead, .key = key}, std::move(done));
 }
@@ -101,7 +128,7 @@ void Workload::DeleteObject(GroupRecord& group, uint32_t key, Done done) {
 }
 
 void Workload::Begin(GroupRecord& group, const Command& command, Done done) {
-  ClientProcess& process = *processes_[command.client / kClientsPerProcess % processes_.size()];
+  ClientProcess& process = ProcessOf(command.client);
   const auto operation = std::make_shared<Operation>(context_, group, command, std::move(done));
   process.Track(operation);
   if (!group.stores_objects()) return BeginOnRegister(process, operation);
@@ -137,6 +164,11 @@ void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Ope
 
 HistoryVerdict Workload::Finish() {
   for (auto& [id, group] : context_.groups) {
+    for (const auto& [index, command] : group.executed) {
+      if (!refused_.contains(command)) continue;
+      context_.Fail("Linearizability", group, kNoNode, absl::StrCat("entry ", index, " was refused: ", command));
+      return HistoryVerdict::kNotLinearizable;
+    }
     group.history.Finish();
     if (group.history.verdict() == History::Verdict::kLinearizable) continue;
     context_.Fail("Linearizability", group, kNoNode, group.history.Evidence());

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,8 @@ class Workload {
   void Think(uint32_t client);
   GroupRecord* DrawGroup();
   Command DrawCommand(uint32_t client, const GroupRecord& group);
+  void SendBurst(uint32_t client, GroupRecord& group);
+  ClientProcess& ProcessOf(uint32_t client);
   void Begin(GroupRecord& group, const Command& command, Done done);
   void BeginOnRegister(ClientProcess& process, const std::shared_ptr<Operation>& operation);
 
@@ -55,6 +58,7 @@ class Workload {
   std::map<uint64_t, std::string> register_values_;
   // Maps each register to the value that was last read from it.
   std::map<std::pair<GroupId, uint32_t>, uint64_t> seen_;
+  std::set<std::string> refused_;  // Holds the commands of bursts that had no effect, according to their answers.
   const uint32_t clients_;
   uint32_t next_client_ =
       clients_;  // Each call of Read, Write or DeleteObject takes a new client number from this counter.

@@ -914,11 +914,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h
     sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
     sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
-    sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc
-    sim/multi/file_mistakes.cc sim/multi/file_mistakes.h sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
-    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
+    sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc
+    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h
+    sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
+    sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc sim/multi/mishandled_files.h
+    sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
     sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
     sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
     sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
@@ -1316,10 +1316,10 @@ lockstep_library(lockstep.sim.disk_runner
   LINKS lockstep.sim.run lockstep.sim.service.disk_application lockstep.sim.table_runner)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES admin_command.cc client_process.cc context.cc disasters.cc file_mistakes.cc host.cc machines.cc
-    mishandled_files.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc process_checker.cc
-    recovery.cc replica_checker.cc rollback.cc simulation.cc slow_network.cc slow_transfers.cc space_checks.cc
-    tuning.cc workload.cc
+  SOURCES admin_command.cc backups.cc client_process.cc context.cc disasters.cc host.cc machines.cc
+    mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
+    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc slow_network.cc slow_transfers.cc
+    space_checks.cc tuning.cc workload.cc
   PARTS 3
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
