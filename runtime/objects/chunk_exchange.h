@@ -43,7 +43,7 @@ enum class NoteKind : uint8_t {
   kProbe = 6,
   kAlive = 7,
   kDrained = 8,
-  kCopied = 9,  // The sender has stored more chunks of the snapshot that it is installing.
+  kCopied = 9,  // The sender has stored or verified more chunks of the snapshot that it is installing.
 };
 
 class ChunkExchange {

@@ -194,11 +194,12 @@ class AssembledReplica final : public ObjectReplica {
     ReportCopyProgress();
   }
 
-  // Only stored chunks are reported, so that an installation that fails again and again shows no progress.
+  // Only stored and verified chunks are reported, so that an installation that fails again and again shows no progress.
   void ReportCopyProgress() {
     const State& state = group_->state();
     if (!state.incoming.has_value() || state.leader == kNoNode) return;
-    if (std::exchange(reported_chunks_, fetcher_.fetched_chunks()) == fetcher_.fetched_chunks()) return;
+    const uint64_t progress = fetcher_.fetched_chunks() + snapshots_->verified_batches();
+    if (std::exchange(reported_progress_, progress) == progress) return;
     exchange_.Signal(state.leader, NoteKind::kCopied);
   }
 
@@ -264,7 +265,7 @@ class AssembledReplica final : public ObjectReplica {
   std::optional<Reclaimer> reclaimer_;
   std::optional<Scrubber> scrubber_;
   Group* group_ = nullptr;
-  uint64_t reported_chunks_ = 0;
+  uint64_t reported_progress_ = 0;
   Timer timer_;
 };
 

@@ -156,6 +156,21 @@ TEST_F(ObjectReplicaTest, AReturningReplicaFetchesOnlyWhatItLacks) {
   ExpectModelAt(3);
 }
 
+TEST_F(ObjectReplicaTest, ASnapshotAdoptsNoDamagedChunkOfACopiedPack) {
+  Begin();
+  MustPut("kept", kTestChunkBytes);
+  Settle();
+  LeaveBehind(40);
+  for (const std::string& path : disks_[1].data.Paths()) {
+    if (path.ends_with(".pack")) disks_[3].data.SetContent(path, disks_[1].data.Content(path));
+  }
+  ASSERT_TRUE(Damage(3, "missed"));
+  Start(3);
+  Settle();
+  EXPECT_EQ(StatusAt(3).fetched_chunks, 1U);
+  ExpectModelAt(3);
+}
+
 TEST_F(ObjectReplicaTest, ANewReplicaGetsObjectsAndOpenUploads) {
   Begin();
   MustPut("key", 9000);

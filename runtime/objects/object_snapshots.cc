@@ -65,34 +65,68 @@ void ObjectSnapshots::Install(const Snapshot& snapshot, Completion done) {
   }));
 }
 
+// Installation is the work on the chunks that one received snapshot lists.
+struct ObjectSnapshots::Installation {
+  Snapshot snapshot;
+  Completion done;
+  Entries listed;
+  Entries lacking;
+  Entries unverified;  // The next entry to verify is the last one.
+};
+
 void ObjectSnapshots::PinListed(const Snapshot& snapshot, std::shared_ptr<SnapshotSource> source,
                                 const Completion& done) {
-  struct Lists {
-    Entries listed;
-    Entries lacking;
-  };
-  auto lists = std::make_shared<Lists>();
+  auto job = std::make_shared<Installation>(Installation{.snapshot = snapshot, .done = done});
   host_.reader.RunInBackground(
-      [&packs = host_.packs, source = std::move(source), lists]() -> absl::Status {
+      [&packs = host_.packs, source = std::move(source), job,
+       known = std::max(current_index(), verified_through_)]() -> absl::Status {
         absl::StatusOr<Entries> listed = ListSnapshotEntries(*source);
         if (!listed.ok()) return listed.status();
-        lists->listed = *std::move(listed);
-        PinAll(packs, lists->listed);
-        for (const DataReference& entry : lists->listed) {
-          if (!packs.Contains(entry)) lists->lacking.push_back(entry);
+        job->listed = *std::move(listed);
+        PinAll(packs, job->listed);
+        for (const DataReference& entry : job->listed) {
+          if (!packs.Contains(entry)) {
+            job->lacking.push_back(entry);
+          } else if (entry.position.index > known) {
+            job->unverified.push_back(entry);
+          }
         }
         return absl::OkStatus();
       },
-      host_.lifetime.Guard([this, snapshot, lists, done](const absl::Status& status) {
-        if (!status.ok()) return done(status);
+      host_.lifetime.Guard([this, job](const absl::Status& status) {
+        if (!status.ok()) return job->done(status);
         UnpinLater(host_, std::exchange(fetched_, {}));
         // Pins do not survive a restart, so garbage collection starts out disabled to protect the chunks that an
         // interrupted snapshot installation had fetched. Those that are still needed are now pinned again.
         host_.packs.EnableCollection();
-        fetcher_.FetchAll(std::move(lists->lacking), snapshot.last_included.index,
-                          [this, snapshot, lists, done](const absl::Status& fetched) {
-                            OnFetched(snapshot, std::move(lists->listed), fetched, done);
-                          });
+        std::ranges::reverse(job->unverified);
+        VerifyAndFetch(job);
+      }));
+}
+
+// Reads the chunks that the packs already have but the replica's own snapshot does not cover, one batch at a time. No
+// scrub has verified them, and they may come from a pack that an operator has copied. Then fetches what is lacking.
+void ObjectSnapshots::VerifyAndFetch(const std::shared_ptr<Installation>& job) {
+  if (job->unverified.empty()) {
+    const Index index = job->snapshot.last_included.index;
+    verified_through_ = std::max(verified_through_, index);
+    return fetcher_.FetchAll(std::move(job->lacking), index, [this, job](const absl::Status& fetched) {
+      OnFetched(job->snapshot, std::move(job->listed), fetched, job->done);
+    });
+  }
+  host_.reader.RunInBackground(
+      [&host = host_, job] {
+        for (uint64_t bytes = 0; !job->unverified.empty() && bytes < host.options.fetch_batch_bytes;) {
+          const DataReference entry = job->unverified.back();
+          job->unverified.pop_back();
+          bytes += entry.bytes;
+          if (!host.packs.Load(entry).ok()) job->lacking.push_back(entry);
+        }
+        return absl::OkStatus();
+      },
+      host_.lifetime.Guard([this, job](const absl::Status&) {
+        ++verified_batches_;
+        VerifyAndFetch(job);
       }));
 }
 

@@ -1,7 +1,7 @@
 // ObjectSnapshots wraps a replica's SnapshotStore. A snapshot does not contain the objects' data, but only lists
 // the chunks that hold it. This class keeps the stored chunks consistent with those lists:
 //
-//     receive a snapshot --> pin its chunks --> fetch and sync the missing ones --> install it --> acknowledge
+//     receive a snapshot --> pin and verify its chunks --> fetch and sync the others --> install it --> acknowledge
 //
 // A received snapshot gets its name on the disk only after its chunks are durable, so a crash at any point leaves a
 // snapshot whose chunks are all there. All methods run on the scheduler's thread.
@@ -54,11 +54,15 @@ class ObjectSnapshots final : public SnapshotStore {
   void Stop() { delayed_.reset(); }
 
   bool is_installing() const { return is_installing_; }
+  // Counts the batches of chunks that installations have found in the packs and read.
+  uint64_t verified_batches() const { return verified_batches_; }
 
  private:
   using Entries = std::vector<DataReference>;
+  struct Installation;
 
   void PinListed(const Snapshot& snapshot, std::shared_ptr<SnapshotSource> source, const Completion& done);
+  void VerifyAndFetch(const std::shared_ptr<Installation>& job);
   void OnFetched(const Snapshot& snapshot, Entries listed, const absl::Status& status, const Completion& done);
   void KeepFetched(Index index, Entries listed, const absl::Status& why, const Completion& done);
   Index current_index() const { return current().has_value() ? current()->last_included.index : 0; }
@@ -78,6 +82,8 @@ class ObjectSnapshots final : public SnapshotStore {
   // Pins the chunks that were fetched for a failed snapshot installation, so that a retry need not fetch them again.
   Entries fetched_;
   Index fetched_for_ = 0;
+  Index verified_through_ = 0;  // An installation has verified the chunks that it found for the snapshot at this index.
+  uint64_t verified_batches_ = 0;
 };
 
 }  // namespace lockstep::runtime::objects

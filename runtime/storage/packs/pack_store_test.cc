@@ -264,6 +264,7 @@ TEST_F(PackStoreTest, ADamagedCopyDoesNotSupersedeAnIntactOne) {
     disk_.Damage(newest, disk_.Content(newest).rfind(datum.data.view()), 1);
     for (int start = 0; start < 2; ++start) {
       ASSERT_TRUE(Reopen({datum.reference}).ok());
+      EXPECT_TRUE(start > 0 || store_->stats().damaged_reads == 1);
       CollectAll();
       EXPECT_TRUE(Has(datum)) << before << ", " << after;
     }

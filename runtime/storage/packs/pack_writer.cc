@@ -65,6 +65,8 @@ void PackWriter::PublishRecovered(PackId id, const RecoveredPack& pack) {
     if (!record.torn && has_copy(record)) {
       const auto file = files_.Open(PathOf(id), OpenMode::kRead);
       record.torn = !file.ok() || !ReadRecord(**file, PathOf(id), record).ok();
+      const std::lock_guard lock(state_.mutex);
+      if (record.torn) ++state_.counters.damaged_reads;
     }
     Publish(id, pack.file_bytes, {&record, 1}, 0);
   }
