@@ -335,7 +335,10 @@ TEST_F(AdminCallerTest, ARestartFromAnotherSurvivorIsRefusedAndItsBackupToo) {
   EXPECT_EQ(Follow(PlanForceRestart(2)), absl::OkStatus());
   EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(1)).message(), "has been restarted from process 2"));
   EXPECT_TRUE(absl::StrContains(Follow(client::PlanBackup("name", 1, true)).message(), "a replica that runs"));
+  EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(3)).message(), "process 3 does not respond"));
+  EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(4)).message(), "no replica on process 4"));
   Kill(2);
+  EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(2)).message(), "process 2 does not respond"));
   ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
   EXPECT_EQ(Read(7, "key").reply, "new");
 }

@@ -37,6 +37,12 @@ Decision Unreachable(const Survey& survey, uint32_t process) {
       "process ", process, " does not respond: start it, or give the client its address", survey.DescribeSilence()))};
 }
 
+// Returns the failure of a call that names `process`, which has not reported a replica.
+Decision NoReplicaOn(const Survey& survey, uint32_t process) {
+  if (survey.FindProcess(process) == nullptr) return Unreachable(survey, process);
+  return Refuse(absl::StrCat("it has no replica on process ", process));
+}
+
 bool IsDestroyed(const Survey& survey) { return std::ranges::any_of(survey.processes, &ProcessReport::has_destroyed); }
 Decision RefuseDestroyed() { return Refuse("it has been destroyed, and its id cannot be used again"); }
 
@@ -126,6 +132,7 @@ Decision ConcludeRestart(const Survey& survey, uint32_t survivor) {
   }
   if (forced.empty()) return Refuse("a majority of its voters work, so it needs no forced restart");
   if (survivor != 0 && !forced.contains(survivor)) {
+    if (survey.FindReplica(survivor) == nullptr) return NoReplicaOn(survey, survivor);
     return Refuse(absl::StrCat("it has been restarted from process ", *forced.begin(),
                                ", and works: to continue from process ", survivor,
                                " instead, first stop the processes of its present members"));
@@ -339,6 +346,7 @@ Plan PlanForceRestart(uint32_t survivor) {
       return ConcludeRestart(survey, survivor);
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
+    if (chosen == nullptr && survivor != 0) return NoReplicaOn(survey, survivor);
     if (chosen == nullptr)
       return Refuse("there is no working replica to restart it from; a former member must be named" +
                     survey.DescribeSilence());
@@ -363,9 +371,8 @@ Plan PlanBackup(std::string name, uint32_t process, bool is_stale) {
       if (best == nullptr) return AwaitLeader(survey);
       if (process == 0) process = best->id.number;
     }
-    if (survey.FindProcess(process) == nullptr) return Unreachable(survey, process);
     const ReplicaReport* const replica = survey.FindReplica(process);
-    if (replica == nullptr) return Refuse(absl::StrCat("it has no replica on process ", process));
+    if (replica == nullptr) return NoReplicaOn(survey, process);
     before = std::min(before.value_or(UINT64_MAX), replica->copied_bytes);
     return Last(
         Step(survey, process,

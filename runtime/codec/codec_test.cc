@@ -257,6 +257,8 @@ TEST(HelloTest, TheAnswerSaysWhatIsWrong) {
   EXPECT_NE(reason(hello).find("this is node 2.3, not 2.2"), std::string::npos);
   hello.dest = {3, 3};
   EXPECT_NE(reason(hello).find("correct that member's address"), std::string::npos);
+  hello.source = {2, 3};
+  EXPECT_NE(reason(hello).find("has reached itself"), std::string::npos);
   hello = SomeHello();
   hello.source = {};
   EXPECT_NE(reason(hello), "");

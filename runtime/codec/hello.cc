@@ -90,6 +90,11 @@ HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
   if (hello.version_min == kMultiGroupProtocolVersion) {
     return Refuse(self, "this is a node of a single group, and the caller hosts many groups: check the address");
   }
+  if (hello.dest != self && hello.source == self) {
+    return Refuse(self,
+                  absl::StrCat("node ", ToString(self), " has reached itself at the address of ", ToString(hello.dest),
+                               ": correct both members' addresses, or start each at its own"));
+  }
   if (hello.dest != self) {
     const char* const advice = hello.dest.number == self.number
                                    ? ": if it lost its disk, replace the member by its new incarnation"

@@ -33,8 +33,8 @@ bool IsPeerUrl(std::string_view url) {
     if (colon == std::string_view::npos || colon == 0 || colon + 1 == url.size()) return false;
     const std::string_view port = url.substr(colon + 1);
     uint16_t number = 0;
-    const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
-    return error == std::errc() && end == port.data() + port.size();
+    std::from_chars(port.data(), port.data() + port.size(), number);
+    return port == std::to_string(number);
   }
   return false;
 }

@@ -262,8 +262,11 @@ TEST_F(OperatorsTest, MembersAreAddedPromotedAndRemoved) {
   etcdserverpb::MemberAddResponse added;
   add.set_islearner(true);
   EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
-  add.add_peerurls("http://127.0.0.1:65536");
-  EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
+  add.add_peerurls("");
+  for (const std::string port : {"65536", "02381"}) {
+    add.set_peerurls(0, "http://127.0.0.1:" + port);
+    EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
+  }
   add.set_peerurls(0, "http://127.0.0.1:2381");
   EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: Peer URLs already exists");
   add.set_peerurls(0, "http://127.0.0.1:2384");
