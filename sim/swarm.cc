@@ -343,6 +343,7 @@ void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenari
     for (const Fault fault : {Fault::kCrashAtCleanup, Fault::kTornWrite})
       scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     scenario.fault_ppm[Fault::kLoseUnsynced] = 600'000;
+    if (choices.Below(2) == 0) scenario.fault_ppm[Fault::kForeignCopy] = RowOf(Fault::kForeignCopy).rate_max;
     scenario.keys = 8;
     scenario.read_ppm = 100'000;
   }

@@ -44,6 +44,7 @@ struct Context : StackContext {
   std::map<std::pair<GroupId, uint32_t>, GroupRecord*> strangers;  // The key is the group's id and the server.
   ServerSet damaged = 0;            // These servers run on files that an operator has mishandled, and will put back.
   ServerSet once_damaged = 0;       // These servers have done so at some time.
+  ServerSet given_pack = 0;         // These of `damaged` have only got another pack, which must cost them no chunk.
   bool is_calm = false;             // The faults and their effects have ended.
   std::vector<NodeId> processes;    // Holds the current id of each server's process. Server n is at index n - 1.
   uint32_t rolled_back_server = 0;  // This server runs on an older copy of its files, or on an empty disk.

@@ -19,6 +19,8 @@ void MishandledFiles::BeforeStart(runtime::MemoryDisk& disk) {
     context_.Log(server_, damage_->description());
     ExcuseSnapshots();
     context_.damaged |= Only(server_);
+    if (damage_->path().ends_with(".pack") && std::ranges::count(own_files_, damage_->path()) == 0)
+      context_.given_pack |= Only(server_);
     context_.once_damaged |= Only(server_);
     has_opened_ = false;
     undo_timer_.Set(context_.DrawDuration(), stop_);
@@ -92,6 +94,7 @@ void MishandledFiles::Forget() {
   damage_.reset();
   undo_timer_.Stop();
   context_.damaged &= ~Only(server_);
+  context_.given_pack &= ~Only(server_);
 }
 
 void MishandledFiles::OnReplicaStarted(GroupRecord& group, const State& state, const runtime::MemoryDisk& disk) {

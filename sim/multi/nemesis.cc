@@ -16,6 +16,9 @@ namespace {
 
 namespace shared_log = runtime::shared_log;
 
+// In a rotten copy of a pack, one bit is flipped at intervals of this many bytes.
+constexpr size_t kCopyRotStride = 400;
+
 // Returns true if the log's files at `path` can be taken from `source` without the log passing for an intact one.
 bool IsLogDamageVisible(const Host& host, const runtime::MemoryDisk& source, const std::string& path) {
   const std::vector<std::string> files = FilesAt(source, path);
@@ -38,9 +41,23 @@ std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, cons
   const runtime::MemoryDisk nothing;
   if (source == nullptr) source = &nothing;
   const bool adds = !source->Paths().empty() && context.world.choices.Below(2) != 0;
-  const std::string path = DrawPath(context, (adds ? *source : disk).Paths(), context.tuning.has_data_disk ? 0 : 1);
+  std::vector<std::string> packs = source->Paths();
+  std::erase_if(packs, [&disk](const std::string& file) { return !file.ends_with(".pack") || disk.Exists(file); });
+  // A pack without its directory's label is the one foreign file that a replica uses.
+  const std::string path =
+      adds && !packs.empty() && context.world.choices.Below(2) != 0
+          ? DrawFile(context, packs)
+          : DrawPath(context, (adds ? *source : disk).Paths(), context.tuning.has_data_disk ? 0 : 1);
   if (Overlap(path, kSharedLogPath) && !IsLogDamageVisible(host, *source, path)) return std::nullopt;
-  return Damage::CopyFrom(context, fault, path, disk, *source);
+  Damage damage = Damage::CopyFrom(context, fault, path, disk, *source);
+  // A copy may rot, which must not cost the replica a chunk of its own.
+  for (const std::string& file : damage.misplaced()) {
+    if (!file.ends_with(".pack") || disk.Content(file).empty() || context.world.choices.Below(2) == 0) continue;
+    for (size_t at = context.world.choices.Below(kCopyRotStride); at < disk.Content(file).size(); at += kCopyRotStride)
+      disk.Damage(file, at, 1);
+    context.Log(host.number(), "bits flip in the copy " + file);
+  }
+  return damage;
 }
 
 }  // namespace

@@ -5,10 +5,12 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/crc32c.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/objects/read_only_files.h"
 #include "runtime/storage/shared_log/shared_log.h"
 #include "sim/multi/machines.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
 namespace {
@@ -18,7 +20,28 @@ namespace {
 // in flight when its group's transfer is suspended.
 constexpr size_t kRoundsMax = 4;
 
+bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
+  for (size_t at = 0; at + entry.bytes <= bytes.size(); ++at) {
+    if (runtime::Crc32c(bytes.substr(at, entry.bytes)) == entry.crc32c) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+absl::Status CheckStoredChunks(const Context& context, const runtime::MemoryDisk& disk, GroupId group, NodeId replica,
+                               const runtime::objects::ObjectReplica& objects) {
+  const std::string directory = DirectoryOfReplica(context.tuning, runtime::DiskRole::kData, group, replica);
+  std::string stored;
+  for (const std::string& path : FilesAt(disk, directory)) stored += disk.Content(path);
+  for (uint32_t key = 0; key < context.world.scenario.keys; ++key) {
+    for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+      if (ContainsEntry(stored, entry)) continue;
+      return absl::DataLossError(absl::StrCat("no pack has an intact copy of entry ", entry.position.index));
+    }
+  }
+  return absl::OkStatus();
+}
 
 runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId group) {
   runtime::ReplicaMachine* const machine = groups.FindMachine(group);
@@ -55,6 +78,7 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (!installed->ok) return;
     context_.Reach(Goal::kSnapshotInstalled);
     audited_.insert(group.id);
+    installed_.insert(group.id);
   }
 }
 
@@ -175,7 +199,7 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
   const ReplicaRecord& record = group.replicas.at(state.id);
   const bool may_lack =
       record.is_damaged || state.snapshot.last_included.index < record.makes_room_for || process_.has_had_io_error();
-  if (may_lack || state.halted || Has(context_.damaged, process_.server())) return;
+  if (may_lack || state.halted || Has(context_.damaged & ~context_.given_pack, process_.server())) return;
   const runtime::PackStore& packs = *objects.packs();
   const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {
     if (entry.position.index <= record.copied_snapshot) return;  // Recovery requires their repair.
@@ -195,6 +219,11 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
       if (!packs.Contains(entry)) fail(entry, "the object " + KeyName(key));
     }
   }
+  // A replica notices a rotten chunk only when it reads it, and most objects are overwritten before that.
+  if (!Has(context_.once_damaged, process_.server()) || record.copied_snapshot != 0) return;
+  if (state.applied_index < state.snapshot.last_included.index || installed_.erase(group.id) == 0) return;
+  if (const auto status = CheckStoredChunks(context_, process_.disk(), group.id, state.id, objects); !status.ok())
+    context_.Fail("ChunksHeld", group, state.id, "after a snapshot was installed, " + std::string(status.message()));
 }
 
 }  // namespace lockstep::sim::multi

@@ -19,6 +19,9 @@ namespace lockstep::sim::multi {
 
 // Returns the object store of this process's replica of `group` if that replica is running, and null otherwise.
 runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId group);
+// Returns DataLoss unless the replica's files on `disk` have an intact copy of every chunk of its objects.
+absl::Status CheckStoredChunks(const Context& context, const runtime::MemoryDisk& disk, GroupId group, NodeId replica,
+                               const runtime::objects::ObjectReplica& objects);
 
 class ProcessChecker {
  public:
@@ -47,8 +50,9 @@ class ProcessChecker {
   // is cleared.
   std::set<GroupId> round_;
   std::vector<int64_t> round_ends_;
-  std::set<GroupId> audited_;  // The logs of these groups are read from the disk after the current task.
-  std::set<GroupId> stepped_;  // These groups have taken a Raft step in the current scheduler task.
+  std::set<GroupId> audited_;    // The logs of these groups are read from the disk after the current task.
+  std::set<GroupId> installed_;  // These groups have installed a snapshot whose chunks have not been read yet.
+  std::set<GroupId> stepped_;    // These groups have taken a Raft step in the current scheduler task.
   // The following fields hold the statistics as of the end of the previous task.
   runtime::SharedLogStats log_;
   runtime::MultiTransportStatistics transport_;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/crc32c.h"
 #include "runtime/objects/object_format.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
@@ -23,13 +22,6 @@ constexpr int64_t kStallTimeouts = 60;
 // To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
 // files.
 constexpr size_t kRotStride = 37;
-
-bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
-  for (size_t at = 0; at + entry.bytes <= bytes.size(); ++at) {
-    if (runtime::Crc32c(bytes.substr(at, entry.bytes)) == entry.crc32c) return true;
-  }
-  return false;
-}
 
 std::string FindMissingChunk(const Context& context, Host& host) {
   for (const auto& [id, group] : context.groups) {
@@ -258,16 +250,9 @@ absl::Status Recovery::Scrub(Host& host, const GroupRecord& group, uint64_t pass
     objects->StartScrub();
     return absl::UnavailableError("the scrub is running");
   }
-  const std::string directory =
-      DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group.id, host.FindWorking(group.id)->state().id);
-  std::string stored;
-  for (const std::string& path : FilesAt(host.disk(), directory)) stored += host.disk().Content(path);
-  for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
-    for (const auto& entry : objects->EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
-      if (ContainsEntry(stored, entry)) continue;
-      return absl::DataLossError(absl::StrCat("no pack has an intact copy of entry ", entry.position.index));
-    }
-  }
+  const NodeId replica = host.FindWorking(group.id)->state().id;
+  if (absl::Status status = CheckStoredChunks(context_, host.disk(), group.id, replica, *objects); !status.ok())
+    return status;
   context_.Reach(Goal::kScrubRepaired);
   return absl::OkStatus();
 }

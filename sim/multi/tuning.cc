@@ -87,13 +87,15 @@ client::MultiCallerOptions MakeCallerOptions(const Scenario& scenario) {
   return options;
 }
 
-// A few busy groups rewrite their packs as early and as often as the options allow.
+// A few busy groups rewrite their packs as early and as often as the options allow. Their scrubs soon
+// reveal a damaged chunk.
 void AimAtPacks(Tuning& tuning, int64_t election) {
   tuning.aims_at_packs = true;
   tuning.first_groups = 2;
   tuning.object_group_ppm = 1'000'000;
   tuning.objects.packs.rewrite_live_percent = 90;
   tuning.objects.reclaim_micros = election;
+  tuning.objects.scrub_interval_micros = 2 * election;
 }
 
 // Slow links matter only for large objects, so the limits must admit those.
