@@ -34,8 +34,7 @@ bool Recovery::SurviveDisaster() {
     relapse_micros = Relapse(/*has_users=*/true);
     context_.Reach(Goal::kDisasterUnderFaults);
   }
-  return Finish("DisasterSurvived", relapse_micros + world_.scenario.liveness_bound_micros) && Settle() && Serve() &&
-         ReadObjectsOnAllReplicas();
+  return FinishRepair("DisasterSurvived", relapse_micros) && Settle() && Serve() && ReadObjectsOnAllReplicas();
 }
 
 // Lets the faults return now, and returns for how long. If `has_users`, so do the operator's procedures and the
@@ -54,6 +53,20 @@ void Recovery::AwaitEndOfRelapse() {
   steps_.Await("the faults end", [this] { return !world_.faults_on && world_.now >= nemesis_.calm_micros(); });
   steps_.Do([this] { workload_.Stop(); });
   steps_.Await("the clients stop", [this] { return workload_.is_quiet(); });
+}
+
+// A leader keeps the entries that clients write while a new replica catches up, and a scenario may allow one entry per
+// round trip. So a repair gets more time, once, in proportion to the logs that are left when the usual bound ends.
+bool Recovery::FinishRepair(const char* property, int64_t relapse_micros) {
+  RunSteps(relapse_micros + world_.scenario.liveness_bound_micros);
+  Index entries = 0;
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    for (Host* leader : FindLeaders(hosts_, group->id)) {
+      const Log& log = leader->FindWorking(group->id)->state().log;
+      entries += log.last_index() - log.base_index();
+    }
+  }
+  return Finish(property, static_cast<int64_t>(entries * hosts_.size()) * context_.election_micros() / 4);
 }
 
 void Recovery::Administer(const std::string& what, const AdminCommand::Call& call) {

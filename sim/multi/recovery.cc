@@ -63,9 +63,13 @@ void Recovery::Run() {
   if (has_copy ? RefuseOlderCopy(*older_copy) : ServeBesideStalledGroup()) context_.Reach(Goal::kRecovered);
 }
 
-bool Recovery::Finish(const char* property, int64_t bound_micros) {
+void Recovery::RunSteps(int64_t bound_micros) {
   const int64_t deadline = world_.now + bound_micros;
   while (!world_.failed() && !steps_.is_idle() && world_.now < deadline) context_.RunNextTask();
+}
+
+bool Recovery::Finish(const char* property, int64_t bound_micros) {
+  RunSteps(bound_micros);
   if (!steps_.is_idle() && world_.checks.liveness) {
     world_.Fail(property, kNoNode, "after the healing, this never happened: " + steps_.Describe());
   }

@@ -30,8 +30,9 @@ class Recovery {
   // A Condition returns an empty string if it holds, and otherwise describes what is wrong.
   using Condition = std::function<std::string()>;
 
-  // Runs the simulation until all actions and waits queued in `steps_` have completed. If that takes longer than
-  // `bound_micros`, reports a violation of `property`.
+  // Runs the simulation until all actions and waits queued in `steps_` have completed, or for `bound_micros`.
+  void RunSteps(int64_t bound_micros);
+  // Does the same, and reports a violation of `property` if a step is left.
   bool Finish(const char* property, int64_t bound_micros);
   bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
   void Await(const std::string& what, Condition condition);
@@ -61,6 +62,7 @@ class Recovery {
   bool SurviveDisaster();
   int64_t Relapse(bool has_users);
   void AwaitEndOfRelapse();
+  bool FinishRepair(const char* property, int64_t relapse_micros);
   void ReplaceProcess(Host& host);
   void RebuildReplicas(Host& host);
   void ForceRestart(Host& host);

@@ -134,7 +134,7 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
     });
   }
   ReplaceOlderReplicas(host, has_users && world_.choices.Below(2) != 0);
-  if (!Finish("OlderCopyRefused", relapse_micros + world_.scenario.liveness_bound_micros)) return false;
+  if (!FinishRepair("OlderCopyRefused", relapse_micros)) return false;
   for (GroupRecord* group : unaffected) {
     if (!group->is_destroyed) PlanWriteAndRead(*group);
   }
