@@ -81,7 +81,8 @@ void PortConnection::Ping() {
   }
   if (stage_ == Stage::kUp) {
     ++unanswered_pings_;
-    unconfirmed_bytes_ += std::exchange(bytes_since_ping_, 0);
+    // The first ping of a silence is ahead of all later calls, so those cannot explain why it is not answered.
+    if (silent_micros_ == options_.ping_micros) unconfirmed_bytes_ += std::exchange(bytes_since_ping_, 0);
     connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
   }
   timer_.Set(options_.ping_micros, [this] { Ping(); });

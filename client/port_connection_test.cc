@@ -71,6 +71,19 @@ TEST_F(SilentPeerTest, AClientDoesNotTakeItsOwnPingsForProgress) {
   EXPECT_EQ(AwaitLoss(), "no response for 2500 ms");
 }
 
+TEST_F(SilentPeerTest, CallsBehindAnUnansweredPingDoNotExtendTheWait) {
+  Greet(EncodeClientMessage(runtime::ClientWelcome{.version = 1}));
+  Greet(EncodeClientMessage(runtime::ClientMemberStatus{}));
+  const MemberConnectionOptions options;
+  PortConnection connection(clock_, entropy_, *this, "member:1", options, {.member_status = [] {}, .lost = lost_});
+  clock_.Advance(options.ping_micros + 1000);
+  for (int call = 0; call < 100 && connection.is_up(); ++call) {
+    connection.Send({.id = 1, .bytes = SharedBytes(std::string(100'000, 'x'))}, "");
+    clock_.Advance(options.ping_micros);
+  }
+  EXPECT_EQ(loss_, "no response for 2500 ms");
+}
+
 TEST_F(SilentPeerTest, AMemberWaitsLongerEachTimeForAPingBehindData) {
   Greet({runtime::EncodeHelloReply({.version = runtime::kProtocolVersionPings})});
   runtime::Outgoing outgoing(clock_, entropy_, *this, "member:1",
