@@ -5,27 +5,28 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr uint64_t kZeroBytes = 256 << 10;
+// A new file is filled with zeros, because syncing a write to blocks that were only preallocated costs twice as much as
+// syncing an overwrite. In the background, each slice of zeros is synced by itself, so that a group commit and other
+// background work wait for at most one slice. Small segments have small slices, so that simulations have several too.
+constexpr uint64_t kSliceBytesMin = 16 << 10;
+constexpr uint64_t kSliceBytesMax = 256 << 10;
 
-// Fills `file` with zeros, because syncing a write to blocks that were only preallocated costs twice as much as
-// syncing an overwrite. The zeros are synced in batches, so a concurrent group commit waits for at most one batch.
-absl::Status FillWithZeros(File& file, uint64_t bytes) {
-  absl::Status status = file.Preallocate(bytes);
-  const std::string zeros(std::min(bytes, kZeroBytes), '\0');
-  for (uint64_t at = 0; at < bytes && status.ok(); at += zeros.size()) {
-    status = file.Write(at, std::string_view(zeros).substr(0, bytes - at));
-    if (status.ok()) status = file.Sync();
+absl::Status SyncZeros(File& file, uint64_t begin, uint64_t end) {
+  const std::string zeros(std::min(end - begin, kSliceBytesMax), '\0');
+  absl::Status status;
+  for (uint64_t at = begin; at < end && status.ok(); at += zeros.size()) {
+    status = file.Write(at, std::string_view(zeros).substr(0, end - at));
   }
-  return status;
+  return status.ok() ? file.Sync() : status;
 }
 
-// Allocation holds the input and the result of the background work that allocates a segment.
-struct Allocation {
-  uint64_t needed = 0;
-  uint64_t wanted = 0;
-  std::string spare;  // Holds the path of a file to reuse. It is cleared once that path no longer exists.
-  SegmentPool::Segment segment;
-};
+// Gives the new file the name of the segment `number`, or removes it if `status` says that it could not be written.
+absl::Status NameNewFile(Files& files, const SegmentPaths& paths, uint32_t number, absl::Status status) {
+  if (status.ok()) status = files.Rename(paths.Spare(0), paths.Segment(number));
+  if (status.ok()) return files.SyncDirectory(paths.directory);
+  files.Remove(paths.Spare(0)).IgnoreError();  // The file holds no records, and would only take space.
+  return status;
+}
 
 absl::Status OpenSegment(Files& files, const SegmentPaths& paths, SegmentPool::Segment& segment) {
   auto file = files.Open(paths.Segment(segment.number), OpenMode::kReadWrite);
@@ -37,41 +38,86 @@ absl::Status OpenSegment(Files& files, const SegmentPaths& paths, SegmentPool::S
   return absl::OkStatus();
 }
 
-// Provides the file of the next segment, by keeping an existing one, renaming a released one or creating a new one.
-absl::Status ProvideFile(Files& files, const SegmentPaths& paths, Allocation& allocation) {
-  const uint32_t number = allocation.segment.number;
-  // Reuse a file left by an earlier allocation attempt if it is large enough, because the disk may have no space
-  // for a new one.
-  SegmentPool::Segment left{number, 0, nullptr};
-  if (OpenSegment(files, paths, left).ok() && left.bytes >= allocation.needed)
-    return files.SyncDirectory(paths.directory);
-  if (!allocation.spare.empty()) {
-    const absl::Status status = files.Rename(allocation.spare, paths.Segment(number));
-    if (!status.ok() && !absl::IsNotFound(status)) return status;
-    allocation.spare.clear();
-    if (status.ok()) return files.SyncDirectory(paths.directory);
+}  // namespace
+
+// An Allocation holds the input, the progress and the result of the background work that allocates a segment.
+struct SegmentPool::Allocation {
+  // Runs one step, which takes at most two syncs. Afterwards, the segment has its file unless steps remain.
+  absl::Status Continue(Files& files, const SegmentPaths& paths, bool is_hurried);
+
+  uint64_t needed = 0;
+  uint64_t wanted = 0;
+  Spare spare;  // This file is reused. Its path is cleared once it no longer exists.
+  Segment segment;
+  uint64_t new_bytes = 0;     // This is the size of the new file, or 0 if there is none.
+  uint64_t zeroed_bytes = 0;  // The new file is filled up to here.
+
+ private:
+  absl::Status ProvideFile(Files& files, const SegmentPaths& paths);
+  absl::Status BeginNewFile(Files& files, const SegmentPaths& paths, uint64_t bytes);
+  absl::Status FillSlice(Files& files, const SegmentPaths& paths, OpenMode mode);
+};
+
+absl::Status SegmentPool::Allocation::Continue(Files& files, const SegmentPaths& paths, bool is_hurried) {
+  absl::Status status;
+  if (new_bytes == 0) {
+    status = ProvideFile(files, paths);
+  } else if (is_hurried) {
+    // The first slice has made the file's size durable, and the preallocated rest reads as zeros too.
+    zeroed_bytes = new_bytes;
+    status = NameNewFile(files, paths, segment.number, absl::OkStatus());
+  } else {
+    status = FillSlice(files, paths, OpenMode::kReadWrite);
   }
-  const absl::Status status = CreateSegment(files, paths, number, allocation.wanted, "");
-  if (!absl::IsResourceExhausted(status) || allocation.needed == allocation.wanted) return status;
-  return CreateSegment(files, paths, number, allocation.needed, "");
+  return status.ok() && zeroed_bytes == new_bytes ? OpenSegment(files, paths, segment) : status;
 }
 
-}  // namespace
+// Provides the file of the next segment, by keeping an existing one, renaming a released one or beginning a new one.
+absl::Status SegmentPool::Allocation::ProvideFile(Files& files, const SegmentPaths& paths) {
+  // Reuse a file left by an earlier allocation attempt if it is large enough, because the disk may have no space
+  // for a new one.
+  Segment left{segment.number, 0, nullptr};
+  if (OpenSegment(files, paths, left).ok() && left.bytes >= needed) return files.SyncDirectory(paths.directory);
+  if (!spare.path.empty()) {
+    const absl::Status status = files.Rename(spare.path, paths.Segment(segment.number));
+    if (!status.ok() && !absl::IsNotFound(status)) return status;
+    spare.path.clear();
+    if (status.ok()) return files.SyncDirectory(paths.directory);
+  }
+  const absl::Status status = BeginNewFile(files, paths, wanted);
+  if (!absl::IsResourceExhausted(status) || needed == wanted) return status;
+  return BeginNewFile(files, paths, needed);
+}
+
+absl::Status SegmentPool::Allocation::BeginNewFile(Files& files, const SegmentPaths& paths, uint64_t bytes) {
+  new_bytes = bytes;
+  zeroed_bytes = 0;
+  return FillSlice(files, paths, OpenMode::kCreate);
+}
+
+// Fills the next slice of the new file. After the last one, it gives the file its name.
+absl::Status SegmentPool::Allocation::FillSlice(Files& files, const SegmentPaths& paths, OpenMode mode) {
+  const auto file = files.Open(paths.Spare(0), mode);
+  if (!file.ok()) return file.status();
+  absl::Status status = mode == OpenMode::kCreate ? (*file)->Preallocate(new_bytes) : absl::OkStatus();
+  const uint64_t begin = zeroed_bytes;
+  zeroed_bytes = std::min(new_bytes, begin + std::clamp(new_bytes / 4, kSliceBytesMin, kSliceBytesMax));
+  if (status.ok()) status = SyncZeros(**file, begin, zeroed_bytes);
+  return status.ok() && zeroed_bytes < new_bytes ? status : NameNewFile(files, paths, segment.number, status);
+}
 
 absl::Status CreateSegment(Files& files, const SegmentPaths& paths, uint32_t number, uint64_t file_bytes,
                            std::string_view content) {
-  const std::string path = paths.Spare(0);
-  const auto file = files.Open(path, OpenMode::kCreate);
+  const auto file = files.Open(paths.Spare(0), OpenMode::kCreate);
   if (!file.ok()) return file.status();
-  absl::Status status = FillWithZeros(**file, file_bytes);
+  absl::Status status = (*file)->Preallocate(file_bytes);
+  // No commit can be waiting for this disk yet, so all zeros share one sync.
+  if (status.ok()) status = SyncZeros(**file, 0, file_bytes);
   if (status.ok() && !content.empty()) {
     status = (*file)->Write(0, content);
     if (status.ok()) status = (*file)->Sync();
   }
-  if (status.ok()) status = files.Rename(path, paths.Segment(number));
-  if (status.ok()) return files.SyncDirectory(paths.directory);
-  files.Remove(path).IgnoreError();  // The file holds no records, and would only take space.
-  return status;
+  return NameNewFile(files, paths, number, status);
 }
 
 SegmentPool::SegmentPool(Files& files, SegmentPaths paths, uint64_t spare_bytes_max, Completion allocated)
@@ -96,17 +142,19 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   } else {
     RemoveSpares();  // No spare file is large enough, and the new segment may need their disk space.
   }
-  const auto made = std::make_shared<Allocation>(Allocation{needed, wanted, spare.path, {next_.number, 0, nullptr}});
+  is_hurried_ = false;
+  ContinueAllocating(std::make_shared<Allocation>(Allocation{needed, wanted, spare, {next_.number, 0, nullptr}}));
+}
+
+void SegmentPool::ContinueAllocating(const std::shared_ptr<Allocation>& made) {
   files_.RunInBackground(
-      [&files = files_, paths = paths_, made] {
-        const absl::Status status = ProvideFile(files, paths, *made);
-        return status.ok() ? OpenSegment(files, paths, made->segment) : status;
-      },
-      lifetime_.Guard([this, made, spare](const absl::Status& status) {
+      [&files = files_, paths = paths_, made, hurried = is_hurried_] { return made->Continue(files, paths, hurried); },
+      lifetime_.Guard([this, made](const absl::Status& status) {
+        if (status.ok() && made->segment.file == nullptr) return ContinueAllocating(made);
         is_allocating_ = false;
         allocation_ = status;
         next_ = std::move(made->segment);
-        if (!made->spare.empty()) spares_.push_back(spare);
+        if (!made->spare.path.empty()) spares_.push_back(made->spare);
         allocated_(status);
       }));
 }

@@ -56,6 +56,9 @@ class SegmentPool {
   // Starts to allocate the next segment, unless an allocation is in progress. It gets `wanted` bytes if there is space,
   // and at least `needed`.
   void Allocate(uint64_t needed, uint64_t wanted);
+  // Makes the allocation in progress end after at most two more syncs, whatever the segment's size. The rest of the
+  // file is then only preallocated, which makes its first writes slower. Call it when the segment is needed soon.
+  void Hurry() { is_hurried_ = true; }
   // Returns the result of the last allocation.
   const absl::Status& allocation() const { return allocation_; }
 
@@ -71,7 +74,9 @@ class SegmentPool {
     std::string path;
     uint64_t bytes = 0;
   };
+  struct Allocation;
 
+  void ContinueAllocating(const std::shared_ptr<Allocation>& made);
   void Remove(const std::string& path);
   uint64_t spare_bytes() const;
 
@@ -81,6 +86,7 @@ class SegmentPool {
   const Completion allocated_;
   Segment next_;
   bool is_allocating_ = false;
+  bool is_hurried_ = false;
   absl::Status allocation_;
   // Lists the released segment files that are kept for reuse, oldest first. The rename of a file to its spare name may
   // still be queued.

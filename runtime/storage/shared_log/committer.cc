@@ -97,6 +97,7 @@ void Committer::StartFrame() {
   }
   const bool may_maintain = !retry_timer_.is_set();
   if (!pool_.HasNext() && !allocation_timer_.is_set()) Allocate(0);
+  if (writer_.room() < options_.segment_bytes / 4) pool_.Hurry();
   if (may_maintain) ContinueRewriting();
 
   const uint64_t request_bytes = queue_.empty() ? 0 : queue_.front().bytes;
@@ -124,6 +125,7 @@ bool Committer::MakeRoom(uint64_t bytes) {
   if (bytes <= writer_.room()) return true;
   if (!pool_.HasNext(bytes + FrameWriter::kSegmentOverheadBytes)) {
     Allocate(bytes);
+    pool_.Hurry();
     return false;
   }
   if (!writer_.has_announced_next() && writer_.has_room_for_empty_frame()) return false;

@@ -123,6 +123,7 @@ void WriteAheadLog::BeginNextSegment() {
   if (!pool_->HasNext(bytes)) {
     writing_->waiting = true;
     PrepareNext(bytes);
+    pool_->Hurry();
     return;  // Prepared() comes back here.
   }
   writing_->waiting = false;
@@ -208,6 +209,7 @@ void WriteAheadLog::Written(const absl::Status& status) {
   tail_ = std::move(written.tail);
   marked_ = false;
   if (compacted) FreeSegments();
+  if (end_.address.offset + options_.segment_bytes / kReservedPart > segments_.rbegin()->second.bytes) pool_->Hurry();
   written.done(absl::OkStatus());
 }
 

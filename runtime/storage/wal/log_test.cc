@@ -20,6 +20,7 @@ Configuration Members(uint32_t count) {
 class SomeFaults final : public DiskFaults {
  public:
   absl::Status OnSync(const std::string& path) override {
+    ++all_syncs;
     syncs += path.find("log-") != std::string::npos ? 1 : 0;
     return failing_syncs > 0 && failing_syncs-- > 0 ? absl::DataLossError(path + ": the device failed")
                                                     : absl::OkStatus();
@@ -41,6 +42,7 @@ class SomeFaults final : public DiskFaults {
   uint64_t damaged_offset = 0;
   int names_left = -1;  // So many names may be changed; -1: all.
   int syncs = 0;
+  int all_syncs = 0;
   int failing_syncs = 0;
   uint64_t capacity = UINT64_MAX;
 };
@@ -583,6 +585,27 @@ TEST_F(LogTest, AnothersLogIsRefused) {
       << status;
   options.directory = "elsewhere";
   EXPECT_EQ(TryOpen().code(), absl::StatusCode::kNotFound);
+}
+
+TEST_F(LogTest, NoStartOrWriteWaitsForANumberOfSyncsThatDependsOnTheSegmentSize) {
+  Close();
+  files = std::make_unique<MemoryFiles>(disk, clock, faults);
+  options.directory = "large";
+  options.segment_bytes = 8 << 20;
+  faults.all_syncs = 0;
+  ASSERT_TRUE(WriteAheadLog::Create(*files, entropy, options, {0, Members(3)}).ok());
+  EXPECT_LE(faults.all_syncs, 4);
+  Open();
+  // Two writes fill a segment, long before the next one is full of zeros.
+  for (Index index = 1; index <= 7; ++index) {
+    faults.all_syncs = 0;
+    Append(index, 1, {std::string(3 << 20, 'x')});
+    ASSERT_TRUE(Commit().ok());
+    EXPECT_LE(faults.all_syncs, 10) << "write " << index;
+  }
+  EXPECT_EQ(log->segment_count(), 4u);
+  Crash();
+  EXPECT_EQ(stored.log.last_index(), 7u);
 }
 
 }  // namespace
