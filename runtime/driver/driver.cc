@@ -7,6 +7,7 @@
 #include "core/step.h"
 #include "runtime/driver/cluster_note.h"
 #include "runtime/driver/limits.h"
+#include "runtime/driver/pace.h"
 #include "runtime/driver/state_at_start.h"
 #include "runtime/machine/durable_machine.h"
 #include "runtime/machine/exceptions.h"
@@ -41,6 +42,12 @@ bool IsHeartbeatOrReply(const Event& event) {
   const auto* const receive = std::get_if<input::Receive>(&event);
   return receive != nullptr && (std::holds_alternative<Heartbeat>(receive->message.body) ||
                                 std::holds_alternative<HeartbeatReply>(receive->message.body));
+}
+
+// Returns true for the steps that an idle group takes all the time. The core reports a change of role last.
+bool IsIdleStep(const Event& event, const EffectSink& effects) {
+  return (IsHeartbeatOrReply(event) || std::holds_alternative<input::HeartbeatTimeout>(event)) &&
+         (effects.empty() || !std::holds_alternative<effect::RoleChanged>(effects[effects.size() - 1]));
 }
 
 Host WithLog(const Host& host, DataLog* log) {
@@ -97,6 +104,7 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       backlog_(options.backlog_entries_max, options.backlog_bytes_max),
       checkpoint_form_(CheckpointFormOf(host_)),
       peer_activity_(host.clock, std::max(options.election_timeout_micros / 2, 2 * options.heartbeat_micros)),
+      pace_(std::make_unique<Pace>(options.election_timeout_micros)),
       leadership_(host.clock, host.scheduler,
                   {[this](Term term) {
                      if (observer_ != nullptr) observer_->OnLeading(term);
@@ -274,15 +282,26 @@ void Driver::TakeTimeouts() {
     if (stopped_.ok() && std::exchange(timed_out_[static_cast<size_t>(timer)], false))
       TakeInput({event, {}});
   };
+  if (stopped_.ok()) PostponeTimeouts();
   take(effect::Timer::kElection, input::ElectionTimeout{Lags()});
   take(effect::Timer::kHeartbeat, input::HeartbeatTimeout{});
-  const bool is_check_due = timed_out_[static_cast<size_t>(effect::Timer::kQuorumCheck)];
-  if (is_check_due && stopped_.ok() && deliveries_.PostponesQuorumCheck(state_, peer_activity_)) {
+  take(effect::Timer::kQuorumCheck, input::QuorumCheckTimeout{});
+}
+
+// Sets a timer again that has ended while slow disks or links are still making progress.
+void Driver::PostponeTimeouts() {
+  if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kElection)]; is_due) {
+    const int64_t delay = pace_->ElectionDelay(ReadClock().micros, drawn_election_micros_, state_);
+    is_due = delay == 0;
+    if (!is_due) election_timer_.Set(delay, [this] { TimeOut(effect::Timer::kElection); });
+  }
+  if (timed_out_[static_cast<size_t>(effect::Timer::kQuorumCheck)] &&
+      (pace_->PostponesQuorumCheck(ReadClock().micros, state_, peer_activity_) ||
+       deliveries_.PostponesQuorumCheck(state_, peer_activity_))) {
     effect::SetTimer again{effect::Timer::kQuorumCheck};
     Do(again);
     HandOverIfUnfit();
   }
-  take(effect::Timer::kQuorumCheck, input::QuorumCheckTimeout{});
 }
 
 bool Driver::Lags() const {
@@ -314,6 +333,7 @@ void Driver::TakeInput(Queued&& queued) {
   effects_.clear();
   const bool was_failing = state_.storage.failing;
   Step(state_, input_, effects_);
+  if (!IsIdleStep(input_.event, effects_)) pace_->OnStep(input_, state_, effects_);
   // Of a write that fails the log itself has told why.
   if (!was_failing && state_.storage.failing && !std::holds_alternative<input::WriteFailed>(input_.event)) {
     OnStorage(absl::DeadlineExceededError("the disk stalls: for an election timeout it has done no write of the log"));

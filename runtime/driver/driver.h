@@ -42,6 +42,8 @@
 
 namespace lockstep::runtime {
 
+class Pace;
+
 class Driver final : public Consensus, public MessageReceiver {
  public:
   // Starts the node from the state that its machine has on disk, or else restores that from the current snapshot.
@@ -120,6 +122,7 @@ class Driver final : public Consensus, public MessageReceiver {
   void Turn();
   void TimeOut(effect::Timer timer);
   void TakeTimeouts();
+  void PostponeTimeouts();
   bool Lags() const;
   void ShrinkCache(Index disposable);
   void QueueProposals();
@@ -229,12 +232,14 @@ class Driver final : public Consensus, public MessageReceiver {
 
   PeerActivity peer_activity_;
   Deliveries deliveries_;
+  const std::unique_ptr<Pace> pace_;
   std::vector<HeldTransfer> held_transfers_;
   NodeId avoided_successor_;  // This node was the last leader before this one, or the last target of a handover.
   std::optional<Index> blocked_at_;  // Holds the applied index if nothing could be applied at the last HandOverIfUnfit.
   int64_t next_handover_micros_ = INT64_MIN;
 
   Leadership leadership_;
+  int64_t drawn_election_micros_ = 0;  // The core has last set the election timer for this long.
   Timer election_timer_;
   Timer heartbeat_timer_;
   Timer quorum_check_timer_;

@@ -204,7 +204,8 @@ void Driver::Do(effect::SetTimer& timer) {
   timed_out_[static_cast<size_t>(timer.timer)] = false;
   switch (timer.timer) {
     case effect::Timer::kElection:
-      election_timer_.Set(DrawElectionTimeout(), [this] { TimeOut(effect::Timer::kElection); });
+      drawn_election_micros_ = DrawElectionTimeout();
+      election_timer_.Set(drawn_election_micros_, [this] { TimeOut(effect::Timer::kElection); });
       return;
     case effect::Timer::kHeartbeat:
       heartbeat_timer_.Set(options_.heartbeat_micros, [this] {

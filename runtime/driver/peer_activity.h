@@ -34,9 +34,10 @@ class PeerActivity {
     if (at != responses_.end()) responses_.erase(at);
   }
 
-  bool IsResponsive(NodeId peer) const {
+  bool IsResponsive(NodeId peer) const { return HasRespondedWithin(peer, window_micros_); }
+  bool HasRespondedWithin(NodeId peer, int64_t micros) const {
     const auto at = std::ranges::find(responses_, peer, &Response::peer);
-    return at != responses_.end() && clock_.ReadMonotonic().micros - at->micros <= window_micros_;
+    return at != responses_.end() && clock_.ReadMonotonic().micros - at->micros <= micros;
   }
 
   // Returns the responsive voter with the longest log, or kNoNode. It returns `avoided` only if there is no other.

@@ -88,6 +88,7 @@ void Outgoing::OnConnected() {
         absl::StrCat(address_, " shows the certificate of ", name, ", not of ", options_.certificate_name)));
   }
   stage_ = Stage::kGreeting;
+  unanswered_tests_ = 0;
   connection_->Write({EncodeHello(options_.hello)});
 }
 
@@ -101,6 +102,7 @@ void Outgoing::OnBytes(size_t count) {
       TakeReply(**frame);
     } else if (pinged_ && (*frame)->kind == FrameKind::kPing) {
       pinged_ = false;
+      if (pinged_bytes_ - confirmed_bytes_ < kBacklogBytes) round_trip_tests_ = unanswered_tests_;
       confirmed_bytes_ = pinged_bytes_;
       pinged_tokens_.clear();
       silent_tests_ = 0;
@@ -120,19 +122,24 @@ void Outgoing::OnProgress() {
 // While a connection is being made, and while it is up.
 void Outgoing::Test() {
   const int64_t silent_micros = ++silent_tests_ * options_.ping_micros;
+  ++unanswered_tests_;
   if (stage_ != Stage::kUp) {
-    if (silent_micros >= options_.hello_timeout_micros) {
+    // The hello has its own time, because TCP and TLS have already taken several round trips.
+    const int64_t tests = stage_ == Stage::kGreeting ? unanswered_tests_ : silent_tests_;
+    if (tests * options_.ping_micros >= options_.hello_timeout_micros) {
       return End(absl::DeadlineExceededError("no connection within the time allowed"));
     }
   } else {
     const bool is_behind_data = pinged_bytes_ - confirmed_bytes_ >= kBacklogBytes;
-    if (silent_micros > options_.silence_micros * (is_behind_data ? patience_ : 1)) {
+    const int64_t travel_micros = 2 * round_trip_tests_ * options_.ping_micros;
+    if (silent_micros > options_.silence_micros * (is_behind_data ? patience_ : 1) + travel_micros) {
       if (is_behind_data) patience_ = std::min(2 * patience_, kPatienceMax);
       return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros / 1000, " ms")));
     }
     is_ping_late_ = pinged_ && is_behind_data;
     backlogged_ = connection_->unsent_bytes() >= kBacklogBytes;
     if (!std::exchange(pinged_, true)) {
+      unanswered_tests_ = 0;
       pinged_bytes_ = sent_bytes_;
       pinged_tokens_.swap(unpinged_tokens_);
       connection_->Write({EncodeFrameHead(FrameKind::kPing, "", 0)});
@@ -155,6 +162,7 @@ void Outgoing::TakeReply(const Frame& frame) {
   stage_ = Stage::kUp;
   reconnect_micros_ = options_.reconnect_min_micros;
   silent_tests_ = 0;
+  round_trip_tests_ = unanswered_tests_;
   pinged_ = is_ping_late_ = backlogged_ = false;
   pinged_bytes_ = confirmed_bytes_ = sent_bytes_;
   // One of the first release says nothing more: its connections are TCP's to judge.

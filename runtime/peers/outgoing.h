@@ -4,7 +4,8 @@
 // cut a connection may stand still for another. So the other side is asked every `ping_micros` whether it is there. If
 // it has not answered for `silence_micros` the connection is given up, and a new one is made. Turns of the timer are
 // counted, not time: while this process itself stands still, nothing is held against the peer. While a ping waits
-// behind a large frame, the other side's progress reports count as answers.
+// behind a large frame, the other side's progress reports count as answers. On a long link, the other side gets two
+// round trips more, as measured by the handshake and then by each ping.
 #ifndef LOCKSTEP_RUNTIME_PEERS_OUTGOING_H_
 #define LOCKSTEP_RUNTIME_PEERS_OUTGOING_H_
 
@@ -114,6 +115,8 @@ class Outgoing final : private ConnectionHandler {
   int64_t reconnect_micros_;
   Timer timer_;                   // Of the connection's next test, or of the next attempt to make one.
   int64_t silent_tests_ = 0;      // Since the peer was last known to be there, or the attempt began.
+  int64_t unanswered_tests_ = 0;  // This many tests have passed since the last ping or hello was sent.
+  int64_t round_trip_tests_ = 0;  // This many had passed when the last answer came that no data had delayed.
   bool pinged_ = false;           // And not answered yet.
   bool is_ping_late_ = false;     // At the last test, the ping of the test before was still behind data.
   bool backlogged_ = false;       // At the last test much was waiting to leave.

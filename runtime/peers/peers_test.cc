@@ -99,6 +99,28 @@ class PeersTest : public testing::Test {
   std::unique_ptr<Node> two = std::make_unique<Node>(clock, network, NodeId{2, 0}, 42);
 };
 
+TEST_F(PeersTest, ARoundTripMayTakeLongerThanTheSilenceThatEndsAConnection) {
+  one.options.FitToElectionTimeout(250'000);
+  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
+  one.peers->SetReceiver(7, &one);
+  lines.delay_micros = 600'000;
+  Meet();
+  for (uint64_t round = 1; round <= 5; ++round) {
+    one.peers->Send(Beat(round));
+    clock.Advance(10'000'000);
+  }
+  EXPECT_EQ(two->received.size(), 5u);
+  EXPECT_EQ(one.connected, 1) << one.trouble;
+  // Once the link is short again, a cut is noticed as quickly as ever.
+  lines.delay_micros = 0;
+  clock.Advance(5'000'000);
+  lines.cut = true;
+  lines.notice = 60'000'000;
+  ASSERT_TRUE(one.lost.empty());
+  clock.Advance(one.options.silence_micros + 2 * one.options.ping_micros);
+  EXPECT_FALSE(one.lost.empty());
+}
+
 TEST_F(PeersTest, UnsettingAnAddressThatThePeerAnnouncesKeepsTheConnections) {
   Meet();
   one.peers->Send(Beat(1));

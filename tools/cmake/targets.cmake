@@ -63,7 +63,7 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES applier.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc driver_requests.cc
-    limits.cc log_clock.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc state_at_start.cc
+    limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc state_at_start.cc
     state_exporter.cc writes.cc
   PARTS 2
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
@@ -655,13 +655,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/frozen_state.h
     runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
     runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
-    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/payload_cache.cc
-    runtime/driver/payload_cache.h runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
-    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/restore_progress.h
-    runtime/driver/shared_resources.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
-    runtime/driver/stall_detector.h runtime/driver/state_at_start.cc runtime/driver/state_at_start.h
-    runtime/driver/state_exporter.cc runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h
-    runtime/group/backup.cc runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
+    runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc runtime/driver/pace.h
+    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
+    runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
+    runtime/driver/restore_machine.h runtime/driver/restore_progress.h runtime/driver/shared_resources.h
+    runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
+    runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc
+    runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
+    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
     runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
     runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
     runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h

@@ -103,7 +103,7 @@ void MemoryCluster::Deliver(const Envelope& envelope) {
   ++messages[KindName(message.body)];
   std::string bytes;
   for (const SharedBytes& part : EncodeMessage(envelope)) bytes += part.view();
-  clock_.RunAfter(kMessageMicros,
+  clock_.RunAfter(kMessageMicros + link_micros,
                   [this, bytes = std::move(bytes), source = message.source.number, dest = message.dest.number] {
                     const auto at = nodes_.find(dest);
                     if (at == nodes_.end() || at->second->driver == nullptr) return;

@@ -83,6 +83,7 @@ class MemoryCluster {
   std::function<std::unique_ptr<StateMachine>(Files&)> make_machine;
   std::map<uint32_t, DriverObserver*> observers;  // Maps a node to the observer that it gets when it starts.
   std::set<uint32_t> cut_off;                     // The messages of these nodes are lost.
+  int64_t link_micros = 0;                        // Every message takes this much longer than on a local network.
   std::map<std::string, int> messages;            // Counts the messages sent, by kind.
 
  private:

@@ -1,0 +1,131 @@
+#include "runtime/driver/pace.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "core/progress.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// A single pause of a disk or a process says little about the next operation, so an estimate grows at most by this
+// factor with each measurement. It falls at once.
+constexpr int64_t kEstimateGrowthMax = 4;
+
+bool GrantsVote(const effect::Send& send) {
+  const auto* const reply = std::get_if<RequestVoteReply>(&send.message.body);
+  return reply != nullptr && reply->granted;
+}
+
+// Returns true if the peers that satisfy `counts` form a quorum, together with the leader if `with_leader` is true.
+template <typename Predicate>
+bool FormQuorum(const State& leader, bool with_leader, const Predicate& counts) {
+  const auto vote = [&](NodeId id) {
+    const Peer* const peer = FindPeer(leader.leading.peers, id);
+    return (id == leader.id ? with_leader : peer != nullptr && counts(*peer)) ? VoteResult::kWon : VoteResult::kLost;
+  };
+  return leader.configuration().QuorumVote(vote) == VoteResult::kWon;
+}
+
+// Returns true if the peer's own disk has kept it from getting any further than the leader's.
+bool IsAsSlowAsLeader(const Progress& progress, const State& leader) {
+  return progress.match_index < leader.log.last_index() && progress.match_index <= leader.storage.durable_index &&
+         !AwaitsDisk(progress);
+}
+
+}  // namespace
+
+void Pace::OnStep(const Input& input, const State& state, const EffectSink& effects) {
+  const int64_t now = input.now.micros;
+  TakeEvent(now, input.event, state);
+  for (const Effect& effect : effects) {
+    if (const auto* const timer = std::get_if<effect::SetTimer>(&effect)) {
+      if (timer->timer == effect::Timer::kQuorumCheck) quorum_check_set_micros_ = now;
+      if (timer->timer != effect::Timer::kElection) continue;
+      election_timer_set_micros_ = now;
+      takes_part_ = false;
+    } else if (const auto* const send = std::get_if<effect::Send>(&effect)) {
+      takes_part_ = takes_part_ || GrantsVote(*send);
+    } else if (const auto* const vote = std::get_if<effect::SaveVote>(&effect)) {
+      if (!write_.has_value()) write_ = {vote->write_id, now};
+    } else if (const auto* const append = std::get_if<effect::AppendLog>(&effect)) {
+      if (!write_.has_value()) write_ = {append->write_id, now};
+    } else if (const auto* const changed = std::get_if<effect::RoleChanged>(&effect)) {
+      TakeRole(now, *changed);
+    }
+  }
+  if (state.role != Role::kLeader) return;
+  if (commit_.has_value() && state.commit_index >= commit_->position) {
+    Measure(quorum_micros_, now - commit_->since_micros);
+    commit_.reset();
+  }
+  if (!commit_.has_value() && state.commit_index < state.log.last_index()) commit_ = {state.log.last_index(), now};
+}
+
+void Pace::TakeEvent(int64_t now, const Event& event, const State& state) {
+  if (const auto* const done = std::get_if<input::WriteDone>(&event)) {
+    if (!write_.has_value() || done->write_id < write_->position) return;
+    Measure(write_micros_, now - write_->since_micros);
+    write_.reset();
+  } else if (std::holds_alternative<input::WriteFailed>(event)) {
+    write_.reset();
+  } else if (std::holds_alternative<input::ElectionTimeout>(event)) {
+    if (role_ == Role::kCandidate) late_through_ = term_;
+  } else if (const auto* const receive = std::get_if<input::Receive>(&event)) {
+    const auto* const vote = std::get_if<RequestVoteReply>(&receive->message.body);
+    if (vote == nullptr || vote->pre_vote || state.leader != kNoNode) return;
+    if (vote->election_term <= late_after_ || vote->election_term > late_through_) return;
+    // The voter is alive, so the next election gets twice as long. Silence, as in a partition, changes nothing.
+    quorum_micros_ = PatienceFor(quorum_micros_);
+    late_after_ = state.current_term;
+  }
+}
+
+void Pace::TakeRole(int64_t now, const effect::RoleChanged& changed) {
+  if (changed.role == Role::kCandidate) takes_part_ = true;
+  if (changed.role == Role::kLeader) Measure(quorum_micros_, now - role_since_micros_);
+  // A follower cannot measure the quorum, and must not keep an estimate that nothing would correct.
+  if (changed.role == Role::kFollower && changed.leader != kNoNode) quorum_micros_ = 0;
+  commit_.reset();
+  role_ = changed.role;
+  term_ = changed.term;
+  role_since_micros_ = now;
+}
+
+void Pace::Measure(int64_t& estimate, int64_t sample) const {
+  estimate = std::clamp<int64_t>(sample, 0, kEstimateGrowthMax * std::max(estimate, floor_micros_));
+}
+
+int64_t Pace::PatienceFor(int64_t micros) const { return std::max(floor_micros_, 2 * micros); }
+
+int64_t Pace::ElectionDelay(int64_t now_micros, int64_t drawn_micros, const State& state) const {
+  // An election takes two writes in a row: the candidate's vote, and then a voter's.
+  const int64_t patience = PatienceFor(std::max(quorum_micros_, 2 * write_micros_));
+  if (!takes_part_ || state.leader != kNoNode || patience == floor_micros_) return 0;
+  // The random part of the timer is stretched too, or else the next candidates would split the vote.
+  const double stretch = static_cast<double>(patience) / static_cast<double>(floor_micros_);
+  const int64_t due = election_timer_set_micros_ + static_cast<int64_t>(static_cast<double>(drawn_micros) * stretch);
+  // The delay is short, so that a newer measurement takes effect soon.
+  return std::clamp<int64_t>(due - now_micros, 0, floor_micros_);
+}
+
+bool Pace::PostponesQuorumCheck(int64_t now_micros, const State& leader, const PeerActivity& activity) const {
+  if (leader.role != Role::kLeader) return false;
+  const int64_t patience = PatienceFor(quorum_micros_);
+  const bool is_early = patience > floor_micros_ && now_micros - quorum_check_set_micros_ < patience;
+  // A new leader's first heartbeats may still be on their way.
+  if (is_early && quorum_check_set_micros_ == role_since_micros_) return true;
+  if (!is_early && !leader.storage.waiting) return false;
+  const auto responds = [&](const Peer& peer) { return activity.HasRespondedWithin(peer.id, floor_micros_); };
+  if (!FormQuorum(leader, /*with_leader=*/true, responds)) return false;
+  if (is_early) return true;
+  // The leader's disk has completed no write since the last check. The core then hands over if the other voters can
+  // form a quorum. A peer that does not respond may be healthy, and reachable by another leader.
+  const auto may_do_better = [&](const Peer& peer) {
+    return !responds(peer) || !IsAsSlowAsLeader(peer.progress, leader);
+  };
+  return FormQuorum(leader, /*with_leader=*/false, [](const Peer&) { return true; }) &&
+         !FormQuorum(leader, /*with_leader=*/false, may_do_better);
+}
+
+}  // namespace lockstep::runtime

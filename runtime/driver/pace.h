@@ -1,0 +1,68 @@
+// Pace lets a node's timeouts follow the speed of the cluster's disks and links, so that slow does not pass for dead.
+//
+// It measures how long this node's writes take, and how long a quorum takes to elect it or to commit its entries. A
+// timer that waits for one of these is postponed until twice the measured time has passed. The configured election
+// timeout is the floor: no timer ever ends earlier, so leases, which rely only on that, stay safe however the members'
+// measurements differ. Heartbeats wait for no disk, so a follower still notices a lost leader after the configured
+// time.
+#ifndef LOCKSTEP_RUNTIME_DRIVER_PACE_H_
+#define LOCKSTEP_RUNTIME_DRIVER_PACE_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "core/effect.h"
+#include "core/input.h"
+#include "core/state.h"
+#include "runtime/driver/peer_activity.h"
+
+namespace lockstep::runtime {
+
+class Pace {
+ public:
+  explicit Pace(int64_t election_timeout_micros) : floor_micros_(election_timeout_micros) {}
+
+  // Call this after each step of the core, with the new state. Heartbeats and their replies may be left out, unless
+  // they change the node's role, term or leader.
+  void OnStep(const Input& input, const State& state, const EffectSink& effects);
+
+  // Returns how much longer an election timer must run, because the node has campaigned or voted in an election that
+  // may still succeed. Returns 0 if the timeout is due. `drawn_micros` is the duration for which the timer was set.
+  int64_t ElectionDelay(int64_t now_micros, int64_t drawn_micros, const State& state) const;
+
+  // Returns true if a leader's quorum check must wait, because the quorum may still be at work, or because the leader
+  // would give up over its disk although no other member would do better.
+  bool PostponesQuorumCheck(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
+
+ private:
+  // A Probe is a write or a log entry whose completion is being timed.
+  struct Probe {
+    uint64_t position = 0;
+    int64_t since_micros = 0;
+  };
+
+  void TakeEvent(int64_t now, const Event& event, const State& state);
+  void TakeRole(int64_t now, const effect::RoleChanged& changed);
+  void Measure(int64_t& estimate, int64_t sample) const;
+  int64_t PatienceFor(int64_t micros) const;
+
+  const int64_t floor_micros_;
+  int64_t write_micros_ = 0;   // The last timed write of this node took this long.
+  int64_t quorum_micros_ = 0;  // The last timed election or commit of this node took this long.
+  std::optional<Probe> write_;
+  std::optional<Probe> commit_;
+
+  int64_t election_timer_set_micros_ = 0;
+  int64_t quorum_check_set_micros_ = 0;
+  int64_t role_since_micros_ = 0;
+  Role role_ = Role::kFollower;
+  Term term_ = 0;
+  bool takes_part_ = false;  // The node has campaigned or granted a vote since its election timer was set.
+  // A vote for a term in (late_after_, late_through_] shows that a candidacy was given up too early.
+  Term late_after_ = 0;
+  Term late_through_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_DRIVER_PACE_H_

@@ -1,0 +1,138 @@
+// If a majority's disks and links work, at any steady speed, the cluster serves with the timeouts of fast hardware.
+#include <gtest/gtest.h>
+
+#include <tuple>
+
+#include "runtime/driver/testing/memory_cluster.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kTimeoutMicros = 250'000;
+constexpr int64_t kFastSyncMicros = 200;
+
+class PacedCluster : public MemoryCluster {
+ public:
+  explicit PacedCluster(uint32_t size) : MemoryCluster(size), size_(size) {
+    options.election_timeout_micros = kTimeoutMicros;
+    options.heartbeat_micros = kTimeoutMicros / 10;
+  }
+
+  void SetSpeed(int64_t sync_micros, int64_t round_trip_micros) {
+    for (uint32_t number = 1; number <= size_; ++number) disk(number).delay = sync_micros;
+    link_micros = round_trip_micros / 2;
+  }
+  uint32_t After(uint32_t number) const { return number % size_ + 1; }
+
+  // Expects that `leader` answers writes and reads, also after a pause, and that nobody starts an election meanwhile.
+  void ExpectSteadyService(uint32_t leader) {
+    ASSERT_NE(leader, 0U);
+    const Term term = driver(leader).state().current_term;
+    for (int i = 0; i < 6; ++i) {
+      ASSERT_EQ(Propose(leader, "key=value").status, absl::OkStatus()) << "write " << i;
+      ASSERT_EQ(Read(leader, "key", ReadLevel::kLinearizable).status, absl::OkStatus());
+      if (i == 3) clock().Advance(10'000'000);
+    }
+    EXPECT_EQ(driver(leader).state().current_term, term);
+  }
+
+  // Stops `leader`, and returns the time until another node has committed an entry.
+  int64_t FailOver(uint32_t leader) {
+    const int64_t start = clock().now_micros();
+    Stop(leader);
+    EXPECT_NE(AwaitLeader(), 0U);
+    return clock().now_micros() - start;
+  }
+
+ private:
+  const uint32_t size_;
+};
+
+// The parameters are the number of voters, and the milliseconds of a sync and of a round trip.
+using PaceGridTest = testing::TestWithParam<std::tuple<uint32_t, int64_t, int64_t>>;
+
+TEST_P(PaceGridTest, ServesFromTheStartAndAfterALeadersCrash) {
+  const auto [size, sync_millis, round_trip_millis] = GetParam();
+  PacedCluster cluster(size);
+  cluster.SetSpeed(sync_millis * 1000, round_trip_millis * 1000);
+  cluster.StartAll();
+  const uint32_t first = cluster.AwaitLeader();
+  ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(first));
+  if (size < 3) return;
+  EXPECT_LE(cluster.FailOver(first), 4 * kTimeoutMicros + 16'000 * (sync_millis + round_trip_millis));
+  cluster.ExpectSteadyService(cluster.AwaitLeader());
+}
+
+INSTANTIATE_TEST_SUITE_P(Speeds, PaceGridTest,
+                         testing::Combine(testing::Values(1, 2, 3, 5), testing::Values(1, 220, 700, 3000),
+                                          testing::Values(0, 140, 600)));
+
+TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
+  PacedCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  cluster.SetSpeed(3'000'000, 0);
+  cluster.ExpectSteadyService(leader);
+}
+
+TEST(PaceTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
+  PacedCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t slow = cluster.AwaitLeader();
+  cluster.disk(slow).delay = 3'000'000;
+  const int64_t start = cluster.clock().now_micros();
+  ASSERT_TRUE(cluster.driver(slow).Propose(SharedBytes("key=value"), [](const Answer&) {}).ok());
+  ASSERT_TRUE(cluster.clock().RunUntil([&] { return cluster.driver(slow).state().role != Role::kLeader; }));
+  const uint32_t leader = cluster.AwaitLeader();
+  EXPECT_NE(leader, slow);
+  EXPECT_LE(cluster.clock().now_micros() - start, 3 * kTimeoutMicros);
+  cluster.ExpectSteadyService(leader);
+}
+
+TEST(PaceTest, AFastNodeWaitsForTheSlowVoterThatItNeeds) {
+  PacedCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  ASSERT_TRUE(cluster.AwaitAllApplied());
+  cluster.disk(cluster.After(leader)).delay = 3'000'000;
+  cluster.FailOver(leader);
+  cluster.ExpectSteadyService(cluster.AwaitLeader());
+}
+
+TEST(PaceTest, FailoverIsQuickAgainAfterASlowPeriodWithoutWrites) {
+  PacedCluster cluster(3);
+  cluster.SetSpeed(3'000'000, 600'000);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(leader));
+  cluster.clock().Advance(10'000'000);
+  cluster.SetSpeed(kFastSyncMicros, 0);
+  cluster.clock().Advance(10'000'000);
+  EXPECT_LE(cluster.FailOver(leader), 2 * kTimeoutMicros + 10 * kFastSyncMicros);
+}
+
+TEST(PaceTest, ALongPartitionDoesNotSlowTheElectionAfterIt) {
+  PacedCluster cluster(3);
+  cluster.StartAll();
+  ASSERT_NE(cluster.AwaitLeader(), 0U);
+  cluster.cut_off = {1, 2, 3};
+  cluster.clock().Advance(60'000'000);
+  cluster.cut_off.clear();
+  const int64_t start = cluster.clock().now_micros();
+  ASSERT_NE(cluster.AwaitLeader(), 0U);
+  EXPECT_LE(cluster.clock().now_micros() - start, 2 * kTimeoutMicros + 10 * kFastSyncMicros);
+}
+
+TEST(PaceTest, ALeaderOnSlowDisksStepsDownSoonWhenItIsCutOff) {
+  PacedCluster cluster(3);
+  cluster.SetSpeed(3'000'000, 0);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(leader));
+  cluster.cut_off = {leader};
+  cluster.clock().Advance(4 * kTimeoutMicros);
+  EXPECT_NE(cluster.driver(leader).state().role, Role::kLeader);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
