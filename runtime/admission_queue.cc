@@ -23,7 +23,8 @@ constexpr uint64_t kWaitersPerTask = 1000;
 AdmissionQueue::AdmissionQueue(int64_t election_timeout_micros, uint64_t threshold_divisor)
     : election_timeout_micros_(election_timeout_micros),
       batch_max_(std::max<uint64_t>(1, kWaitersPerTask / threshold_divisor)),
-      window_(std::max(kWindowMin, kWindowUsual / static_cast<int64_t>(threshold_divisor))),
+      initial_window_(std::max(kWindowMin, kWindowUsual / static_cast<int64_t>(threshold_divisor))),
+      window_(initial_window_),
       idle_latency_micros_(election_timeout_micros) {}
 
 AdmissionQueue::Ticket AdmissionQueue::MakeTicket(int64_t now, uint64_t source, size_t bytes,
@@ -38,6 +39,10 @@ AdmissionQueue::Ticket AdmissionQueue::MakeTicket(int64_t now, uint64_t source, 
 }
 
 bool AdmissionQueue::TryStart(const Ticket& ticket) {
+  if (is_idle() && ticket.since_micros - last_finish_micros_ >= election_timeout_micros_) {
+    window_ = initial_window_;
+    wasted_in_a_row_ = 0;
+  }
   if (ticket.overtakes) {
     overtaking_ += ticket.cost;
   } else if (in_flight_ >= window_ || !lines_.empty()) {
@@ -73,14 +78,18 @@ void AdmissionQueue::Finish(int64_t now, const Ticket& ticket, bool is_delivered
     idle_latency_micros_ =
         std::min(latency, ticket.is_probe ? idle_latency_micros_ * 5 / 4 + 1000 : idle_latency_micros_);
   const bool is_slow = latency > 2 * idle_latency_micros_ + election_timeout_micros_ / kTargetsPerElectionTimeout;
-  // One impatient caller must not close the window on the others.
+  // One impatient caller must not close the window on the others. Nor would a smaller window have saved a request that
+  // was no slower than in an idle cluster.
   wasted_in_a_row_ = is_delivered ? 0 : wasted_in_a_row_ + 1;
-  if (wasted_in_a_row_ > kWastedMax) {
+  if (wasted_in_a_row_ > kWastedMax && is_slow) {
     window_ = std::max(kWindowMin, std::min(window_, 2 * in_flight_) - ticket.cost);
   } else if (is_slow && window_ > kWindowUsual) {
     window_ -= ticket.cost / 2;
   } else if (is_delivered && !lines_.empty() && latency <= ticket.timeout_micros / 4) {
     window_ += ticket.cost / 2;
+  } else if (is_delivered && !is_slow && window_ < initial_window_) {
+    // The latency is that of the disks and links, however large a part of the timeout it is.
+    window_ += ticket.cost;
   }
   in_flight_ -= ticket.cost;
   if (ticket.overtakes) overtaking_ -= ticket.cost;
@@ -99,6 +108,7 @@ void AdmissionQueue::ResumeWaiters(int64_t now) {
       waiter.resume(nullptr);
       continue;
     }
+    waiter.ticket.is_probe = window_ <= kWindowMin;
     in_flight_ += waiter.ticket.cost;
     if (!waiter.resume(&waiter.ticket)) in_flight_ -= waiter.ticket.cost;
   }

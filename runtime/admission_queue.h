@@ -3,7 +3,8 @@
 // A window limits the requests in flight. It grows while they finish within a target latency, and shrinks otherwise.
 // The other requests wait here, where their sources take turns, and where a request costs nothing once its caller has
 // gone. A request is refused if it would wait for more than half of its timeout. Commands that bypass this queue, such
-// as lease renewals, therefore find a short log. The requests of one source start in order.
+// as lease renewals, therefore find a short log. The requests of one source start in order. After an election timeout
+// without requests, the window has its initial size again.
 #ifndef LOCKSTEP_RUNTIME_ADMISSION_QUEUE_H_
 #define LOCKSTEP_RUNTIME_ADMISSION_QUEUE_H_
 
@@ -54,6 +55,7 @@ class AdmissionQueue {
 
   const int64_t election_timeout_micros_;
   const uint64_t batch_max_;
+  const int64_t initial_window_;
   int64_t window_;
   int64_t in_flight_ = 0;
   int64_t overtaking_ = 0;  // This part of `in_flight_` has overtaken waiting requests.

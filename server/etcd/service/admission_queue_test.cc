@@ -66,6 +66,56 @@ TEST(AdmissionQueueTest, AnOutageRefusesNothing) {
   EXPECT_EQ(log.answered[1], 4000);
 }
 
+// A LongLink answers any number of calls after the same time. Its callers give up after a second.
+class LongLink {
+ public:
+  // Makes `count` calls at once, and returns how many have been answered in time when all have ended.
+  int Burst(int count, int64_t latency_micros) {
+    int answered = 0;
+    for (int i = 0; i < count; ++i) {
+      const auto ticket = queue_.MakeTicket(clock.now_micros(), /*source=*/1, 100, 1'000'000);
+      const auto start = [=, this, &answered](const AdmissionQueue::Ticket* admitted) {
+        if (admitted == nullptr) return false;
+        clock.RunAfter(latency_micros, [=, this, &answered, started = *admitted] {
+          const bool is_in_time = clock.now_micros() - ticket.since_micros <= 1'000'000;
+          answered += is_in_time ? 1 : 0;
+          queue_.Finish(clock.now_micros(), started, is_in_time);
+          while (queue_.can_resume()) queue_.ResumeWaiters(clock.now_micros());
+        });
+        return true;
+      };
+      if (queue_.TryStart(ticket)) {
+        start(&ticket);
+      } else if (queue_.MayWait(ticket)) {
+        queue_.Wait(ticket, start);
+      }
+    }
+    EXPECT_TRUE(clock.RunUntil([this] { return queue_.is_idle(); }));
+    return answered;
+  }
+
+  MemoryClock clock;
+
+ private:
+  AdmissionQueue queue_{/*election_timeout_micros=*/250'000};
+};
+
+TEST(AdmissionQueueTest, AfterAnOutageAndAPauseALongLinkServesAsManyAsBefore) {
+  LongLink link;
+  ASSERT_EQ(link.Burst(400, 300'000), 400);
+  ASSERT_EQ(link.Burst(80, 2'000'000), 0);
+  link.clock.Advance(250'000);
+  EXPECT_EQ(link.Burst(400, 300'000), 400);
+}
+
+TEST(AdmissionQueueTest, AfterAnOutageTheWindowOpensAgainUnderLoad) {
+  LongLink link;
+  ASSERT_EQ(link.Burst(400, 300'000), 400);
+  ASSERT_EQ(link.Burst(80, 2'000'000), 0);
+  for (int i = 0; i < 4; ++i) link.Burst(400, 300'000);
+  EXPECT_EQ(link.Burst(400, 300'000), 400);
+}
+
 TEST(AdmissionQueueTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   ServiceCluster cluster(3);
   cluster.StartAll();
