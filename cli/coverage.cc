@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <cstdio>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
 #include "cli/campaign/report.h"
 #include "cli/coverage_table.h"
+#include "cli/cpus.h"
 #include "cli/interrupt.h"
 #include "cli/operation_counts.h"
 #include "cli/program.h"
@@ -24,7 +24,7 @@ namespace lockstep::cli {
 int RunCoverage(const Program& program, int argc, char** argv) {
   sim::CampaignOptions options;
   options.seeds = 500;
-  options.jobs = std::max(1u, std::thread::hardware_concurrency());
+  options.jobs = CpusAllowed();
   bool no_color = false;
   CLI::App app(
       "Counts the outcomes of client operations, and the actions, faults and node situations that the seeds reach.\n"
@@ -34,7 +34,7 @@ int RunCoverage(const Program& program, int argc, char** argv) {
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
   app.add_option("--start-seed", options.start_seed, "The first seed")->capture_default_str();
-  app.add_option("--jobs", options.jobs, "The number of parallel runs (default: one per CPU core)")
+  app.add_option("--jobs", options.jobs, "The number of parallel runs (default: one per usable CPU)")
       ->check(CLI::Range(1, 1024));
   app.add_flag("--no-color", no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;

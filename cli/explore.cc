@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
+#include "cli/cpus.h"
 #include "cli/safe_output.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
@@ -114,7 +114,7 @@ int RunExplore(int argc, char** argv) {
   if (std::any_of(argv + 1, argv + argc, is_model)) return RunExploreModel(argc, argv);
   explore::Bounds bounds;
   explore::SearchOptions options;
-  options.jobs = std::max(1u, std::thread::hardware_concurrency());
+  options.jobs = CpusAllowed();
   std::string order = "breadth";
   double memory_gb = 4;
   std::vector<std::string> targets;

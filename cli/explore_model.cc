@@ -17,9 +17,9 @@
 namespace lockstep::cli {
 namespace {
 
-std::atomic<bool> interrupted{false};
+std::atomic<bool> is_model_interrupted{false};
 
-struct Arguments {
+struct ModelArguments {
   std::string config;
   std::string property;
   bool list = false;
@@ -47,7 +47,7 @@ class ProgressPrinter {
                    WithThousands(progress.transitions).c_str(), Short(rate).c_str(), progress.depth,
                    WithThousands(progress.waiting).c_str(), live_ ? "" : "\n");
     }
-    return !interrupted.load();
+    return !is_model_interrupted.load();
   }
   void Clear() const {
     if (live_) std::fputs(EraseLine(), stderr);
@@ -60,7 +60,7 @@ class ProgressPrinter {
   double next_ = 0;
 };
 
-int List() {
+int ListModels() {
   std::printf("configurations (spec/MCNAME.cfg):\n");
   for (const model::Bounds& bounds : model::Configs()) std::printf("  %s\n", bounds.name.c_str());
   std::printf("properties (those marked * are false, and a search shows it):\n");
@@ -102,7 +102,7 @@ int PrintResult(const model::SearchResult& result, double seconds, bool levels) 
   return 0;
 }
 
-int Run(const Arguments& arguments) {
+int Run(const ModelArguments& arguments) {
   const model::Bounds* config = model::FindConfig(arguments.config);
   if (config == nullptr) {
     std::fprintf(stderr, "explore: no configuration '%s'; --list names them\n", arguments.config.c_str());
@@ -126,7 +126,7 @@ int Run(const Arguments& arguments) {
   ProgressPrinter printer;
   options.progress = [&printer](const model::Progress& progress) { return printer(progress); };
   options.progress_every = 1 << 12;
-  std::signal(SIGINT, [](int) { interrupted.store(true); });
+  std::signal(SIGINT, [](int) { is_model_interrupted.store(true); });
   const model::SearchResult result = model::Search(bounds, options);
   printer.Clear();
   return PrintResult(result, printer.seconds(), arguments.levels);
@@ -135,7 +135,7 @@ int Run(const Arguments& arguments) {
 }  // namespace
 
 int RunExploreModel(int argc, char** argv) {
-  Arguments arguments;
+  ModelArguments arguments;
   bool model = true;
   CLI::App app(
       "Visits every state of the specification (spec/model, the same as spec/raft.tla) within the bounds of\n"
@@ -153,7 +153,7 @@ int RunExploreModel(int argc, char** argv) {
   app.add_option("--messages", arguments.messages_max, "Override the configuration's MaxMessages; 0: no bound");
   app.add_option("--states", arguments.states_max, "Stop after this many states; 0: no limit");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
-  return arguments.list ? List() : Run(arguments);
+  return arguments.list ? ListModels() : Run(arguments);
 }
 
 }  // namespace lockstep::cli

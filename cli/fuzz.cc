@@ -9,7 +9,6 @@
 #include <random>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include "cli/campaign/report.h"
 #include "cli/campaign/shard.h"
 #include "cli/campaign/summary.h"
+#include "cli/cpus.h"
 #include "cli/failure.h"
 #include "cli/hang_guard.h"
 #include "cli/interrupt.h"
@@ -259,7 +259,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   seeds->excludes(minutes);
   app.add_option("--nodes", arguments.nodes, "The cluster size, 1 to 7 (default: random for each seed)")
       ->check(CLI::Range(1, 7));
-  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per CPU core)")
+  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per usable CPU)")
       ->check(CLI::Range(1, 1024));
   app.add_option("--faults", arguments.faults,
                  "The faults to inject: a comma-separated list, all, or none (default: all)");
@@ -316,7 +316,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   if (arguments.seeds == 0 && arguments.minutes == 0) {
     arguments.seeds = arguments.stack == sim::Stack::kCore ? kCoreSeedsByDefault : kSeedsByDefault;
   }
-  if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
+  if (arguments.jobs == 0) arguments.jobs = CpusAllowed();
   return Fuzz(program, arguments, *faults);
 }
 

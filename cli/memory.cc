@@ -8,15 +8,10 @@
 #include <optional>
 #include <string>
 
+#include "cli/cgroups.h"
+
 namespace lockstep::cli {
 namespace {
-
-// Returns the first number in a file, or nullopt if the file is missing or holds no number (such as "max").
-std::optional<uint64_t> NumberIn(const std::string& name) {
-  std::ifstream file(name);
-  uint64_t number = 0;
-  return file >> number ? std::optional(number) : std::nullopt;
-}
 
 // Returns the number that follows the word `name` in a file.
 std::optional<uint64_t> NumberAfter(const std::string& path, const std::string& name) {
@@ -29,7 +24,8 @@ std::optional<uint64_t> NumberAfter(const std::string& path, const std::string& 
 }
 
 // Returns what is left of one cgroup's limit. Inactive file pages count as free, because the kernel reclaims them.
-uint64_t LeftInGroup(const std::string& directory, bool is_v2) {
+uint64_t LeftInGroup(const Cgroup& group) {
+  const auto& [directory, is_v2] = group;
   const std::optional<uint64_t> limit = NumberIn(directory + (is_v2 ? "/memory.max" : "/memory.limit_in_bytes"));
   if (!limit) return UINT64_MAX;
   uint64_t used = NumberIn(directory + (is_v2 ? "/memory.current" : "/memory.usage_in_bytes")).value_or(0);
@@ -42,18 +38,7 @@ uint64_t LeftInGroup(const std::string& directory, bool is_v2) {
 
 uint64_t CgroupMemoryLeft(const std::string& root) {
   uint64_t left = UINT64_MAX;
-  std::ifstream file(root + "/proc/self/cgroup");
-  for (std::string id, controllers, path;
-       std::getline(file, id, ':') && std::getline(file, controllers, ':') && std::getline(file, path);) {
-    const bool is_v2 = controllers.empty();
-    if (!is_v2 && controllers.find("memory") == std::string::npos) continue;
-    const std::string mount = root + (is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory");
-    // A container may have its own group mounted as the root, so a missing directory does not end the walk.
-    for (size_t end = path.size(); end != std::string::npos; end = path.rfind('/')) {
-      path.resize(end);
-      left = std::min(left, LeftInGroup(mount + path, is_v2));
-    }
-  }
+  for (const Cgroup& group : CgroupsOf("memory", root)) left = std::min(left, LeftInGroup(group));
   return left;
 }
 

@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <string_view>
 #include <system_error>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/campaign/report.h"
+#include "cli/cpus.h"
 #include "cli/failure.h"
 #include "cli/isolation/isolated_runner.h"
 #include "cli/program.h"
@@ -106,7 +106,7 @@ FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options, Stack stack) 
   campaign.stack = stack;
   campaign.start_seed = options.start_seed;
   campaign.seeds = options.seeds;
-  campaign.jobs = options.jobs != 0 ? options.jobs : std::max(1u, std::thread::hardware_concurrency());
+  campaign.jobs = options.jobs != 0 ? options.jobs : cli::CpusAllowed();
   campaign.faults = FaultsOf(stack);
   campaign.run = RunnerFor("fuzz", run, options);
   const std::atomic<bool> never = false;

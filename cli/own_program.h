@@ -34,7 +34,7 @@ int Main(int argc, char** argv, const Own& application) {
 struct FuzzOptions {
   uint64_t start_seed = 1;
   uint64_t seeds = 1000;
-  uint32_t jobs = 0;  // This many seeds run in parallel; 0 means one for each CPU core.
+  uint32_t jobs = 0;  // This many seeds run in parallel; 0 means one for each CPU that the process may use.
   // This is the directory for the trace of a failure. If it is empty, a new one is created in
   // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
   std::string output;

@@ -98,7 +98,7 @@ TEST(OwnProgramTest, AFailureIsReplayedShrunkAndDrawn) {
 }
 
 TEST(OwnProgramTest, WithoutAFailureItSaysWhatWasReached) {
-  const Outcome fuzz = RunMain(kRight, {"fuzz", "--start-seed=1", "--seeds=10"});
+  const Outcome fuzz = RunMain(kRight, {"fuzz", "--start-seed=1", "--seeds=10", "--counters"});
   EXPECT_EQ(fuzz.status, 0);
   EXPECT_THAT(fuzz.out, AllOf(HasSubstr("no violation in 10 seeds"), HasSubstr("Heartbeat")));
   EXPECT_EQ(RunMain(kRight, {"fuzz", "--stack=core"}).status, 2) << "it has one application";

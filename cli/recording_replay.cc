@@ -19,9 +19,9 @@ using Json = nlohmann::ordered_json;
 using sim::DurationText;
 using sim::TimeText;
 
-constexpr int kClean = 0;
+constexpr int kRecordingsClean = 0;
 constexpr int kViolation = 1;
-constexpr int kUnusable = 2;
+constexpr int kRecordingsUnusable = 2;
 constexpr int kDiffers = 3;
 // At most this many property violations and divergences from the recording are printed, but all are counted.
 constexpr uint64_t kAlarmsShown = 20;
@@ -152,7 +152,7 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
                      const TimeWindow& window, const Palette& palette, bool is_damaged) {
   const auto fail = [](const absl::Status& status) {
     std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
-    return kUnusable;
+    return kRecordingsUnusable;
   };
   absl::StatusOr<int64_t> when = 0;
   if (!window.at.empty()) when = ParseTime(window.at);
@@ -184,7 +184,7 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
   }
   if (totals.findings > 0) return kViolation;
   if (totals.differences > 0) return kDiffers;
-  if (!totals.is_damaged) return kClean;
+  if (!totals.is_damaged) return kRecordingsClean;
   return fail(
       absl::DataLossError("a recording is damaged, so only a part was checked; save it again, or leave it out"));
 }

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cli/cpus.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/schedule.h"
 #include "sim/incident/story.h"
@@ -73,7 +73,7 @@ absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros
   WindowCollector collector(*incident, micros, static_cast<int64_t>(seconds * 1e6));
   incident->Run(collector);
   sim::ShrinkOptions options;
-  options.jobs = std::max(1U, std::thread::hardware_concurrency());
+  options.jobs = CpusAllowed();
   options.deadline = std::chrono::steady_clock::now() + kShrinkTimeout;
   auto written = collector.schedules.Write(options);
   if (!written.ok()) return written.status();

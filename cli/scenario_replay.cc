@@ -11,7 +11,7 @@
 namespace lockstep::cli {
 namespace {
 
-int Fail(const absl::Status& status) {
+int FailScenario(const absl::Status& status) {
   std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
   return 2;
 }
@@ -28,7 +28,7 @@ std::string UncheckedPart(const sim::Script& script) {
 
 int ReplayScenario(const std::string& path, const PrintOptions& options, bool whole_states, const Palette& palette) {
   const absl::StatusOr<sim::Script> script = sim::ReadScript(path);
-  if (!script.ok()) return Fail(script.status());
+  if (!script.ok()) return FailScenario(script.status());
   std::FILE* words = options.ndjson ? stderr : stdout;
   for (const std::string& line : script->comment)
     std::fprintf(words, "%s# %s%s\n", palette.dim, line.c_str(), palette.reset);
@@ -47,7 +47,7 @@ int ReplayScenario(const std::string& path, const PrintOptions& options, bool wh
   };
   if (whole_states) view.state = [&](const State& state) { printer.Print(state); };
   const absl::StatusOr<sim::PlayResult> result = sim::PlayAndRecord(*script, view);
-  if (!result.ok()) return Fail(result.status());
+  if (!result.ok()) return FailScenario(result.status());
   if (result->violation.has_value()) {
     std::fprintf(words, "%s:%d: ", path.c_str(), result->line);
     PrintViolation(end, palette, words);

@@ -7,7 +7,6 @@
 #include <fstream>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "CLI/CLI.hpp"
 #include "absl/status/status.h"
@@ -15,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/arguments.h"
 #include "cli/campaign/report.h"
+#include "cli/cpus.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
 #include "cli/safe_output.h"
@@ -42,14 +42,14 @@ constexpr int kSecondsMax = 100'000'000;
 // Of the time that there is, for parts and draws; the rest is for the lines of the scenario file, if there can be one.
 constexpr double kShareOfDraws = 0.4;
 
-struct Arguments {
+struct ShrinkArguments {
   std::string path;
   std::string output;
   double seconds = kSecondsByDefault;
   uint32_t jobs = 0;
 };
 
-int Fail(const std::string& message) {
+int FailShrink(const std::string& message) {
   std::fprintf(stderr, "shrink: %s\n", message.c_str());
   return 2;
 }
@@ -88,7 +88,7 @@ std::string WithoutExtension(const std::string& path) {
 }
 
 // Runs it again. Nothing if this program does not fail as the trace says.
-std::optional<sim::FailingRun> RunAgain(const sim::Runner& run, const sim::Replayable& replayable) {
+std::optional<sim::FailingRun> RepeatFailure(const sim::Runner& run, const sim::Replayable& replayable) {
   const std::optional<sim::Reproduction> found = sim::Reproduce(replayable, run);
   if (!found.has_value()) return std::nullopt;
   const sim::RunResult& result = found->result;
@@ -150,17 +150,17 @@ void PrintRun(const char* what, const sim::FailingRun& run) {
               WithThousands(run.loud_draws()).c_str());
 }
 
-int Shrink(const Program& program, const Arguments& arguments) {
+int Shrink(const Program& program, const ShrinkArguments& arguments) {
   const absl::StatusOr<sim::Replayable> replayable = sim::LoadTrace(arguments.path);
-  if (!replayable.ok()) return Fail(std::string(replayable.status().message()));
+  if (!replayable.ok()) return FailShrink(std::string(replayable.status().message()));
   if (!replayable->trace.end.has_violation()) {
-    return Fail(absl::StrCat(arguments.path, ": the run does not fail: there is nothing to keep"));
+    return FailShrink(absl::StrCat(arguments.path, ": the run does not fail: there is nothing to keep"));
   }
-  const std::optional<sim::FailingRun> failing = RunAgain(program.recorder.run, *replayable);
+  const std::optional<sim::FailingRun> failing = RepeatFailure(program.recorder.run, *replayable);
   if (!failing.has_value()) {
-    return Fail(absl::StrCat(arguments.path, ": this program does not break ",
-                             sim::FailureName(replayable->trace.end.violation()),
-                             " in that run. `replay` tells where the two part"));
+    return FailShrink(absl::StrCat(arguments.path, ": this program does not break ",
+                                   sim::FailureName(replayable->trace.end.violation()),
+                                   " in that run. `replay` tells where the two part"));
   }
   std::printf("%s: %s\n", arguments.path.c_str(), failing->violation.property.c_str());
   PrintRun("before", *failing);
@@ -189,11 +189,11 @@ int Shrink(const Program& program, const Arguments& arguments) {
   const std::string trace = arguments.output + ".trace", scenario = arguments.output + ".scenario";
   const absl::StatusOr<sim::RunResult> recorded =
       sim::RecordRun(smaller.scenario, sim::Choices::Replay(smaller.draws), program.recorder, trace);
-  if (!recorded.ok()) return Fail(std::string(recorded.status().message()));
+  if (!recorded.ok()) return FailShrink(std::string(recorded.status().message()));
   if (!lines.has_value()) {
     std::printf("%s\n", WhyNoScenario(program, *failing).c_str());
   } else if (const absl::Status status = WriteScenario(*lines, arguments.path, scenario); !status.ok()) {
-    return Fail(std::string(status.message()));
+    return FailShrink(std::string(status.message()));
   } else {
     std::printf(
         "as lines %s events, %llu nodes, %s steps of the core\n", WithThousands(sim::EventsOf(lines->script)).c_str(),
@@ -211,7 +211,7 @@ int Shrink(const Program& program, const Arguments& arguments) {
 }  // namespace
 
 int RunShrink(const Program& program, int argc, char** argv) {
-  Arguments arguments;
+  ShrinkArguments arguments;
   CLI::App app(
       "Minimizes a failing run while it still violates the same property. It first reduces the run's size and random\n"
       "choices, and then the lines of an equivalent scenario file. Each attempt is a run of the simulator. Ctrl-C\n"
@@ -221,15 +221,16 @@ int RunShrink(const Program& program, int argc, char** argv) {
   app.add_option("file", arguments.path, "The trace of a failing run, from `fuzz`")->required();
   app.add_option("--output", arguments.output, "Write NAME.trace and NAME.scenario (default: FILE-small)");
   app.add_option("--seconds", arguments.seconds, absl::StrCat("Stop after this many seconds (default: ", kSecondsByDefault, ")"));
-  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per CPU core)")
+  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per usable CPU)")
       ->check(CLI::Range(1, 1024));
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
-  if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
+  if (arguments.jobs == 0) arguments.jobs = CpusAllowed();
   if (arguments.output.empty()) arguments.output = WithoutExtension(arguments.path) + "-small";
   if (!(arguments.seconds >= 0 && arguments.seconds <= kSecondsMax)) {
-    return Fail(absl::StrCat("--seconds: expected a number from 0 to ", kSecondsMax));
+    return FailShrink(absl::StrCat("--seconds: expected a number from 0 to ", kSecondsMax));
   }
-  if (const std::string why = WhyNotOutput(arguments.output + ".trace", {arguments.path}); !why.empty()) return Fail(why);
+  if (const std::string why = WhyNotOutput(arguments.output + ".trace", {arguments.path}); !why.empty())
+    return FailShrink(why);
   return Shrink(program, arguments);
 }
 

@@ -35,7 +35,7 @@
 namespace lockstep::cli {
 namespace {
 
-int Fail(const absl::Status& status) {
+int FailView(const absl::Status& status) {
   std::fprintf(stderr, "view: %s\n", std::string(status.message()).c_str());
   return 2;
 }
@@ -109,7 +109,7 @@ int WritePage(const std::string& output, const std::string& html) {
   std::ofstream file(output, std::ios::binary);
   file << html;
   file.close();
-  if (!file) return Fail(absl::UnavailableError(absl::StrCat(output, ": cannot be written")));
+  if (!file) return FailView(absl::UnavailableError(absl::StrCat(output, ": cannot be written")));
   std::printf("%s\n", output.c_str());
   return 0;
 }
@@ -140,34 +140,35 @@ int RunView(const Program& program, int argc, char** argv) {
   const std::string& path = paths.front();
   const bool is_recording = traces::IsRecording(path) || traces::IsSharedRecording(path);
   if (paths.size() > 1 && !is_recording) {
-    return Fail(absl::InvalidArgumentError(path + " is no recording of a member: give one trace or scenario file"));
+    return FailView(absl::InvalidArgumentError(path + " is no recording of a member: give one trace or scenario file"));
   }
   if (!is_recording && app.count("--at") + app.count("--seconds") != 0) {
     std::fprintf(stderr, "view: %s is no recording of a member, so --at and --seconds have no effect\n", path.c_str());
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";
-  if (const std::string why = WhyNotOutput(output, paths); !why.empty()) return Fail(absl::InvalidArgumentError(why));
+  if (const std::string why = WhyNotOutput(output, paths); !why.empty())
+    return FailView(absl::InvalidArgumentError(why));
   GroupRecordings recordings;
   if (is_recording || (group != 0 && IsScenarioFile(path))) {
-    if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return Fail(status);
+    if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return FailView(status);
   }
   if (is_recording && at.empty() && app.count("--seconds") == 0) {
     const std::string others = paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "";
     const absl::StatusOr<std::string> html = ViewIncident(recordings.paths(), NameOf(path) + others);
-    if (!html.ok()) return Fail(html.status());
+    if (!html.ok()) return FailView(html.status());
     if (!html->empty()) return WritePage(output, *html);
   }
   if (!is_recording && !IsScenarioFile(path) && group == 0) {
     const absl::StatusOr<std::string> html = traces::view::ApplicationPage(path, NameOf(path));
-    if (!html.ok()) return Fail(html.status());
+    if (!html.ok()) return FailView(html.status());
     if (!html->empty()) return WritePage(output, *html);
   }
   traces::view::TracePage page;
   const absl::Status status = is_recording           ? ShowRecordings(recordings.paths(), at, seconds, page)
                               : IsScenarioFile(path) ? ShowScenario(path, page)
                                                      : ShowTrace(path, group, page);
-  if (!status.ok()) return Fail(status);
+  if (!status.ok()) return FailView(status);
   return WritePage(output, page.Finish(NameOf(path)));
 }
 

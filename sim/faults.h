@@ -14,124 +14,138 @@
 
 namespace lockstep::sim {
 
-// X(enumerator, name as in --faults=, the servers that know it, lowest rate, highest rate, what it does).
+// X(enumerator, name as in --faults=, group, the servers that know it, lowest rate, highest rate, what it does).
 // Rates are drawn between the two, in parts per million of what the description ends in.
 #define LOCKSTEP_FAULTS(X)                                                                                             \
   /* Per message. */                                                                                                   \
-  X(Loss, "loss", All, 1'000, 250'000,                                                                                 \
+  X(Loss, "loss", Network, All, 1'000, 250'000,                                                                        \
     "a message is lost, of whole nodes a connection at an eighth of that; per message")                                \
-  X(Delay, "delay", All, 1'000, 200'000, "a message takes up to many election timeouts; per message")                  \
-  X(Duplicate, "duplicate", BareCores, 2'000, 300'000, "a message arrives twice; per message")                         \
-  X(LateDuplicate, "late-duplicate", BareCores, 1'000, 150'000,                                                        \
+  X(Delay, "delay", Network, All, 1'000, 200'000, "a message takes up to many election timeouts; per message")         \
+  X(Duplicate, "duplicate", Network, BareCores, 2'000, 300'000, "a message arrives twice; per message")                \
+  X(LateDuplicate, "late-duplicate", Network, BareCores, 1'000, 150'000,                                               \
     "a copy arrives long after, or after the next leader change; per message")                                         \
-  X(Reorder, "reorder", BareCores, 5'000, 500'000, "a message overtakes earlier ones of its link; per message")        \
+  X(Reorder, "reorder", Network, BareCores, 5'000, 500'000,                                                            \
+    "a message overtakes earlier ones of its link; per message")                                                       \
   /* Of the network, from time to time; each is healed after a while. */                                               \
-  X(Partition, "partition", All, 20'000, 400'000, "two groups cannot reach each other; per interval")                  \
-  X(OneWay, "one-way", All, 20'000, 400'000, "messages pass in one direction only; per interval")                      \
-  X(Partial, "partial", All, 20'000, 400'000, "two nodes cannot reach each other, all others can; per interval")       \
-  X(Flapping, "flapping", All, 20'000, 300'000, "a link or a node's links go up and down quickly; per interval")       \
-  X(IsolateLeader, "isolate-leader", All, 20'000, 500'000, "a leader is cut off, wholly or one way; per interval")     \
-  X(Bridge, "bridge", All, 20'000, 300'000, "everyone reaches a majority, nobody the same one; per interval")          \
-  X(FewFollowers, "few-followers", All, 20'000, 500'000,                                                               \
+  X(Partition, "partition", Network, All, 20'000, 400'000, "two groups cannot reach each other; per interval")         \
+  X(OneWay, "one-way", Network, All, 20'000, 400'000, "messages pass in one direction only; per interval")             \
+  X(Partial, "partial", Network, All, 20'000, 400'000,                                                                 \
+    "two nodes cannot reach each other, all others can; per interval")                                                 \
+  X(Flapping, "flapping", Network, All, 20'000, 300'000,                                                               \
+    "a link or a node's links go up and down quickly; per interval")                                                   \
+  X(IsolateLeader, "isolate-leader", Network, All, 20'000, 500'000,                                                    \
+    "a leader is cut off, wholly or one way; per interval")                                                            \
+  X(Bridge, "bridge", Network, All, 20'000, 300'000, "everyone reaches a majority, nobody the same one; per interval") \
+  X(FewFollowers, "few-followers", Network, All, 20'000, 500'000,                                                      \
     "what a leader appends reaches a minority, then it fails; per interval")                                           \
   /* Of processes. */                                                                                                  \
-  X(Crash, "crash", All, 20'000, 500'000, "a process ends and starts again later; per interval")                       \
-  X(CrashAtCut, "crash-at-cut", BareCores, 20, 3'000,                                                                  \
+  X(Crash, "crash", Processes, All, 20'000, 500'000, "a process ends and starts again later; per interval")            \
+  X(CrashAtCut, "crash-at-cut", Processes, BareCores, 20, 3'000,                                                       \
     "a process ends between two effects of a step; per step with effects")                                             \
-  X(CrashLeader, "crash-leader", All, 20'000, 400'000, "a leader ends and starts again later; per interval")           \
-  X(CrashAll, "crash-all", All, 10'000, 200'000, "a majority ends at once and starts again; per interval")             \
-  X(Pause, "pause", All, 20'000, 400'000, "a process stands still and wakes up without noticing; per interval")        \
+  X(CrashLeader, "crash-leader", Processes, All, 20'000, 400'000,                                                      \
+    "a leader ends and starts again later; per interval")                                                              \
+  X(CrashAll, "crash-all", Processes, All, 10'000, 200'000, "a majority ends at once and starts again; per interval")  \
+  X(Pause, "pause", Processes, All, 20'000, 400'000,                                                                   \
+    "a process stands still and wakes up without noticing; per interval")                                              \
   /* Of disks. */                                                                                                      \
-  X(LoseUnsynced, "lose-unsynced", All, 300'000, 1'000'000, "writes not yet confirmed are lost; per crash")            \
-  X(TornWrite, "torn-write", All, 200'000, 1'000'000, "of a lost or failed write a part remains; per such write")      \
-  X(WriteReorder, "write-reorder", BareCores, 2'000, 200'000, "a write completes long after later ones; per write")    \
-  X(SlowDisk, "slow-disk", All, 30'000, 500'000, "a disk is slow for a while; per interval")                           \
-  X(WriteFailure, "write-failure", All, 500, 50'000, "a write fails; per write")                                       \
-  X(DiskFull, "disk-full", All, 10'000, 200'000, "every write of a node fails for a while; per interval")              \
-  X(SnapshotFailure, "snapshot-failure", All, 20'000, 400'000,                                                         \
+  X(LoseUnsynced, "lose-unsynced", Disks, All, 300'000, 1'000'000, "writes not yet confirmed are lost; per crash")     \
+  X(TornWrite, "torn-write", Disks, All, 200'000, 1'000'000,                                                           \
+    "of a lost or failed write a part remains; per such write")                                                        \
+  X(WriteReorder, "write-reorder", Disks, BareCores, 2'000, 200'000,                                                   \
+    "a write completes long after later ones; per write")                                                              \
+  X(SlowDisk, "slow-disk", Disks, All, 30'000, 500'000, "a disk is slow for a while; per interval")                    \
+  X(WriteFailure, "write-failure", Disks, All, 500, 50'000, "a write fails; per write")                                \
+  X(DiskFull, "disk-full", Disks, All, 10'000, 200'000, "every write of a node fails for a while; per interval")       \
+  X(SnapshotFailure, "snapshot-failure", Disks, All, 20'000, 400'000,                                                  \
     "taking, storing or installing a snapshot fails; per operation")                                                   \
-  X(LoadFailure, "load-failure", BareCores, 20'000, 400'000, "entries cannot be loaded for sending; per load")         \
-  X(Wipe, "wipe", All, 10'000, 200'000, "a server loses its disk and returns as a new node; per interval")             \
+  X(LoadFailure, "load-failure", Disks, BareCores, 20'000, 400'000, "entries cannot be loaded for sending; per load")  \
+  X(Wipe, "wipe", Disks, All, 10'000, 200'000, "a server loses its disk and returns as a new node; per interval")      \
   /* Of clocks. */                                                                                                     \
-  X(ClockDrift, "clock-drift", All, 500'000, 1'000'000, "a clock runs at another rate; per node")                      \
-  X(ClockJump, "clock-jump", All, 50'000, 800'000, "a clock jumps within its error bound; per interval")               \
+  X(ClockDrift, "clock-drift", Clocks, All, 500'000, 1'000'000, "a clock runs at another rate; per node")              \
+  X(ClockJump, "clock-jump", Clocks, All, 50'000, 800'000, "a clock jumps within its error bound; per interval")       \
   /* What users and operators do at bad moments. */                                                                    \
-  X(Membership, "membership", All, 20'000, 600'000, "an operator changes the configuration; per interval")             \
-  X(Transfer, "transfer", All, 20'000, 500'000, "an operator moves the leadership; per interval")                      \
-  X(Cancel, "cancel", All, 50'000, 500'000, "a request is withdrawn; per request that times out")                      \
-  X(Snapshot, "snapshot", All, 50'000, 800'000, "a host takes a snapshot unasked; per interval")                       \
-  X(SlowApply, "slow-apply", All, 20'000, 400'000, "a state machine is slow for a while; per interval")                \
-  X(Unreachable, "unreachable", BareCores, 50'000, 1'000'000,                                                          \
+  X(Membership, "membership", Users, All, 20'000, 600'000, "an operator changes the configuration; per interval")      \
+  X(Transfer, "transfer", Users, All, 20'000, 500'000, "an operator moves the leadership; per interval")               \
+  X(Cancel, "cancel", Users, All, 50'000, 500'000, "a request is withdrawn; per request that times out")               \
+  X(Snapshot, "snapshot", Processes, All, 50'000, 800'000, "a host takes a snapshot unasked; per interval")            \
+  X(SlowApply, "slow-apply", Processes, All, 20'000, 400'000, "a state machine is slow for a while; per interval")     \
+  X(Unreachable, "unreachable", Network, BareCores, 50'000, 1'000'000,                                                 \
     "a sender is told that a peer is unreachable; per lost message")                                                   \
-  X(EarlyTimeout, "early-timeout", BareCores, 20'000, 500'000, "a timer fires early; per interval")                    \
+  X(EarlyTimeout, "early-timeout", Clocks, BareCores, 20'000, 500'000, "a timer fires early; per interval")            \
   /* Of whole nodes only: their connections, processes, disks. */                                                      \
-  X(HalfOpen, "half-open", WholeNodes, 50'000, 1'000'000,                                                              \
+  X(HalfOpen, "half-open", Network, WholeNodes, 50'000, 1'000'000,                                                     \
     "one side of a broken connection does not notice for long; per break")                                             \
-  X(SplitRead, "split-read", WholeNodes, 20'000, 500'000,                                                              \
+  X(SplitRead, "split-read", Network, WholeNodes, 20'000, 500'000,                                                     \
     "bytes arrive in other pieces than they were sent; per arrival")                                                   \
-  X(CrashAtFile, "crash-at-file", WholeNodes, 20, 3'000,                                                               \
+  X(CrashAtFile, "crash-at-file", Processes, WholeNodes, 20, 3'000,                                                    \
     "a process ends within an operation on a file; per operation")                                                     \
-  X(SyncFailure, "sync-failure", WholeNodes, 10'000, 300'000,                                                          \
+  X(SyncFailure, "sync-failure", Disks, WholeNodes, 10'000, 300'000,                                                   \
     "a disk fails to sync, and goes on failing for a while; per interval")                                             \
-  X(DiskStall, "disk-stall", All, 10'000, 300'000,                                                                     \
+  X(DiskStall, "disk-stall", Disks, All, 10'000, 300'000,                                                              \
     "a disk answers nothing for long, its process goes on; per interval")                                              \
-  X(DamagedRead, "damaged-read", WholeNodes, 100, 20'000,                                                              \
+  X(DamagedRead, "damaged-read", Disks, WholeNodes, 100, 20'000,                                                       \
     "a read gives a flipped bit, the disk has the right one; per read")                                                \
-  X(DamagedBlock, "damaged-block", WholeNodes, 10'000, 200'000, "a block on a disk is damaged for good; per interval") \
-  X(MisdirectedBlock, "misdirected-block", WholeNodes, 10'000, 200'000,                                                \
+  X(DamagedBlock, "damaged-block", Disks, WholeNodes, 10'000, 200'000,                                                 \
+    "a block on a disk is damaged for good; per interval")                                                             \
+  X(MisdirectedBlock, "misdirected-block", Disks, WholeNodes, 10'000, 200'000,                                         \
     "a block on a disk holds what belongs elsewhere; per interval")                                                    \
-  X(LostFile, "lost-file", WholeNodes, 10'000, 200'000, "a stopped node's file or folder is gone; per interval")       \
-  X(WrongName, "wrong-name", WholeNodes, 20'000, 400'000,                                                              \
+  X(LostFile, "lost-file", Disks, WholeNodes, 10'000, 200'000,                                                         \
+    "a stopped node's file or folder is gone; per interval")                                                           \
+  X(WrongName, "wrong-name", Users, WholeNodes, 20'000, 400'000,                                                       \
     "a node is started on the files of another name or life; per restart")                                             \
-  X(EmptiedDisk, "emptied-disk", WholeNodes, 10'000, 200'000,                                                          \
+  X(EmptiedDisk, "emptied-disk", Disks, WholeNodes, 10'000, 200'000,                                                   \
     "a founder loses its disk and is started again by its old command line; per interval")                             \
-  X(PauseWithin, "pause-within", WholeNodes, 20, 3'000,                                                                \
+  X(PauseWithin, "pause-within", Processes, WholeNodes, 20, 3'000,                                                     \
     "a process stands still between any two calls of one task, also within its state machine; per call")               \
-  X(WrongAddress, "wrong-address", WholeNodes, 20'000, 400'000,                                                        \
+  X(WrongAddress, "wrong-address", Users, WholeNodes, 20'000, 400'000,                                                 \
     "an operator says where a node is, and there is one of another cluster; per interval")                             \
-  X(Suspend, "suspend", WholeNodes, 20'000, 400'000,                                                                   \
+  X(Suspend, "suspend", Processes, WholeNodes, 20'000, 400'000,                                                        \
     "a machine is frozen together with its monotonic clock, or a client sleeps; per interval")                         \
   /* Of whole servers (Stack::kMember): operators, directories and clients. */                                         \
-  X(CrashAtStartup, "crash-at-startup", Members, 50'000, 700'000,                                                      \
+  X(CrashAtStartup, "crash-at-startup", Processes, Members, 50'000, 700'000,                                           \
     "a process ends at a file operation of its start or of a restore; per start")                                      \
-  X(Shutdown, "shutdown", Members, 20'000, 400'000, "an operator stops a member cleanly and starts it; per interval")  \
-  X(EngineSwitch, "engine-switch", Members, 20'000, 500'000,                                                           \
+  X(Shutdown, "shutdown", Users, Members, 20'000, 400'000,                                                             \
+    "an operator stops a member cleanly and starts it; per interval")                                                  \
+  X(EngineSwitch, "engine-switch", Users, Members, 20'000, 500'000,                                                    \
     "an operator restarts a member with the other storage engine; per interval")                                       \
-  X(VersionChange, "version-change", Members, 20'000, 400'000,                                                         \
+  X(VersionChange, "version-change", Users, Members, 20'000, 400'000,                                                  \
     "members begin on an older release, and an operator upgrades one; per interval")                                   \
-  X(Restore, "restore", Members, 10'000, 200'000,                                                                      \
+  X(Restore, "restore", Users, Members, 10'000, 200'000,                                                               \
     "a backup is restored as a new cluster while old members run; per interval")                                       \
-  X(ForceNewCluster, "force-new-cluster", Members, 10'000, 200'000,                                                    \
+  X(ForceNewCluster, "force-new-cluster", Users, Members, 10'000, 200'000,                                             \
     "a member is started with --force-new-cluster while the others run; per interval")                                 \
-  X(TruncatedFile, "truncated-file", Members, 10'000, 300'000,                                                         \
+  X(TruncatedFile, "truncated-file", Disks, Members, 10'000, 300'000,                                                  \
     "a member is started with a truncated file, which is then put back; per interval")                                 \
-  X(StatFailure, "stat-failure", Members, 20'000, 400'000, "a start cannot examine a path; per start")                 \
-  X(OlderCopy, "older-copy", Members, 10'000, 200'000,                                                                 \
+  X(StatFailure, "stat-failure", Disks, Members, 20'000, 400'000, "a start cannot examine a path; per start")          \
+  X(OlderCopy, "older-copy", Users, Members, 10'000, 200'000,                                                          \
     "a member is started on an older copy of its directory; per interval")                                             \
-  X(ForeignCopy, "foreign-copy", Members, 10'000, 200'000,                                                             \
+  X(ForeignCopy, "foreign-copy", Users, Members, 10'000, 200'000,                                                      \
     "a member is started with a part of another cluster's directory; per interval")                                    \
-  X(AuthChange, "auth-change", Members, 50'000, 600'000,                                                               \
+  X(AuthChange, "auth-change", Users, Members, 50'000, 600'000,                                                        \
     "an administrator enables authentication, or changes a permission; per interval")                                  \
-  X(StalledClient, "stalled-client", Members, 10'000, 200'000,                                                         \
+  X(StalledClient, "stalled-client", Users, Members, 10'000, 200'000,                                                  \
     "a client sends requests and reads no responses; per interval")                                                    \
   /* Of programs that embed a node with their own state machine (Stack::kFull). */                                     \
-  X(ApplyStall, "apply-stall", Embedders, 20'000, 300'000, "a state machine's thread hangs for long; per interval")    \
-  X(MachineException, "machine-exception", Embedders, 1'000, 30'000, "Apply or Lookup throws; per call")               \
-  X(Divergence, "divergence", Embedders, 20'000, 300'000,                                                              \
+  X(ApplyStall, "apply-stall", Processes, Embedders, 20'000, 300'000,                                                  \
+    "a state machine's thread hangs for long; per interval")                                                           \
+  X(MachineException, "machine-exception", Processes, Embedders, 1'000, 30'000, "Apply or Lookup throws; per call")    \
+  X(Divergence, "divergence", Processes, Embedders, 20'000, 300'000,                                                   \
     "states are compared, and a replica may show another one; per interval")                                           \
-  X(Upgrade, "upgrade", Embedders, 50'000, 500'000,                                                                    \
+  X(Upgrade, "upgrade", Users, Embedders, 50'000, 500'000,                                                             \
     "nodes begin on an older release, and an operator upgrades one; per interval")                                     \
-  X(Backup, "backup", Embedders, 10'000, 100'000, "an operator takes a backup and restores it; per interval")          \
-  X(ClientRestart, "client-restart", Embedders, 20'000, 300'000, "a client is closed and replaced; per interval")      \
+  X(Backup, "backup", Users, Embedders, 10'000, 100'000, "an operator takes a backup and restores it; per interval")   \
+  X(ClientRestart, "client-restart", Users, Embedders, 20'000, 300'000,                                                \
+    "a client is closed and replaced; per interval")                                                                   \
   /* Of processes that host many groups (Stack::kMulti). */                                                            \
-  X(CrashAtCleanup, "crash-at-cleanup", Groups, 5'000, 150'000,                                                        \
+  X(CrashAtCleanup, "crash-at-cleanup", Processes, Groups, 5'000, 150'000,                                             \
     "a process ends while it rewrites its log, removes a replica or collects packs; per file operation of these")      \
-  X(GroupChange, "group-change", Groups, 50'000, 600'000, "an operator creates or destroys a group; per interval")     \
-  X(ReusedId, "reused-id", Groups, 50'000, 600'000,                                                                    \
+  X(GroupChange, "group-change", Users, Groups, 50'000, 600'000,                                                       \
+    "an operator creates or destroys a group; per interval")                                                           \
+  X(ReusedId, "reused-id", Users, Groups, 50'000, 600'000,                                                             \
     "an operator reuses the number of a destroyed group or the id of a removed replica; per interval")
 
 enum class Fault : uint8_t {
-#define LOCKSTEP_FAULT_ENUMERATOR(fault, name, servers, rate_min, rate_max, description) k##fault,
+#define LOCKSTEP_FAULT_ENUMERATOR(fault, name, group, servers, rate_min, rate_max, description) k##fault,
   LOCKSTEP_FAULTS(LOCKSTEP_FAULT_ENUMERATOR)
 #undef LOCKSTEP_FAULT_ENUMERATOR
 };
@@ -150,6 +164,8 @@ std::optional<Stack> StackNamed(std::string_view name);
 
 struct FaultRow {
   enum class Servers : uint8_t { kAll, kBareCores, kWholeNodes, kMembers, kEmbedders, kGroups };
+  // A campaign's summary counts the faults in these groups. Operators and clients are both users.
+  enum class Group : uint8_t { kNetwork, kProcesses, kDisks, kClocks, kUsers };
 
   Fault fault;
   const char* name;
@@ -157,6 +173,7 @@ struct FaultRow {
   uint32_t rate_min;
   uint32_t rate_max;
   const char* description;
+  Group group;
 
   // Returns true if runs of `stack` inject this fault.
   bool known(Stack stack) const;
@@ -164,8 +181,8 @@ struct FaultRow {
 
 // In the order of the enumeration.
 inline constexpr auto kFaultTable = std::to_array<FaultRow>({
-#define LOCKSTEP_FAULT_ROW(fault, name, servers, rate_min, rate_max, description) \
-  {Fault::k##fault, name, FaultRow::Servers::k##servers, rate_min, rate_max, description},
+#define LOCKSTEP_FAULT_ROW(fault, name, group, servers, rate_min, rate_max, description) \
+  {Fault::k##fault, name, FaultRow::Servers::k##servers, rate_min, rate_max, description, FaultRow::Group::k##group},
     LOCKSTEP_FAULTS(LOCKSTEP_FAULT_ROW)
 #undef LOCKSTEP_FAULT_ROW
 });

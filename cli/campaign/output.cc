@@ -46,6 +46,7 @@ void CampaignOutput::AddOptions(CLI::App& app) {
   app.add_option("--junit", junit_,
                  "Also write a JUnit XML report to this file, with a test case for each violated property");
   app.add_flag("--json", json_, "Print the summary as one JSON object instead of text");
+  app.add_flag("--counters", counters_, "Print how often each action, fault and goal occurred, instead of an overview");
   app.add_flag("--no-color", no_color_, "Disable coloured output");
 }
 
@@ -61,7 +62,7 @@ bool CampaignOutput::Write(const char* verb, const CampaignSummary& summary) con
   if (has_page && !json_) std::printf("Page: %s\n", html_.c_str());
   const std::string report =
       json_ ? CampaignJson(summary)
-            : CampaignText(summary, TerminalWidth(stdout), PaletteFor(UseColor(stdout, no_color_)));
+            : CampaignText(summary, TerminalWidth(stdout), PaletteFor(UseColor(stdout, no_color_)), counters_);
   std::fwrite(report.data(), 1, report.size(), stdout);
   return (has_page || html_.empty()) && (has_junit || junit_.empty());
 }

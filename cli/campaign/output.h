@@ -12,7 +12,7 @@ namespace lockstep::cli {
 
 class CampaignOutput {
  public:
-  // Adds --html, --junit, --json and --no-color to `app`, which must not parse after this object is destroyed.
+  // Adds the options that select reports to `app`, which must not parse after this object is destroyed.
   void AddOptions(CLI::App& app);
 
   // Returns an error if a report file cannot be created, so that a long campaign does not run in vain.
@@ -26,6 +26,7 @@ class CampaignOutput {
   std::string html_;
   std::string junit_;
   bool json_ = false;
+  bool counters_ = false;
   bool no_color_ = false;
 };
 

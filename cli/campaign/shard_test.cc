@@ -54,7 +54,8 @@ sim::RunResult PlantedResult(uint64_t seed) {
 std::string Reports(CampaignSummary summary) {
   summary.tally.seconds = 1;
   summary.tally.pace = {};
-  const std::string reports = CampaignText(summary, 120, {}) + CampaignHtml(summary) + CampaignJunit(summary);
+  const std::string reports = CampaignText(summary, 120, {}) + CampaignText(summary, 120, {}, /*shows_counters=*/true) +
+                              CampaignHtml(summary) + CampaignJunit(summary);
   summary.plan.shards = 1;
   return reports + CampaignJson(summary);
 }

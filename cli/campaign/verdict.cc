@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cli/campaign/overview.h"
 #include "cli/campaign/report.h"
 #include "cli/coverage_table.h"
 #include "cli/escape.h"
@@ -62,15 +63,20 @@ std::string FailedText(const CampaignSummary& summary, const Palette& palette) {
   return ending.empty() ? text : absl::StrCat(text, "\n", ending);
 }
 
-// Returns the lines that follow the coverage table of a campaign without a violation.
-std::string PassedText(const CampaignSummary& summary, const Palette& palette) {
-  std::string text = TotalsLine(summary.tally.size()) + "\n\n";
+// Returns the last lines of a campaign without a violation: how to repeat it, and the verdict.
+std::string PassedEnding(const CampaignSummary& summary, const Palette& palette) {
+  std::string text;
   if (summary.range) absl::StrAppend(&text, "Again: ", FuzzCommand(summary.plan, *summary.range), "\n");
   text += ShardGaps(summary);
   if (summary.is_resumable && !summary.IsFinished()) return absl::StrCat(text, UnfinishedLine(summary, palette), "\n");
   CampaignSize size = summary.tally.size();
   size.interrupted = !summary.IsFinished();
   return absl::StrCat(text, PassVerdict(size, NeverExercised(summary.tally.coverage), palette), "\n");
+}
+
+// Returns the lines that follow the coverage table of a campaign without a violation.
+std::string PassedText(const CampaignSummary& summary, const Palette& palette) {
+  return absl::StrCat(TotalsLine(summary.tally.size()), "\n\n", PassedEnding(summary, palette));
 }
 
 ReportJson GroupJson(const FailureGroup& group, const CampaignPlan& plan) {
@@ -135,9 +141,18 @@ std::string ShardGaps(const CampaignSummary& summary) {
   return text;
 }
 
-std::string CampaignText(const CampaignSummary& summary, int width, const Palette& palette) {
-  if (!summary.tally.failures.empty()) return FailedText(summary, palette);
-  return absl::StrCat(CoverageTable(summary.tally.coverage, width, palette), "\n", PassedText(summary, palette));
+std::string CampaignText(const CampaignSummary& summary, int width, const Palette& palette, bool shows_counters) {
+  const Tally& tally = summary.tally;
+  if (!tally.failures.empty()) return FailedText(summary, palette);
+  if (shows_counters) {
+    return absl::StrCat(CoverageTable(tally.coverage, width, palette), "\n", PassedText(summary, palette));
+  }
+  if (tally.seeds == 0) return PassedText(summary, palette);
+  // An unfinished campaign's verdict says itself what to do next.
+  const bool has_next = summary.IsFinished() && summary.stopped.empty();
+  return absl::StrCat(TotalsLine(tally.size()), "\n", FaultOverview(tally, width, palette),
+                      CheckOverview(summary.plan, palette), has_next ? NextSteps(summary.plan) : "",
+                      PassedEnding(summary, palette));
 }
 
 std::string CampaignJson(const CampaignSummary& summary) {

@@ -16,8 +16,10 @@ std::string GroupLine(const FailureGroup& group);
 // result is empty if the summary covers a single shard.
 std::string ShardGaps(const CampaignSummary& summary);
 
-// Returns the report for a terminal of `width` columns.
-std::string CampaignText(const CampaignSummary& summary, int width, const Palette& palette);
+// Returns the report for a terminal of `width` columns. If nothing has failed, it says in at most 20 lines what was
+// tested, or with `shows_counters`, lists how often each action, fault and goal occurred.
+std::string CampaignText(const CampaignSummary& summary, int width, const Palette& palette,
+                         bool shows_counters = false);
 
 // Returns one JSON object on one line. docs/campaigns.md lists its fields.
 std::string CampaignJson(const CampaignSummary& summary);

@@ -77,12 +77,31 @@ TEST(Fuzz, AnUnknownFaultNamesTheKnownOnes) {
 }
 
 TEST(Fuzz, ACampaignEndsWithTableTotalsAndVerdict) {
-  const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--seeds=20", "--nodes=3"});
+  const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--seeds=20", "--nodes=3", "--counters"});
   EXPECT_EQ(outcome.status, 0) << outcome.out << outcome.err;
   EXPECT_THAT(outcome.out,
               AllOf(HasSubstr("ElectionTimeout"), HasSubstr("faults"), HasSubstr("transitions"), HasSubstr("goals"),
                     HasSubstr("20 seeds, "), HasSubstr("steps/s"), HasSubstr("no violation in 20 seeds")));
   EXPECT_THAT(outcome.out + outcome.err, AllOf(Not(HasSubstr("\033")), Not(HasSubstr("\r"))));
+}
+
+TEST(Fuzz, ByDefaultTwentyLinesSayWhatWasTested) {
+  const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--seeds=20", "--nodes=3"});
+  EXPECT_EQ(outcome.status, 0) << outcome.out << outcome.err;
+  EXPECT_LE(std::ranges::count(outcome.out + outcome.err, '\n'), 20) << outcome.out;
+  for (const char* part : {"20 seeds, ", "\n  network ", "\n  processes ", "\n  disks ", "\n  users ",
+                           "\n  linearizability ", "\nNext: ", "\nAgain: ", "no violation in 20 seeds"}) {
+    EXPECT_THAT(outcome.out, HasSubstr(part));
+  }
+}
+
+TEST(Fuzz, TheOverviewNamesOnlyFaultsThatOccurred) {
+  const auto overview = [](const std::string& faults) {
+    return RunProgram({"fuzz", "--stack=core", "--start-seed=1", "--seeds=20", "--faults=" + faults}).out;
+  };
+  EXPECT_THAT(overview("none"), HasSubstr("Faults injected: none\n"));
+  EXPECT_THAT(overview("early-timeout"), ::testing::ContainsRegex("\n  clocks +[0-9,]+  early-timeout\n"));
+  EXPECT_THAT(overview("loss"), ::testing::ContainsRegex("Faults injected:\n  network +[0-9,]+  loss\nProperties"));
 }
 
 // Twenty seeds cannot reach everything; the verdict must not hide that.
@@ -105,11 +124,11 @@ std::string WithoutSpeed(const std::string& out) {
 }
 
 TEST(Fuzz, TheSameSeedsGiveTheSameCampaignWhateverTheJobs) {
-  const ProgramOutcome one = RunProgram({"fuzz", "--seeds=12", "--start-seed=100", "--jobs=1"});
-  const ProgramOutcome three = RunProgram({"fuzz", "--seeds=12", "--start-seed=100", "--jobs=3"});
+  const ProgramOutcome one = RunProgram({"fuzz", "--seeds=12", "--start-seed=100", "--jobs=1", "--counters"});
+  const ProgramOutcome three = RunProgram({"fuzz", "--seeds=12", "--start-seed=100", "--jobs=3", "--counters"});
   EXPECT_EQ(one.status, three.status);
   EXPECT_EQ(WithoutSpeed(one.out), WithoutSpeed(three.out));
-  const ProgramOutcome other = RunProgram({"fuzz", "--seeds=12", "--start-seed=200"});
+  const ProgramOutcome other = RunProgram({"fuzz", "--seeds=12", "--start-seed=200", "--counters"});
   EXPECT_NE(WithoutSpeed(one.out), WithoutSpeed(other.out));
 }
 
@@ -120,7 +139,7 @@ std::string AgainLine(const std::string& out) {
 }
 
 TEST(Fuzz, EachCampaignSearchesNewGroundAndSaysHowToRepeatIt) {
-  const std::vector<std::string> arguments = {"fuzz", "--seeds=2", "--nodes=1", "--faults=crash,loss"};
+  const std::vector<std::string> arguments = {"fuzz", "--seeds=2", "--nodes=1", "--faults=crash,loss", "--counters"};
   const ProgramOutcome first = RunProgram(arguments);
   const ProgramOutcome second = RunProgram(arguments);
   const std::string again = AgainLine(first.out);
@@ -130,6 +149,7 @@ TEST(Fuzz, EachCampaignSearchesNewGroundAndSaysHowToRepeatIt) {
   ASSERT_GT(words.size(), 2u);
   words.erase(words.begin(), words.begin() + 2);  // "Again: ./run"
   EXPECT_EQ(words[0], "fuzz");
+  words.emplace_back("--counters");
   const ProgramOutcome repeated = RunProgram(words);
   EXPECT_EQ(repeated.status, first.status);
   EXPECT_EQ(WithoutSpeed(repeated.out), WithoutSpeed(first.out));
@@ -149,7 +169,7 @@ TEST(Fuzz, OnATerminalThereIsABarAndColour) {
 }
 
 TEST(Fuzz, CtrlCEndsWithTheSummary) {
-  const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--minutes=10", "--faults=none"},
+  const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--minutes=10", "--faults=none", "--counters"},
                                             {.terminal = true, .interrupt_when = "steps/s"});
   EXPECT_EQ(outcome.status, 0) << outcome.out;
   EXPECT_THAT(outcome.out, AllOf(HasSubstr("goals"), HasSubstr("interrupted; ")));
@@ -160,16 +180,19 @@ TEST(Fuzz, TheMergedShardsOfEveryStackEqualTheSingleRun) {
     SCOPED_TRACE(stack);
     const std::string folder = FreshFolder("shards_" + stack);
     const auto fuzz = [&](const std::string& option) {
-      return RunProgram({"fuzz", "--stack=" + stack, "--start-seed=1", "--seeds=3", "--output=" + folder, option});
+      return RunProgram(
+          {"fuzz", "--stack=" + stack, "--start-seed=1", "--seeds=3", "--output=" + folder, "--counters", option});
     };
     EXPECT_EQ(fuzz("--shard=1/2").status, 0);
     const ProgramOutcome half = RunProgram({"merge", folder});
     EXPECT_EQ(half.status, 3);
     EXPECT_THAT(half.out, HasSubstr("Missing shards (of 2): 0\n"));
     EXPECT_EQ(fuzz("--shard=0/2").status, 0);
-    const ProgramOutcome merged = RunProgram({"merge", folder});
+    const ProgramOutcome merged = RunProgram({"merge", folder, "--counters"});
     EXPECT_EQ(merged.status, 0) << merged.err;
     EXPECT_EQ(WithoutSpeed(merged.out), WithoutSpeed(fuzz("--jobs=2").out));
+    const std::string overview = RunProgram({"merge", folder}).out;
+    EXPECT_LE(std::ranges::count(overview, '\n'), 19) << overview;
   }
 }
 

@@ -985,9 +985,9 @@ lockstep_library(lockstep.traces.readers
     lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES campaign/report.cc coverage_table.cc escape.cc failure.cc interrupt.cc program.cc progress.cc safe_output.cc
-    terminal.cc
-  PARTS 1
+  SOURCES campaign/report.cc cgroups.cc coverage_table.cc cpus.cc escape.cc failure.cc interrupt.cc program.cc
+    progress.cc safe_output.cc terminal.cc
+  PARTS 2
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
     lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.node_runner
     lockstep.sim.recording.make_build_fingerprint lockstep.sim.recording.recording lockstep.sim.service.goals
@@ -1029,8 +1029,8 @@ lockstep_library(lockstep.traces.view.view
     lockstep.traces.view.page_template_cc pkg:nlohmann_json)
 lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
-  SOURCES campaign/file.cc campaign/html.cc campaign/merge.cc campaign/output.cc campaign/plan.cc campaign/shard.cc
-    campaign/summary.cc campaign/verdict.cc fuzz.cc hang_guard.cc merge.cc
+  SOURCES campaign/file.cc campaign/html.cc campaign/merge.cc campaign/output.cc campaign/overview.cc campaign/plan.cc
+    campaign/shard.cc campaign/summary.cc campaign/verdict.cc fuzz.cc hang_guard.cc merge.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
@@ -1115,7 +1115,7 @@ lockstep_library(lockstep.cli.replay_verbs
   SOURCES coverage.cc dispatch.cc group_recordings.cc incident_view.cc model_trace.cc operation_counts.cc
     own_program.cc recording_replay.cc recording_scenario.cc replay.cc run_verbs.cc scenario_replay.cc shrink.cc
     time_text.cc trace_printer.cc view.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
     lockstep.cli.isolation.isolation lockstep.core.core lockstep.runtime.recording.make_core_build
     lockstep.sim.campaign lockstep.sim.incident.incident lockstep.sim.own.own lockstep.sim.recording.playback
@@ -1282,7 +1282,7 @@ lockstep_library(lockstep.cli.other_verbs
   DIRECTORY cli
   SOURCES check.cc check_file.cc check_verdict.cc explore.cc explore_model.cc memory.cc recording.cc
     recording_check.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
     lockstep.cli.replay_verbs lockstep.runtime.posix.posix lockstep.server.etcd.history.history
     lockstep.server.http.http lockstep.server.member.posix.posix lockstep.sim.explore.explore
