@@ -29,7 +29,7 @@ constexpr const char* kFormerMemberFiles[] = {"refused", "testimonies"};
 
 constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr size_t kBatchEntries = 4096;
-constexpr uint64_t kIdentityBytesMax = 64 << 10;
+constexpr uint64_t kIdentityFileBytesMax = 64 << 10;
 
 std::string In(std::string_view directory, std::string_view name) {
   return absl::StrCat(std::string(directory), "/", std::string(name));
@@ -324,9 +324,9 @@ absl::StatusOr<ClusterId> FindCluster(Files& files) {
   absl::StatusOr<std::string> text = absl::NotFoundError("");
   if (is_decided) {
     if (absl::Status status = files.SyncDirectory(kStagingDirectory); !status.ok()) return status;
-    text = ReadWholeFile(files, In(kStagingDirectory, "identity"), kIdentityBytesMax);
+    text = ReadWholeFile(files, In(kStagingDirectory, "identity"), kIdentityFileBytesMax);
   }
-  if (absl::IsNotFound(text.status())) text = ReadWholeFile(files, "identity", kIdentityBytesMax);
+  if (absl::IsNotFound(text.status())) text = ReadWholeFile(files, "identity", kIdentityFileBytesMax);
   if (!text.ok()) return text.status();
   constexpr std::string_view kLine = "\ncluster ";
   ClusterId cluster = 0;

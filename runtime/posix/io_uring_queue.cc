@@ -20,7 +20,7 @@ namespace {
 // A job of any size goes through in as many writes as it takes, each after the one before; the last one has the sync
 // linked to it. So there are never more requests than these.
 constexpr unsigned kRingEntries = 2;
-constexpr size_t kPiecesMax = IOV_MAX;
+constexpr size_t kPiecesPerWriteMax = IOV_MAX;
 constexpr int64_t kSubmitAgainMicros = 1'000;
 
 class IoUringQueue final : public SyncQueue {
@@ -79,7 +79,7 @@ class IoUringQueue final : public SyncQueue {
   // The job's next write, and behind the last one the sync.
   void Continue() {
     const Job& job = jobs_.front();
-    const size_t count = std::min(kPiecesMax, pieces_.size() - next_piece_);
+    const size_t count = std::min(kPiecesPerWriteMax, pieces_.size() - next_piece_);
     expected_ = 0;
     for (size_t i = next_piece_; i < next_piece_ + count; ++i) expected_ += pieces_[i].iov_len;
     io_uring_sqe* write = Prepare();

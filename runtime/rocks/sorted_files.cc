@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 namespace {
 
-rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
 }  // namespace
 
@@ -33,7 +33,7 @@ void SortedFiles::Put(std::string_view key, std::string_view value) {
     paths_.push_back(files_.MakePath());
     status_ = files_.ToStatus(writer_->Open(paths_.back()));
   }
-  if (status_.ok()) status_ = files_.ToStatus(writer_->Put(SliceOf(key), SliceOf(value)));
+  if (status_.ok()) status_ = files_.ToStatus(writer_->Put(ToSlice(key), ToSlice(value)));
   if (writer_->FileSize() >= files_.table_file_bytes()) EndFile();
 }
 

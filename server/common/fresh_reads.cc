@@ -6,7 +6,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kRetryMicros = 20'000;
+constexpr int64_t kReadRetryMicros = 20'000;
 // So long reads wait for the answer to those before, at most.
 constexpr int64_t kTurnMicrosMax = 10'000;
 
@@ -47,7 +47,7 @@ void FreshReads::Flush() {
 void FreshReads::Ask(std::shared_ptr<Batch> batch) {
   if (consensus_ != nullptr) {
     // A node that hears its leader but cannot apply, for example on a stalled disk, does not answer at all.
-    const int64_t left = std::max(kRetryMicros, batch->deadline_micros - clock_.ReadMonotonic().micros);
+    const int64_t left = std::max(kReadRetryMicros, batch->deadline_micros - clock_.ReadMonotonic().micros);
     const TaskId timeout = scheduler_.RunAfter(left, [this, batch] { End(batch, status_of_(RequestError::kTimeout)); });
     const auto asked = consensus_->Read("", ReadLevel::kLinearizable, [this, batch, timeout](const Answer& answer) {
       scheduler_.Cancel(timeout);
@@ -57,7 +57,7 @@ void FreshReads::Ask(std::shared_ptr<Batch> batch) {
     scheduler_.Cancel(timeout);
     if (!absl::IsResourceExhausted(asked.status())) return End(batch, status_of_(RequestError::kStopped));
   }
-  scheduler_.RunAfter(kRetryMicros, [this, batch] { OnAnswer(batch, {absl::UnavailableError("not asked yet")}); });
+  scheduler_.RunAfter(kReadRetryMicros, [this, batch] { OnAnswer(batch, {absl::UnavailableError("not asked yet")}); });
 }
 
 // A read that was refused has done nothing: it is asked again as long as there is time.
@@ -72,7 +72,7 @@ void FreshReads::OnAnswer(std::shared_ptr<Batch> batch, const Answer& answer) {
   }
   if (clock_.ReadMonotonic().micros >= batch->deadline_micros) return End(batch, status_of_(RequestError::kTimeout));
   if (consensus_ != nullptr && consensus_->state().halted) return End(batch, status_of_(RequestError::kStopped));
-  scheduler_.RunAfter(kRetryMicros, [this, batch = std::move(batch)] { Ask(batch); });
+  scheduler_.RunAfter(kReadRetryMicros, [this, batch = std::move(batch)] { Ask(batch); });
 }
 
 void FreshReads::End(const std::shared_ptr<Batch>& batch, const RpcStatus& status) {

@@ -51,13 +51,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   return server;
 }
 
-absl::Status Server::Run(const ServerOptions& options, int stop_fd) {
-  if (internal::Simulator::Current() != nullptr)
-    return absl::UnimplementedError("the simulator has no file descriptors; use Server::Start");
-  const auto loop = ServerLoop::Create(options);
-  return loop.ok() ? (*loop)->RunOnThisThread(stop_fd) : loop.status();
-}
-
 absl::Status Server::Restore(const std::string& backup_path, const ServerOptions& options,
                              const runtime::RestoreOptions& restore) {
   internal::Simulator* const simulator = internal::Simulator::Current();

@@ -11,6 +11,7 @@
 #include "runtime/machine/exceptions.h"
 #include "runtime/posix/worker.h"
 #include "server/embed/exit_hook.h"
+#include "server/embed/server.h"
 #include "server/kv/local_client.h"
 #include "server/kv/operations.h"
 #include "server/member/daemon.h"
@@ -315,3 +316,15 @@ void ServerLoop::JoinThread() {
 }
 
 }  // namespace lockstep::kv::internal
+
+namespace lockstep::kv {
+
+// This method is defined here, so that lockstepd needs none of the others.
+absl::Status Server::Run(const ServerOptions& options, int stop_fd) {
+  if (internal::Simulator::Current() != nullptr)
+    return absl::UnimplementedError("the simulator has no file descriptors; use Server::Start");
+  const auto loop = internal::ServerLoop::Create(options);
+  return loop.ok() ? (*loop)->RunOnThisThread(stop_fd) : loop.status();
+}
+
+}  // namespace lockstep::kv

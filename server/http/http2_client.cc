@@ -14,15 +14,15 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kSpaceBytes = 64 << 10;
-constexpr size_t kPieceBytes = 64 << 10;
+constexpr size_t kClientSpaceBytes = 64 << 10;
+constexpr size_t kClientPieceBytes = 64 << 10;
 constexpr size_t kUnsentBytesMax = 1 << 20;
 constexpr size_t kReplyBytesMax = INT32_MAX;
 constexpr int32_t kWindowBytes = 64 << 20;
-constexpr int32_t kStreamWindowBytes = 4 << 20;
+constexpr int32_t kClientWindowBytes = 4 << 20;
 constexpr int64_t kTimeoutMillisMax = 99'999'999;  // The header has room for eight digits.
 
-nghttp2_nv Header(std::string_view name, std::string_view value) {
+nghttp2_nv NameValue(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
     return const_cast<uint8_t*>(reinterpret_cast<const uint8_t*>(text.data()));  // nghttp2 does not change them.
   };
@@ -264,7 +264,7 @@ Http2Client::Http2Client(const Clock& /*clock*/, Scheduler& scheduler, Network& 
       network_(network),
       address_(std::move(address)),
       is_secure_(is_secure),
-      space_(kSpaceBytes),
+      space_(kClientSpaceBytes),
       deliver_timer_(scheduler) {}
 
 Http2Client::~Http2Client() { unary_calls_.clear(); }
@@ -277,7 +277,7 @@ Http2Client::Session::Session(Http2Client& client)
   LOCKSTEP_CHECK(nghttp2_session_client_new2(&library, Callbacks::Table(), this, option) == 0);
   nghttp2_option_del(option);
   const std::array<nghttp2_settings_entry, 2> settings = {
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
+      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kClientWindowBytes},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0}};
   nghttp2_submit_settings(library, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(library, NGHTTP2_FLAG_NONE, 0, kWindowBytes);
@@ -297,15 +297,15 @@ std::unique_ptr<OpenRpc> Http2Client::Open(const RpcRequest& request, RpcHandler
   auto stream = std::make_unique<Stream>(*this, request, handler);
   const std::string_view authority = address_.starts_with("unix:") ? "localhost" : std::string_view(address_);
   std::array<nghttp2_nv, 9> headers = {
-      Header(":method", "POST"),       Header(":scheme", is_secure_ ? "https" : "http"),
-      Header(":path", request.method), Header(":authority", authority),
-      Header("te", "trailers"),        Header("content-type", "application/grpc")};
+      NameValue(":method", "POST"),       NameValue(":scheme", is_secure_ ? "https" : "http"),
+      NameValue(":path", request.method), NameValue(":authority", authority),
+      NameValue("te", "trailers"),        NameValue("content-type", "application/grpc")};
   size_t count = 6;
   const int64_t millis = (request.timeout_micros + 999) / 1000;
   const std::string timeout = absl::StrCat(millis, "m");
-  if (millis > 0 && millis <= kTimeoutMillisMax) headers[count++] = Header("grpc-timeout", timeout);
-  if (!request.token.empty()) headers[count++] = Header("token", request.token);
-  if (request.has_leader) headers[count++] = Header("hasleader", "true");
+  if (millis > 0 && millis <= kTimeoutMillisMax) headers[count++] = NameValue("grpc-timeout", timeout);
+  if (!request.token.empty()) headers[count++] = NameValue("token", request.token);
+  if (request.has_leader) headers[count++] = NameValue("hasleader", "true");
   nghttp2_data_provider body{{.ptr = nullptr}, Callbacks::Read};
   const int32_t id = nghttp2_submit_request(session.library, nullptr, headers.data(), count, &body, nullptr);
   if (id < 0) {
@@ -322,7 +322,7 @@ void Http2Client::Session::Send() {
   while (!close_timer_.is_set() && connection_->unsent_bytes() < kUnsentBytesMax) {
     std::string out;
     const uint8_t* data = nullptr;
-    while (out.size() < kPieceBytes) {
+    while (out.size() < kClientPieceBytes) {
       const ssize_t size = nghttp2_session_mem_send(library, &data);
       if (size <= 0) break;
       out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));

@@ -14,7 +14,7 @@ constexpr const char* kRestoreFlags[] = {"bump-revision",          "mark-compact
                                          "zookeeper-data-log-dir", "zookeeper-config", "dry-run"};
 
 // Returns the table's entry for an argument such as "--name" or "-name=value", or null.
-const Flag* FlagOf(std::string_view argument) {
+const Flag* FlagInArgument(std::string_view argument) {
   argument.remove_prefix(argument.starts_with("--") ? 2 : 1);
   argument = argument.substr(0, argument.find('='));
   for (const Flag& flag : AllFlags()) {
@@ -25,7 +25,7 @@ const Flag* FlagOf(std::string_view argument) {
 
 // Returns true if ReadFlags takes `next` as the value of the flag in `argument`.
 bool IsValueOf(const std::string& argument, const std::string& next) {
-  const Flag* flag = FlagOf(argument);
+  const Flag* flag = FlagInArgument(argument);
   if (flag == nullptr || flag->kind == FlagKind::kSwitch || argument.find('=') != std::string::npos) return false;
   const bool may_stand_alone = flag->kind == FlagKind::kIgnored || flag->kind == FlagKind::kRefused;
   return !may_stand_alone || !next.starts_with('-');
@@ -47,7 +47,7 @@ Arguments Split(const std::vector<std::string>& arguments) {
     } else if (!has_flags || !argument.starts_with('-') || argument == "-") {
       split.words.push_back(argument);
     } else {
-      const Flag* flag = FlagOf(argument);
+      const Flag* flag = FlagInArgument(argument);
       const bool is_restores = flag != nullptr && std::count(kRestoreFlags, std::end(kRestoreFlags), flag->name) > 0;
       std::vector<std::string>& to = is_restores ? split.restore_flags : split.flags;
       to.push_back(argument);

@@ -35,15 +35,15 @@ constexpr NamePair kSameValue[] = {
 };
 
 // ZooKeeper turns an unknown setting X into the system property "zookeeper.X", so no other property can be set here.
-constexpr char kIgnored[] =
+constexpr char kIgnoredProperty[] =
     "ZooKeeper ignores it in this file; if it is also a Java property, see Settings in the manual";
 
 // The first prefix that matches a setting without a flag gives the advice for it.
 constexpr NamePair kAdviceByPrefix[] = {
-    {"zookeeper.", kIgnored},
-    {"jute.", kIgnored},
-    {"java.", kIgnored},
-    {"readonlymode.", kIgnored},
+    {"zookeeper.", kIgnoredProperty},
+    {"jute.", kIgnoredProperty},
+    {"java.", kIgnoredProperty},
+    {"readonlymode.", kIgnoredProperty},
     {"dataDir", "give it to 'lockstepd restore', and choose a new --data-dir"},
     {"dataLogDir", "give it to 'lockstepd restore' as --zookeeper-data-log-dir"},
     {"initLimit", "see --election-timeout"},

@@ -9,7 +9,7 @@ namespace {
 
 using znodes::OpCode;
 
-size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
+size_t QueuedBytes(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
 // The constant stands for the work that even the smallest request causes.
 size_t LoadOf(const QueuedRequest& request) { return 1024 + request.body.size() + request.response_bytes; }
@@ -28,7 +28,7 @@ bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {
 bool QueuedRequest::is_write() const { return refusal == znodes::Error::kOk && znodes::IsWrite(op); }
 
 void RequestQueue::Push(QueuedRequest request) {
-  bytes_ += BytesOf(request);
+  bytes_ += QueuedBytes(request);
   requests_.push_back(std::move(request));
 }
 
@@ -38,7 +38,7 @@ void RequestQueue::Pop() {
     load_ -= LoadOf(front());
     if (!front().is_write()) --passed_reads_;
   }
-  bytes_ -= BytesOf(front());
+  bytes_ -= QueuedBytes(front());
   requests_.pop_front();
 }
 

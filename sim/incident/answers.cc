@@ -21,9 +21,9 @@ namespace proto = traces::proto;
 
 // If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock is
 // assumed to have been adjusted. Smaller changes come from rounding to milliseconds.
-constexpr int64_t kClockSetMicros = 5'000;
+constexpr int64_t kClockStepMicros = 5'000;
 
-const char* InWords(uint32_t kind) {
+const char* KindInWords(uint32_t kind) {
   switch (kind) {
     case proto::REQUEST_KIND_PUT:
       return "put";
@@ -63,7 +63,7 @@ class Stream {
       } else if (record_.has_header()) {
         header_ = record_.header().recording();
         const int64_t offset = header_.wall_millis() * 1000 - header_.now_micros();
-        if (std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
+        if (std::llabs(offset - wall_offset_) > kClockStepMicros) wall_offset_ = offset;
       }
     }
     response_ = &record_.answers().told(at_++);
@@ -163,7 +163,7 @@ bool HasAnswers(const std::string& path) {
 }
 
 std::string InWords(const AnswersReport& report, const linearizability::AnswerName& name, const std::string& key) {
-  return absl::StrCat("a ", InWords(name.kind), key.empty() ? "" : " of ", key, " at member ",
+  return absl::StrCat("a ", KindInWords(name.kind), key.empty() ? "" : " of ", key, " at member ",
                       ToString(report.members[name.server]), ", asked ", TimeText(name.begin_micros), ", answered ",
                       TimeText(name.end_micros).substr(11));
 }

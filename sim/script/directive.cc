@@ -81,7 +81,7 @@ constexpr std::array<Row, kVerbCount> kRows = {{
 
 const Row& RowOf(Verb verb) { return kRows[static_cast<size_t>(verb)]; }
 
-std::vector<std::string> Words(std::string_view text) {
+std::vector<std::string> SplitWords(std::string_view text) {
   return absl::StrSplit(absl::string_view(text.data(), text.size()), absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
 }
 
@@ -120,7 +120,7 @@ class LineParser {
 
   absl::StatusOr<Directive> Parse() {
     TakeSettings();
-    for (const std::string& part : Words(row_.parts)) {
+    for (const std::string& part : SplitWords(row_.parts)) {
       if (std::islower(static_cast<unsigned char>(part[0])) != 0) continue;  // A setting.
       if (!Take(part)) return Expected(part);
     }
@@ -156,7 +156,7 @@ class LineParser {
   }
 
   bool TakeSetting(const std::string& word) {
-    for (const std::string& part : Words(row_.parts)) {
+    for (const std::string& part : SplitWords(row_.parts)) {
       if (std::islower(static_cast<unsigned char>(part[0])) == 0) continue;
       const char last = part.back();
       if (last != '=' && last != ':') {
@@ -258,7 +258,7 @@ std::string Directive::Text(const std::string& setting) const {
 }
 
 absl::StatusOr<Directive> ParseDirective(std::string_view text) {
-  std::vector<std::string> words = Words(text);
+  std::vector<std::string> words = SplitWords(text);
   if (words.empty()) return absl::InvalidArgumentError("the line is empty; expected a directive");
   const auto row = std::find_if(kRows.begin(), kRows.end(), [&](const Row& r) { return words[0] == r.name; });
   if (row == kRows.end()) {
@@ -275,7 +275,7 @@ std::string ToString(const Directive& directive) {
   const Row& row = RowOf(directive.verb);
   std::string text = row.name;
   size_t node = 0;
-  for (const std::string& part : Words(row.parts)) {
+  for (const std::string& part : SplitWords(row.parts)) {
     if (part == "N") {
       absl::StrAppend(&text, " ", directive.nodes[node++]);
     } else if (part == "L") {

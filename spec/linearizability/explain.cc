@@ -30,7 +30,7 @@ std::string Lines(const History& history, OperationId id) {
   return lines;
 }
 
-std::string Part(ConflictItem::Part part) {
+std::string PartName(ConflictItem::Part part) {
   switch (part) {
     case ConflictItem::Part::kWriteOnly:
       return "; that it found what it expected is not even needed";
@@ -110,7 +110,7 @@ std::string ExplainConflict(const History& history, const Semantics& semantics, 
     const ConflictItem& item = result.conflict[i];
     const Operation& op = history.operation(item.id);
     absl::StrAppend(&text, "  ", OneLine(history.Describe(item.id)), " (", Times(op), Lines(history, item.id), ")",
-                    Part(item.part), "\n");
+                    PartName(item.part), "\n");
     if (!RegisterLike(semantics.model, op.kind) || item.part != ConflictItem::Part::kWhole) continue;
     const auto access = AccessOf(semantics, op, item.id);
     if (!access || access->guard != Access::Guard::kEqual || semantics.model == ModelKind::kMutex) continue;

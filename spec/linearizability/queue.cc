@@ -12,14 +12,14 @@
 namespace lockstep::linearizability {
 namespace {
 
-constexpr OperationId kNone = UINT32_MAX;
+constexpr OperationId kNoQueueOperation = UINT32_MAX;
 // An element that is never dequeued counts as dequeued at this position, after all events.
 constexpr Position kAfterAll = kNever - 1;
 
 // An Element holds the enqueue and the dequeue of one queue element, with their intervals.
 struct Element {
-  OperationId enqueue = kNone;
-  OperationId dequeue = kNone;
+  OperationId enqueue = kNoQueueOperation;
+  OperationId dequeue = kNoQueueOperation;
   Position enqueue_invoke = 0;
   Position enqueue_complete = kNever;
   Position dequeue_invoke = kAfterAll;
@@ -67,7 +67,7 @@ class QueueCheck {
       const auto known = index_.find(op.result);
       if (known == index_.end() || elements_[known->second].enqueue_invoke > op.complete) return Refute({id});
       Element& element = elements_[known->second];
-      if (element.dequeue != kNone) return Refute({element.enqueue, element.dequeue, id});
+      if (element.dequeue != kNoQueueOperation) return Refute({element.enqueue, element.dequeue, id});
       element.dequeue = id;
       element.dequeue_invoke = op.invoke;
       element.dequeue_complete = op.complete;
@@ -178,7 +178,8 @@ class QueueCheck {
     if (last_lost == nullptr) return ids;
     ids.push_back(last_lost->enqueue);
     for (const Element* older = elements_.data(); older != last_lost; ++older) {
-      if (older->is_lost() && older->dequeue != kNone) ids.insert(ids.end(), {older->enqueue, older->dequeue});
+      if (older->is_lost() && older->dequeue != kNoQueueOperation)
+        ids.insert(ids.end(), {older->enqueue, older->dequeue});
     }
     return ids;
   }

@@ -7,7 +7,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-constexpr uint32_t kNone = UINT32_MAX;
+constexpr uint32_t kNoEntry = UINT32_MAX;
 
 // The mixing function of SplitMix64.
 uint64_t Mix(uint64_t x) {
@@ -25,8 +25,8 @@ Search::Search(std::span<const Call> calls, std::span<const uint32_t> alike, Sta
       table_(table),
       meter_(meter),
       nodes_(meter),
-      invoke_node_(calls.size(), kNone, meter),
-      complete_node_(calls.size(), kNone, meter),
+      invoke_node_(calls.size(), kNoEntry, meter),
+      complete_node_(calls.size(), kNoEntry, meter),
       is_taken_(calls.size(), false),
       taken_(meter),
       seen_(meter) {
@@ -38,13 +38,13 @@ Search::Search(std::span<const Call> calls, std::span<const uint32_t> alike, Sta
     ++definite_left_;
   }
   std::sort(events.begin(), events.end());
-  nodes_.push_back({kNone, 1, kNone, false});
+  nodes_.push_back({kNoEntry, 1, kNoEntry, false});
   for (const auto& [position, call, completes] : events) {
     const uint32_t node = static_cast<uint32_t>(nodes_.size());
     nodes_.push_back({node - 1, node + 1, call, completes});
     (completes ? complete_node_ : invoke_node_)[call] = node;
   }
-  nodes_.push_back({static_cast<uint32_t>(nodes_.size()) - 1, kNone, kNone, true});
+  nodes_.push_back({static_cast<uint32_t>(nodes_.size()) - 1, kNoEntry, kNoEntry, true});
   at_ = nodes_[0].next;
   answer_.decision = Decision::kExhausted;
 }
@@ -74,7 +74,7 @@ void Search::Work(uint64_t until) {
 
 bool Search::TryTake(uint32_t call) {
   const bool optional = calls_[call].complete == kNever;
-  if (alike_[call] != kNone && !is_taken_[alike_[call]]) return false;
+  if (alike_[call] != kNoEntry && !is_taken_[alike_[call]]) return false;
   const StateTable::StateId next = table_->Next(state_, calls_[call].id);
   if (next == StateTable::kImpossible || (optional && next == state_)) return false;
   Toggle(call);
@@ -120,21 +120,21 @@ void Search::Toggle(uint32_t call) {
 
 void Search::Unlink(uint32_t node) {
   nodes_[nodes_[node].previous].next = nodes_[node].next;
-  if (nodes_[node].next != kNone) nodes_[nodes_[node].next].previous = nodes_[node].previous;
+  if (nodes_[node].next != kNoEntry) nodes_[nodes_[node].next].previous = nodes_[node].previous;
 }
 
 void Search::Relink(uint32_t node) {
   nodes_[nodes_[node].previous].next = node;
-  if (nodes_[node].next != kNone) nodes_[nodes_[node].next].previous = node;
+  if (nodes_[node].next != kNoEntry) nodes_[nodes_[node].next].previous = node;
 }
 
 void Search::Lift(uint32_t call) {
   Unlink(invoke_node_[call]);
-  if (complete_node_[call] != kNone) Unlink(complete_node_[call]);
+  if (complete_node_[call] != kNoEntry) Unlink(complete_node_[call]);
 }
 
 void Search::Unlift(uint32_t call) {
-  if (complete_node_[call] != kNone) Relink(complete_node_[call]);
+  if (complete_node_[call] != kNoEntry) Relink(complete_node_[call]);
   Relink(invoke_node_[call]);
 }
 

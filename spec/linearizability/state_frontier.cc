@@ -11,7 +11,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-constexpr uint32_t kNone = UINT32_MAX;
+constexpr uint32_t kNoIndex = UINT32_MAX;
 
 // The elements that answers of these operations show; nothing where a model has no elements of their own.
 absl::flat_hash_set<Value> ShownElements(const History& history, std::span<const OperationId> ids) {
@@ -61,7 +61,7 @@ std::vector<Call> CallsOf(const History& history, const Semantics& semantics, st
 }
 
 std::vector<uint32_t> AlikeOptional(const History& history, std::span<const Call> calls) {
-  std::vector<uint32_t> alike(calls.size(), kNone);
+  std::vector<uint32_t> alike(calls.size(), kNoIndex);
   absl::flat_hash_map<std::tuple<uint8_t, Key, Value, Value>, uint32_t> last;
   for (uint32_t i = 0; i < calls.size(); ++i) {
     const Operation& op = history.operation(calls[i].id);
@@ -79,7 +79,7 @@ StateFrontier::StateFrontier(std::span<const Call> calls, std::span<const uint32
       table_(table),
       meter_(meter),
       events_(meter),
-      slot_of_(calls.size(), kNone, meter),
+      slot_of_(calls.size(), kNoIndex, meter),
       reads_(Metered<uint64_t>(meter)),
       optionals_(Metered<uint64_t>(meter)),
       configurations_(meter),
@@ -132,7 +132,7 @@ void StateFrontier::BeginCall(uint32_t call) {
     free_slots_.pop_back();
   } else {
     slot = static_cast<uint32_t>(in_slot_.size());
-    in_slot_.push_back(kNone);
+    in_slot_.push_back(kNoIndex);
     if (slot % 64 == 0) {
       for (Configuration& c : configurations_) c.done.push_back(0);
       reads_.push_back(0);
@@ -187,7 +187,7 @@ void StateFrontier::Successors(const Configuration& from) {
     if (Has(from.done, slot) || calls_[call].read_only) continue;
     // Of equal optional calls, the one invoked first.
     if (const uint32_t twin = alike_[call];
-        twin != kNone && slot_of_[twin] != kNone && !Has(from.done, slot_of_[twin])) {
+        twin != kNoIndex && slot_of_[twin] != kNoIndex && !Has(from.done, slot_of_[twin])) {
       continue;
     }
     meter_->Spend(1);
@@ -224,8 +224,8 @@ void StateFrontier::FinishCompletion() {
   const uint32_t slot = slot_of_[completing_];
   for (Configuration& c : results_) Take(slot, &c.done);
   if (!reads_.empty()) Take(slot, &reads_);
-  in_slot_[slot] = kNone;
-  slot_of_[completing_] = kNone;
+  in_slot_[slot] = kNoIndex;
+  slot_of_[completing_] = kNoIndex;
   free_slots_.push_back(slot);
   open_.erase(std::find(open_.begin(), open_.end(), completing_));
   Reduce(&results_);
@@ -275,7 +275,7 @@ void StateFrontier::Conclude(Decision decision, Position event) {
   answer_.decision = decision;
   answer_.event = event;
   if (decision != Decision::kLinearizable) return;
-  for (uint32_t node = configurations_[0].trail; node != kNone; node = trail_[node].previous) {
+  for (uint32_t node = configurations_[0].trail; node != kNoIndex; node = trail_[node].previous) {
     answer_.order.push_back(calls_[trail_[node].call].id);
   }
   std::reverse(answer_.order.begin(), answer_.order.end());

@@ -5,13 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/properties/history.h"
+#include "spec/properties/violation.h"
 
 namespace lockstep::spec {
 namespace {
 
-std::string Text(Index index, Term term) { return absl::StrCat(index, ":", term); }
-
-uint32_t ContentAt(const Log& log, Index index) {
+uint32_t RecordedContentAt(const Log& log, Index index) {
   const EntryMeta& entry = log.At(index);
   const Configuration* configuration = nullptr;
   if (entry.kind == EntryKind::kConfiguration) configuration = &log.ConfigurationAt(index).configuration;
@@ -74,10 +73,10 @@ bool ClusterFacts::Lead(const State& state) {
   if (commit == commits_.begin()) return true;
   const auto& [commit_term, last] = *--commit;
   if (last.index <= leader.log.base().index || leader.log.TermAt(last.index) == last.term) return true;
-  return Fail(
-      Property::kLeaderCompleteness, state.id,
-      absl::StrCat("leads term ", term, " without ", Text(last.index, last.term), ", which was committed in term ",
-                   commit_term, "; its log ends at ", Text(leader.log.last_index(), leader.log.last_term())));
+  return Fail(Property::kLeaderCompleteness, state.id,
+              absl::StrCat("leads term ", term, " without ", PositionText(last.index, last.term),
+                           ", which was committed in term ", commit_term, "; its log ends at ",
+                           PositionText(leader.log.last_index(), leader.log.last_term())));
 }
 
 bool ClusterFacts::Commit(const State& state, Index from) {
@@ -91,16 +90,16 @@ bool ClusterFacts::Commit(const State& state, Index from) {
   from = std::max(from, terms_.base().index);
   for (Index index = from + 1; index <= state.commit_index; ++index) {
     const Term term = log.At(index).term;
-    const uint32_t content = ContentAt(log, index);
+    const uint32_t content = RecordedContentAt(log, index);
     if (index > terms_.last_index()) {
       terms_.Append(term, index);
       contents_.push_back(content);
     } else if (terms_.TermAt(index) != term || contents_[index - terms_.base().index - 1] != content) {
-      return Fail(
-          Property::kStateMachineSafety, state.id,
-          absl::StrCat("committed ", Text(index, term), "; another node committed ",
-                       terms_.TermAt(index) == term ? "something else of that term" : Text(index, terms_.TermAt(index)),
-                       " there"));
+      return Fail(Property::kStateMachineSafety, state.id,
+                  absl::StrCat("committed ", PositionText(index, term), "; another node committed ",
+                               terms_.TermAt(index) == term ? "something else of that term"
+                                                            : PositionText(index, terms_.TermAt(index)),
+                               " there"));
     }
   }
   return true;
@@ -115,7 +114,7 @@ bool ClusterFacts::CommitAsLeader(const State& state) {
     const Leader& leader = later->second;
     if (index <= leader.log.base().index || leader.log.TermAt(index) == term) continue;
     return Fail(Property::kLeaderCompleteness, leader.id,
-                absl::StrCat("leads term ", later->first, " without ", Text(index, term), ", which node ",
+                absl::StrCat("leads term ", later->first, " without ", PositionText(index, term), ", which node ",
                              ToString(state.id), " committed in term ", state.current_term));
   }
   return true;

@@ -1,11 +1,10 @@
 #include "spec/properties/durability.h"
 
 #include "absl/strings/str_cat.h"
+#include "spec/properties/violation.h"
 
 namespace lockstep::spec {
 namespace {
-
-std::string Text(Index index, Term term) { return absl::StrCat(index, ":", term); }
 
 bool CheckVotePromise(StepView& view, const effect::Send& send, NodeId candidate, Term term) {
   const DurableVote vote = view.before.disk.VoteAfter(send.after);
@@ -88,7 +87,7 @@ bool CheckWrite(StepView& view, const Effect& effect) {
     if (!append->entries.empty() && append->entries.back().term > disk.vote().term &&
         append->entries.back().term > disk.VoteAfter(append->write_id).term) {
       return view.Fail(Property::kTermDurableBeforeEntryProp,
-                       absl::StrCat("writes entry ", Text(last, append->entries.back().term),
+                       absl::StrCat("writes entry ", PositionText(last, append->entries.back().term),
                                     " when its disk has term ", disk.VoteAfter(append->write_id).term));
     }
     if (!append->entries.empty() && last <= state.log.last_index() && append->first >= state.log.first_index() &&
@@ -132,18 +131,18 @@ bool CheckPromise(StepView& view, const effect::Send& send) {
   }
   if (const LogPosition promised = PromisedLog(view.state, message);
       promised.index > 0 && !disk.HoldsAfter(send.after, promised)) {
-    return view.Fail(
-        Property::kEntryDurableBeforeAckProp,
-        absl::StrCat("acknowledges ", Text(promised.index, promised.term), "; durable is ",
-                     Text(disk.log().last_index(), disk.log().last_term()), ", snapshot ", disk.snapshot().index));
+    return view.Fail(Property::kEntryDurableBeforeAckProp,
+                     absl::StrCat("acknowledges ", PositionText(promised.index, promised.term), "; durable is ",
+                                  PositionText(disk.log().last_index(), disk.log().last_term()), ", snapshot ",
+                                  disk.snapshot().index));
   }
   if (const auto* reply = std::get_if<InstallSnapshotReply>(&message.body); reply != nullptr && reply->installed) {
     if (disk.HoldsAfter(send.after, reply->last_included)) return true;
-    return view.Fail(
-        Property::kSnapshotDurableBeforeAckProp,
-        absl::StrCat("acknowledges a snapshot up to ", Text(reply->last_included.index, reply->last_included.term),
-                     "; durable are a snapshot up to ", disk.snapshot().index, " and a log up to ",
-                     disk.log().last_index()));
+    return view.Fail(Property::kSnapshotDurableBeforeAckProp,
+                     absl::StrCat("acknowledges a snapshot up to ",
+                                  PositionText(reply->last_included.index, reply->last_included.term),
+                                  "; durable are a snapshot up to ", disk.snapshot().index, " and a log up to ",
+                                  disk.log().last_index()));
   }
   return true;
 }
@@ -172,12 +171,12 @@ bool CheckChunk(StepView& view, const effect::StoreSnapshotChunk& chunk) {
   const bool goes_on = chunk.last_included == chunks.last_included && chunk.total_bytes == chunks.total_bytes &&
                        chunk.offset == chunks.end;
   if (chunk.offset != 0 && !goes_on) {
-    return view.Fail(
-        Property::kSnapshotInOnePieceProp,
-        absl::StrCat("stores bytes from ", chunk.offset, " of the snapshot at ",
-                     Text(chunk.last_included.index, chunk.last_included.term), ", ", chunk.total_bytes,
-                     " bytes; before it stored up to ", chunks.end, " of the one at ",
-                     Text(chunks.last_included.index, chunks.last_included.term), ", ", chunks.total_bytes, " bytes"));
+    return view.Fail(Property::kSnapshotInOnePieceProp,
+                     absl::StrCat("stores bytes from ", chunk.offset, " of the snapshot at ",
+                                  PositionText(chunk.last_included.index, chunk.last_included.term), ", ",
+                                  chunk.total_bytes, " bytes; before it stored up to ", chunks.end, " of the one at ",
+                                  PositionText(chunks.last_included.index, chunks.last_included.term), ", ",
+                                  chunks.total_bytes, " bytes"));
   }
   chunks = {chunk.last_included, chunk.offset + chunk.bytes, chunk.total_bytes};
   return true;
@@ -188,9 +187,9 @@ bool CheckInstall(StepView& view, const effect::InstallSnapshot& install) {
   if (install.last_included == chunks.last_included && chunks.end == chunks.total_bytes) return true;
   return view.Fail(
       Property::kSnapshotInOnePieceProp,
-      absl::StrCat("installs the snapshot at ", Text(install.last_included.index, install.last_included.term),
+      absl::StrCat("installs the snapshot at ", PositionText(install.last_included.index, install.last_included.term),
                    "; stored are ", chunks.end, " of ", chunks.total_bytes, " bytes of the one at ",
-                   Text(chunks.last_included.index, chunks.last_included.term)));
+                   PositionText(chunks.last_included.index, chunks.last_included.term)));
 }
 
 bool CheckDurableIndex(StepView& view) {
@@ -198,11 +197,11 @@ bool CheckDurableIndex(StepView& view) {
   const DiskModel& disk = view.before.disk;
   const Index durable = state.storage.durable_index;
   if (!disk.Holds({durable, view.before.log.TermAt(durable)})) {
-    return view.Fail(
-        Property::kDurableIndexSoundInv,
-        absl::StrCat("takes ", Text(durable, view.before.log.TermAt(durable)),
-                     " for durable; its disk has the log up to ", Text(disk.log().last_index(), disk.log().last_term()),
-                     ", where ", durable, " has term ", static_cast<int64_t>(disk.log().TermAt(durable))));
+    return view.Fail(Property::kDurableIndexSoundInv,
+                     absl::StrCat("takes ", PositionText(durable, view.before.log.TermAt(durable)),
+                                  " for durable; its disk has the log up to ",
+                                  PositionText(disk.log().last_index(), disk.log().last_term()), ", where ", durable,
+                                  " has term ", static_cast<int64_t>(disk.log().TermAt(durable))));
   }
   const DurableVote claimed{state.storage.durable_term, state.storage.durable_vote};
   const DurableVote& vote = disk.vote();
@@ -224,19 +223,20 @@ bool CheckMatch(StepView& view, NodeId id, Index match_index) {
   if (peer->term > view.state.current_term) return true;
   const LogPosition match{match_index, view.before.log.TermAt(match_index)};
   if (match.term != kNoTerm ? peer->disk.Holds(match) : match_index <= view.state.log.base_index()) return true;
-  return view.Fail(
-      Property::kMatchSoundInv,
-      absl::StrCat("takes ", ToString(id), " to have ", Text(match.index, match.term), "; the log on its disk ends at ",
-                   Text(peer->disk.log().last_index(), peer->disk.log().last_term())));
+  return view.Fail(Property::kMatchSoundInv,
+                   absl::StrCat("takes ", ToString(id), " to have ", PositionText(match.index, match.term),
+                                "; the log on its disk ends at ",
+                                PositionText(peer->disk.log().last_index(), peer->disk.log().last_term())));
 }
 
 bool CheckHalt(StepView& view, const effect::Halt& halt) {
   view.Reach(Goal::kHalted);
   if (view.watch.disk_lost) return true;
-  return view.Fail(Property::kHaltOnlyOnLossProp,
-                   absl::StrCat("halted (reason ", static_cast<int>(halt.reason), ", shown by ", ToString(halt.peer),
-                                ") with ", Text(halt.here.index, halt.here.term), " here and ",
-                                Text(halt.there.index, halt.there.term), " there, though no durable data were lost"));
+  return view.Fail(
+      Property::kHaltOnlyOnLossProp,
+      absl::StrCat("halted (reason ", static_cast<int>(halt.reason), ", shown by ", ToString(halt.peer), ") with ",
+                   PositionText(halt.here.index, halt.here.term), " here and ",
+                   PositionText(halt.there.index, halt.there.term), " there, though no durable data were lost"));
 }
 
 bool CheckStartDisk(Watch& watch, NodeShadow& node, const DiskView& disk, const State& state, uint64_t step) {

@@ -16,12 +16,12 @@ namespace lockstep::spec {
 namespace {
 
 // Room for every node that a step can name.
-constexpr size_t kSlots = 16;
+constexpr size_t kLoneSlots = 16;
 
 // Of one node alone nothing is known of the others: whatever a check asks of them must be in their favour.
 void AddStrangers(Watch& watch) {
-  watch.nodes.resize(kSlots);
-  for (size_t i = 1; i < kSlots; ++i) {
+  watch.nodes.resize(kLoneSlots);
+  for (size_t i = 1; i < kLoneSlots; ++i) {
     watch.nodes[i].started = true;
     watch.nodes[i].term = std::numeric_limits<Term>::max();
   }

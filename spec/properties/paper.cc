@@ -3,13 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "spec/properties/violation.h"
 
 namespace lockstep::spec {
 namespace {
 
-std::string Text(Index index, Term term) { return absl::StrCat(index, ":", term); }
-
-std::string Text(const History& history, NodeMask nodes) {
+std::string NodesText(const History& history, NodeMask nodes) {
   std::string text;
   for (Slot slot = 0; slot < history.slots(); ++slot) {
     if ((nodes & MaskOf(slot)) != 0) absl::StrAppend(&text, text.empty() ? "" : " ", ToString(history.IdOf(slot)));
@@ -55,22 +54,24 @@ bool CheckElectingQuorum(StepView& view) {
   if (!electorate.IsQuorum(counted)) {
     const Property property =
         CountsOthers(electorate, counted) ? Property::kLearnerNeverCountedProp : Property::kElectedByQuorumProp;
-    return view.Fail(property, absl::StrCat("leads term ", view.state.current_term, " with the votes of ",
-                                            Text(history, counted), ", voters are ", Text(history, electorate.incoming),
-                                            " ", Text(history, electorate.outgoing)));
+    return view.Fail(property,
+                     absl::StrCat("leads term ", view.state.current_term, " with the votes of ",
+                                  NodesText(history, counted), ", voters are ", NodesText(history, electorate.incoming),
+                                  " ", NodesText(history, electorate.outgoing)));
   }
   const NodeMask durable = history.VotersFor(view.state.current_term, view.state.id);
   if (!electorate.IsQuorum(counted & durable)) {
-    return view.Fail(Property::kElectedByQuorumProp,
-                     absl::StrCat("leads term ", view.state.current_term, " with the votes of ", Text(history, counted),
-                                  ", but only ", Text(history, durable), " have a durable vote for it in that term"));
+    return view.Fail(
+        Property::kElectedByQuorumProp,
+        absl::StrCat("leads term ", view.state.current_term, " with the votes of ", NodesText(history, counted),
+                     ", but only ", NodesText(history, durable), " have a durable vote for it in that term"));
   }
   const LatestCommit& commit = history.latest_commit();
   if (commit.commit_term < view.state.current_term && commit.quorum != 0 && (commit.quorum & counted) == 0) {
     return view.Fail(Property::kConfigurationSafety,
-                     absl::StrCat("elected in term ", view.state.current_term, " by ", Text(history, counted),
+                     absl::StrCat("elected in term ", view.state.current_term, " by ", NodesText(history, counted),
                                   "; index ", commit.index, " was committed in term ", commit.commit_term, " by ",
-                                  Text(history, commit.quorum), ": no node is in both"));
+                                  NodesText(history, commit.quorum), ": no node is in both"));
   }
   return true;
 }
@@ -86,7 +87,7 @@ struct EntryCheck {
     const EntryMeta& entry = state.log.At(index);
     if (entry.term < previous_term) {
       return Fail(Property::kMonoLogInv,
-                  absl::StrCat("entry ", Text(index, entry.term), " follows term ", previous_term));
+                  absl::StrCat("entry ", PositionText(index, entry.term), " follows term ", previous_term));
     }
     const Configuration* configuration =
         entry.kind == EntryKind::kConfiguration ? ConfigurationOfEntry(state.log, index) : nullptr;
@@ -94,13 +95,13 @@ struct EntryCheck {
     TermRecord& record = watch.history.Record(entry.term);
     if (record.contents.empty() || index > record.last()) return Create(record, index, previous_term, content);
     if (index < record.first || record.contents[index - record.first] != content) {
-      return Fail(Property::kLogMatching, absl::StrCat("entry ", Text(index, entry.term),
+      return Fail(Property::kLogMatching, absl::StrCat("entry ", PositionText(index, entry.term),
                                                        " is another one than elsewhere in that place and term",
                                                        " (that term's entries begin at ", record.first, ")"));
     }
     const Term expected = index == record.first ? record.previous_term : entry.term;
     if (previous_term != expected) {
-      return Fail(Property::kLogMatching, absl::StrCat("entry ", Text(index, entry.term), " follows term ",
+      return Fail(Property::kLogMatching, absl::StrCat("entry ", PositionText(index, entry.term), " follows term ",
                                                        previous_term, " here and term ", expected, " elsewhere"));
     }
     return true;
@@ -125,7 +126,7 @@ struct EntryCheck {
     const bool follows = record.contents.empty() || (index == record.last() + 1 && previous_term == record.term);
     if ((!leads && !adopt) || !follows) {
       return Fail(Property::kLeaderTermIndexInv,
-                  absl::StrCat("entry ", Text(index, record.term), " is new here, ", WhyNot(record, index)));
+                  absl::StrCat("entry ", PositionText(index, record.term), " is new here, ", WhyNot(record, index)));
     }
     if (record.contents.empty()) {
       record.first = index;
@@ -177,16 +178,16 @@ bool CheckQuorumUnder(StepView& view, const Electorate& electorate, LogPosition 
     const Property property =
         CountsOthers(electorate, acknowledged) ? Property::kLearnerNeverCountedProp : Property::kCommittedByQuorumProp;
     return view.Fail(
-        property,
-        absl::StrCat("committed ", Text(commit.index, commit.term), " acknowledged by ", Text(history, acknowledged),
-                     ", voters are ", Text(history, electorate.incoming), " ", Text(history, electorate.outgoing)));
+        property, absl::StrCat("committed ", PositionText(commit.index, commit.term), " acknowledged by ",
+                               NodesText(history, acknowledged), ", voters are ",
+                               NodesText(history, electorate.incoming), " ", NodesText(history, electorate.outgoing)));
   }
   const NodeMask holders = Holders(view.watch, electorate.voters(), commit);
   if (electorate.IsQuorum(holders)) return true;
-  return view.Fail(
-      Property::kQuorumLogInv,
-      absl::StrCat("committed ", Text(commit.index, commit.term), ", which is on the disks of ", Text(history, holders),
-                   " only; voters are ", Text(history, electorate.incoming), " ", Text(history, electorate.outgoing)));
+  return view.Fail(Property::kQuorumLogInv,
+                   absl::StrCat("committed ", PositionText(commit.index, commit.term), ", which is on the disks of ",
+                                NodesText(history, holders), " only; voters are ",
+                                NodesText(history, electorate.incoming), " ", NodesText(history, electorate.outgoing)));
 }
 
 // A commit may let the leader leave its joint configuration within the step, and what is acknowledged may then suffice
@@ -229,7 +230,7 @@ bool CheckFirstCommit(StepView& view, LogPosition commit) {
     if (!other.alive || other.role != Role::kLeader || other.term <= term) continue;
     if (commit.index < other.log.base().index || other.log.TermAt(commit.index) == commit.term) continue;
     return view.Fail(Property::kLeaderCompleteness,
-                     absl::StrCat("committed ", Text(commit.index, commit.term), " in term ", term, "; node ",
+                     absl::StrCat("committed ", PositionText(commit.index, commit.term), " in term ", term, "; node ",
                                   ToString(other.id), ", leader of term ", other.term, ", does not have it"));
   }
   const Index from = history.committed_index();
@@ -288,10 +289,11 @@ bool CheckElection(StepView& view) {
   const Index committed = history.LastCommittedBefore(term);
   const TermRuns& log = view.before.log;
   if (committed > log.base().index && log.TermAt(committed) != history.CommitAt(committed).term) {
-    return view.Fail(Property::kLeaderCompleteness,
-                     absl::StrCat("leads term ", term, " without ", Text(committed, history.CommitAt(committed).term),
-                                  ", committed in term ", history.CommitAt(committed).commit_term, "; its log ends at ",
-                                  Text(log.last_index(), log.last_term())));
+    return view.Fail(
+        Property::kLeaderCompleteness,
+        absl::StrCat("leads term ", term, " without ", PositionText(committed, history.CommitAt(committed).term),
+                     ", committed in term ", history.CommitAt(committed).commit_term, "; its log ends at ",
+                     PositionText(log.last_index(), log.last_term())));
   }
   history.AddLeader(history.Record(term), view.state.id);
   if (LeadersAlive(view.watch) >= 1) view.Reach(Goal::kTwoLeadersAlive);
@@ -308,8 +310,9 @@ bool CheckNewEntries(StepView& view) {
   if (view.log.replaced) {
     const LogPosition base = log.base();
     if (base.index > history.committed_index() || history.CommitAt(base.index).term != base.term) {
-      return view.Fail(Property::kStateMachineSafety,
-                       absl::StrCat("log begins after ", Text(base.index, base.term), ", which was never committed"));
+      return view.Fail(
+          Property::kStateMachineSafety,
+          absl::StrCat("log begins after ", PositionText(base.index, base.term), ", which was never committed"));
     }
     runs.Reset(base);
   } else if (view.log.truncated()) {
@@ -337,7 +340,7 @@ bool ScanOneEntry(StepView& view) {
       view.before.log.TermAt(scan) != entry.term ||
       record->contents[scan - record->first] != ContentOf(entry, configuration)) {
     return view.Fail(Property::kLogMatching,
-                     absl::StrCat("entry ", Text(scan, entry.term), " is not the one that was appended there"));
+                     absl::StrCat("entry ", PositionText(scan, entry.term), " is not the one that was appended there"));
   }
   return true;
 }
@@ -355,14 +358,14 @@ bool CheckCommit(StepView& view) {
   if (leader && commit.term != view.state.current_term) {
     return view.Fail(Property::kCommitOnlyCurrentTermProp,
                      absl::StrCat("leader of term ", view.state.current_term, " committed by reaching ",
-                                  Text(commit.index, commit.term)));
+                                  PositionText(commit.index, commit.term)));
   }
   if (index <= history.committed_index()) {
     if (history.CommitAt(index).term == commit.term) return true;
-    return view.Fail(
-        Property::kStateMachineSafety,
-        absl::StrCat("committed ", Text(commit.index, commit.term), ", but ", Text(index, history.CommitAt(index).term),
-                     " was committed there in term ", history.CommitAt(index).commit_term));
+    return view.Fail(Property::kStateMachineSafety,
+                     absl::StrCat("committed ", PositionText(commit.index, commit.term), ", but ",
+                                  PositionText(index, history.CommitAt(index).term), " was committed there in term ",
+                                  history.CommitAt(index).commit_term));
   }
   if (!leader) {
     return view.Fail(
@@ -393,7 +396,7 @@ bool CheckStartLog(Watch& watch, NodeShadow& node, const State& state, uint64_t 
   if (snapshot.index <= history.committed_index() && history.CommitAt(snapshot.index).term == snapshot.term)
     return true;
   return watch.Fail(Property::kStateMachineSafety, state.id, step,
-                    absl::StrCat("starts from a snapshot up to ", Text(snapshot.index, snapshot.term),
+                    absl::StrCat("starts from a snapshot up to ", PositionText(snapshot.index, snapshot.term),
                                  ", which was never committed"));
 }
 

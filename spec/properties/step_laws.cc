@@ -4,11 +4,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "spec/properties/durability.h"
+#include "spec/properties/violation.h"
 
 namespace lockstep::spec {
 namespace {
-
-std::string Text(Index index, Term term) { return absl::StrCat(index, ":", term); }
 
 bool IsPermitted(Role from, Role to, bool later_term) {
   switch (from) {
@@ -58,8 +57,8 @@ bool CheckNothingCommittedLost(StepView& view) {
   const CommitRun& commit = history.CommitAt(lost);
   if (commit.term != view.log.lost_term || commit.commit_term > view.state.current_term) return true;
   return view.Fail(Property::kCommittedReplicatedInv,
-                   absl::StrCat("lost entry ", Text(lost, commit.term), ", committed in term ", commit.commit_term,
-                                ", in term ", view.state.current_term));
+                   absl::StrCat("lost entry ", PositionText(lost, commit.term), ", committed in term ",
+                                commit.commit_term, ", in term ", view.state.current_term));
 }
 
 bool IsRealConflict(const StepView& view) {
@@ -76,7 +75,7 @@ bool CheckReplaced(StepView& view) {
   if (installed == nullptr || !installed->ok || base.index < view.before.commit_index ||
       base != view.state.snapshot.last_included) {
     return view.Fail(Property::kPermittedLogChangesProp,
-                     absl::StrCat("the log was replaced by one that begins after ", Text(base.index, base.term),
+                     absl::StrCat("the log was replaced by one that begins after ", PositionText(base.index, base.term),
                                   ", without a snapshot that ends there; commit index was ", view.before.commit_index));
   }
   if (view.log.old_last > view.before.commit_index) view.Reach(Goal::kSnapshotOverConflict);
@@ -193,10 +192,10 @@ bool CheckRejection(StepView& view, const AppendEntriesReply& reply) {
   // Who is told only of a later term need not be told where to look.
   if (request == nullptr || view.message->term < view.state.current_term) return true;
   if (IsBestHint(view.state.log, reply.hint, request->previous)) return true;
-  return view.Fail(
-      Property::kRejectionHintProp,
-      absl::StrCat("refused what follows ", Text(request->previous.index, request->previous.term), " with the hint ",
-                   Text(reply.hint.index, reply.hint.term), ", which is not the last position that may agree"));
+  return view.Fail(Property::kRejectionHintProp,
+                   absl::StrCat("refused what follows ", PositionText(request->previous.index, request->previous.term),
+                                " with the hint ", PositionText(reply.hint.index, reply.hint.term),
+                                ", which is not the last position that may agree"));
 }
 
 bool UnusedPartsAreDefault(const State& state) {
@@ -274,22 +273,23 @@ bool CheckVote(StepView& view) {
        (request->last_log.term == last_term && request->last_log.index >= last_index))) {
     return true;
   }
-  return view.Fail(Property::kVoteOnlyUpToDateProp,
-                   absl::StrCat("voted for ", ToString(vote), " in term ", state.current_term,
-                                " with a log that ends at ", Text(last_index, last_term),
-                                request == nullptr ? ", without its request"
-                                                   : absl::StrCat("; the request was of term ", request->election_term,
-                                                                  ", its log ends at ",
-                                                                  Text(request->last_log.index, request->last_log.term),
-                                                                  request->pre_vote ? ", a pre-vote" : "")));
+  return view.Fail(
+      Property::kVoteOnlyUpToDateProp,
+      absl::StrCat("voted for ", ToString(vote), " in term ", state.current_term, " with a log that ends at ",
+                   PositionText(last_index, last_term),
+                   request == nullptr
+                       ? ", without its request"
+                       : absl::StrCat("; the request was of term ", request->election_term, ", its log ends at ",
+                                      PositionText(request->last_log.index, request->last_log.term),
+                                      request->pre_vote ? ", a pre-vote" : "")));
 }
 
 bool CheckLogChange(StepView& view) {
   const State& state = view.state;
   if (state.log.last_term() > state.current_term) {
     return view.Fail(Property::kMonoLogInv,
-                     absl::StrCat("log ends at ", Text(state.log.last_index(), state.log.last_term()), " in term ",
-                                  state.current_term));
+                     absl::StrCat("log ends at ", PositionText(state.log.last_index(), state.log.last_term()),
+                                  " in term ", state.current_term));
   }
   if (!view.log.any) return true;
   if ((view.log.truncated() || view.log.replaced) && view.stayed_leader()) {
@@ -382,7 +382,7 @@ bool CheckSend(StepView& view, const effect::Send& send) {
     if (piece && append->commit_index <= state.commit_index) return true;
     return view.Fail(Property::kLeaderSendsItsLogProp,
                      absl::StrCat("sent entries ", append->previous.index + 1, "..", last, " after ",
-                                  Text(append->previous.index, append->previous.term), ", commit index ",
+                                  PositionText(append->previous.index, append->previous.term), ", commit index ",
                                   append->commit_index, "; its log is ", state.log.base_index() + 1, "..",
                                   state.log.last_index(), ", commit index ", state.commit_index));
   }

@@ -9,4 +9,6 @@ std::string ToString(const Violation& violation) {
   return absl::StrCat(Name(violation.property), where, ", step ", violation.step, ": ", violation.evidence);
 }
 
+std::string PositionText(Index index, Term term) { return absl::StrCat(index, ":", term); }
+
 }  // namespace lockstep::spec

@@ -27,6 +27,9 @@ struct Violation {
 // "ElectionSafety at node 2, step 1234: …".
 std::string ToString(const Violation& violation);
 
+// Returns a log position for the evidence of a violation, as "INDEX:TERM".
+std::string PositionText(Index index, Term term);
+
 }  // namespace lockstep::spec
 
 #endif  // LOCKSTEP_SPEC_PROPERTIES_VIOLATION_H_

@@ -2,24 +2,17 @@
 
 load("//tools/cc:defs.bzl", "cc_binary")
 
-# In any other package, a unity build would define the patched file's symbols again, and inline the original's code. There
-# a mutant links one object per file, and the linker keeps the first definition of each symbol, which is the patched one.
-_WITHOUT_UNITY_LIBRARIES = [
-    "//core",
-    "//runtime/storage/wal",
-    "//server/common",
-]
-
 def mutant(name, sources, in_sample = False):
     """Defines program NAME_hunt, with patches/NAME.patch applied to `sources` and linked before the originals, and its test.
 
-    A linker takes a symbol from the first object that defines it and leaves the archive member of the original alone.
-    So everything but the patched files is the very library that ships. A patch that no longer applies fails the build.
+    A unity source would define the patched file's symbols again, and inline the original's code. So the program links
+    one object for each file of that package, and the linker keeps the first definition of each symbol.
+    A patch that no longer applies fails the build.
 
     Args:
       name: of the patch, without its ending.
       sources: labels of the files that it changes.
-      in_sample: whether it is among those that every test run builds.
+      in_sample: whether it is among those that the complete tier builds.
     """
     patched = ["%s/%s" % (name, source.lstrip("/").replace(":", "/")) for source in sources]
     native.genrule(
@@ -41,13 +34,13 @@ def mutant(name, sources, in_sample = False):
         ],
     )
     packages = {source.partition(":")[0]: None for source in sources}
-    separate = [package + ":separate_objects" for package in packages if package not in _WITHOUT_UNITY_LIBRARIES]
+    separate = [package + ":separate_objects" for package in packages]
     cc_binary(
         name = name + "_hunt",
         testonly = True,
         srcs = patched,
         copts = ["-w"],
-        linkopts = ["-Wl,--allow-multiple-definition"] if separate else [],
+        linkopts = ["-Wl,--allow-multiple-definition"],
         deps = separate + [
             ":hunt",
             "//tools/cc:allocator",
@@ -60,7 +53,7 @@ def mutant(name, sources, in_sample = False):
         name = name + "_steps",
         srcs = patched,
         copts = ["-w"],
-        linkopts = ["-Wl,--allow-multiple-definition"] if separate else [],
+        linkopts = ["-Wl,--allow-multiple-definition"],
         deps = separate + ["//tests/proof:seed_steps_main"],
         tags = ["manual"],
     )

@@ -39,6 +39,15 @@ def cc_proto_library(name, deps, **arguments):
     sources = [stem + ".pb.cc" for stem in stems]
     headers = [stem + ".pb.h" for stem in stems]
     _generate(name = name + ".generate", protos = label, outs = sources + headers)
+    if len(sources) > 1:
+        native.genrule(
+            name = name + ".join",
+            srcs = sources,
+            outs = [name + ".pb.cc"],
+            cmd = "$(location //tools/cc:unity) protos $(SRCS) --parts $@",
+            tools = ["//tools/cc:unity"],
+        )
+        sources = [name + ".pb.cc"]
     cc_library(
         name = name,
         srcs = sources,

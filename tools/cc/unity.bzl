@@ -1,4 +1,4 @@
-"""Unity builds: the sources of a package are compiled about ten at a time, which takes a third of the CPU time.
+"""Unity builds: the sources of a package are compiled about twenty at a time, which takes a quarter of the CPU time.
 
 Declare targets with unity_library and unity_test, and end the BUILD file with unity_build(). See README.md.
 """
@@ -7,7 +7,7 @@ load(":defs.bzl", "cc_binary", "cc_library", "with_seed")
 
 # A unity source combines at most this many files. A higher limit would save little build time, and would slow down the
 # rebuild after every edit.
-_SOURCES_PER_PART = 10
+_SOURCES_PER_PART = 24
 
 _LIBRARY_TAG = "unity_library"
 _TEST_TAG = "unity_test"
@@ -29,7 +29,7 @@ def _join(name, mode, sources, count):
     )
     return parts
 
-def unity_library(name, srcs = [], extra_parts = 0, joined = True, **arguments):
+def unity_library(name, srcs = [], extra_parts = 0, **arguments):
     """Declares a cc_library whose sources are compiled together.
 
     Args:
@@ -37,10 +37,9 @@ def unity_library(name, srcs = [], extra_parts = 0, joined = True, **arguments):
       srcs: The library's .cc files and private headers.
       extra_parts: The number of additional translation units. Two sources that declare the same file-local name are
         never compiled together, and the build says when it needs more units to keep them apart.
-      joined: If false, each source is compiled alone, so that a planted bug can replace its object file.
       **arguments: Other attributes of cc_library.
     """
-    sources = [source for source in srcs if not source.endswith(".h")] if joined else []
+    sources = [source for source in srcs if not source.endswith(".h")]
     native.filegroup(name = name + ".srcs", srcs = sources, tags = ["manual"])
     parts = _join(name, "libraries", sources, _part_count(sources) + extra_parts) if sources else []
     cc_library(
@@ -123,5 +122,9 @@ def unity_build():
         deps = [library["name"] for library in shipped],
         alwayslink = True,
         tags = ["manual"],
-        visibility = ["//tests/mutants:__pkg__"],
+        visibility = [
+            "//tests/mutants:__pkg__",
+            "//tests/processes:__pkg__",
+            "//tests/recording:__pkg__",
+        ],
     )

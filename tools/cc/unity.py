@@ -10,7 +10,7 @@ from pathlib import Path
 ANONYMOUS = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
 # These patterns rely on clang-format, which starts every declaration at namespace scope in the first column.
 TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (\w+)\b(?!::)", re.MULTILINE)
-ALIAS = re.compile(r"^using (\w+) = ([^;]+);", re.MULTILINE)
+ALIAS = re.compile(r"^(?:using|namespace) (\w+) = ([^;]+);", re.MULTILINE)
 FUNCTION_OR_VARIABLE = re.compile(r"^(?!using|static_assert|template|struct|class|enum)\w[^=({;\n]*? [*&]*(\w+)"
                                   r"(?:\[\w*\])?(?: =|[({;])", re.MULTILINE)
 
@@ -58,6 +58,11 @@ def isolate(path: str, text: str) -> str:
     return ANONYMOUS.sub(lambda block: f"namespace {name} {{ namespace {{{block[1]}}} }}", text)
 
 
+def isolate_proto(number: int, text: str) -> str:
+    """Renames the two static tables that have the same names in every source of protoc."""
+    return re.sub(r"\b(schemas|file_default_instances)\b", rf"\1_{number}", text)
+
+
 def join(texts: dict[str, str], paths: list[str]) -> str:
     """Concatenates sources. Diagnostics, __FILE__ and coverage still name the original files."""
     joined = "".join(f'#line 1 "{path}"\n{texts[path]}\n' for path in paths)
@@ -68,13 +73,16 @@ def join(texts: dict[str, str], paths: list[str]) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("kind", choices=["libraries", "tests"])
+    parser.add_argument("kind", choices=["libraries", "tests", "protos"])
     parser.add_argument("sources", nargs="+")
     parser.add_argument("--parts", nargs="+", required=True, help="the files to write")
     arguments = parser.parse_args()
     texts = {path: Path(path).read_text(encoding="utf-8") for path in arguments.sources}
     if arguments.kind == "tests":
         texts = {path: isolate(path, text) for path, text in texts.items()}
+        parts = [list(texts)]
+    elif arguments.kind == "protos":
+        texts = {path: isolate_proto(number, text) for number, (path, text) in enumerate(texts.items())}
         parts = [list(texts)]
     else:
         parts = partition(texts, len(arguments.parts))

@@ -18,7 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from cmake.build_files import BuildFiles, ForProcessor, Rule, split_label  # noqa: E402
 
 PROGRAMS = ("//cli:lockstep", "//cli:lockstep-fuzz", "//server/lockstepd")
-SOURCES_PER_PART = 10  # tools/cc/unity.bzl uses the same number.
+SOURCES_PER_PART = 24  # tools/cc/unity.bzl uses the same number.
 
 
 def constants_of(root: pathlib.Path, path: str) -> dict[str, Any]:
@@ -127,7 +127,7 @@ class Generator:
                 arguments["SOURCES"].append(source)
         if not arguments["SOURCES"] and rule.kind != "cc_binary":
             return links
-        if rule.kind == "unity_library" and rule.attributes.get("joined", True):
+        if rule.kind == "unity_library":
             extra = rule.attributes.get("extra_parts", 0)
             arguments["PARTS"] = [str(-(-len(arguments["SOURCES"]) // SOURCES_PER_PART) + extra)]
         arguments |= {"DEFINES": rule.values("local_defines"), "LINKS": links}

@@ -4,6 +4,7 @@ lockstep_library(lockstep.core.core
   SOURCES action.cc apply.cc check.cc configuration.cc effect.cc election.cc fingerprint.cc following.cc input.cc
     log.cc membership.cc message.cc node_set.cc options.cc progress.cc quorum.cc read.cc replication.cc snapshot.cc
     stalled_peers.cc start.cc step.cc storage.cc transfer.cc types.cc
+  PARTS 2
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings)
 lockstep_component(core
   LINKS lockstep.core.core)
@@ -12,7 +13,7 @@ lockstep_library(lockstep.spec.linearizability.linearizability
   SOURCES access.cc certificate_checker.cc check.cc conflict.cc contest.cc explain.cc frontier.cc frontier_check.cc
     history.cc model.cc model_check.cc models/abstract_types.cc models/store.cc online.cc own_history.cc partition.cc
     queue.cc revisions.cc search.cc state_frontier.cc validate.cc value.cc witness.cc zones.cc
-  PARTS 4
+  PARTS 1
   LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor absl::strings)
 lockstep_component(check
   LINKS lockstep.spec.linearizability.linearizability)
@@ -65,7 +66,7 @@ lockstep_library(lockstep.runtime.driver.driver
   SOURCES applier.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc driver_requests.cc
     limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc state_at_start.cc
     state_exporter.cc writes.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
     lockstep.runtime.storage.snapshots.snapshots)
@@ -99,13 +100,14 @@ lockstep_library(lockstep.runtime.storage.segments.segments
 lockstep_library(lockstep.runtime.storage.wal.wal
   DIRECTORY runtime/storage/wal
   SOURCES log.cc log_index.cc log_open.cc log_read.cc newest_segment.cc record.cc replay.cc
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments)
 lockstep_library(lockstep.runtime.group.group
   DIRECTORY runtime/group
   SOURCES backup.cc cluster_version.cc data_directory.cc group.cc group_options.cc group_requests.cc kind_exchange.cc
     machine_kind.cc members.cc new_cluster.cc offline_files.cc save_snapshot.cc state_comparison.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.peers.peers
@@ -165,7 +167,7 @@ lockstep_library(lockstep.runtime.posix.posix
     loop_thread.cc name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc
     sync_queue.cc system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc
     unix_socket.cc worker.cc
-  PARTS 3
+  PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
     lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.node.node
@@ -198,7 +200,7 @@ lockstep_library(lockstep.runtime.multi.multi
   SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
     replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc replica_table.cc
     restart_fence.cc rival_watch.cc tick_scheduler.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.machine.machine
@@ -243,7 +245,7 @@ lockstep_library(lockstep.runtime.rocks.rocks
   SOURCES deferring_file_system.cc disk_tables.cc manifest_tail.cc options_file_system.cc rocksdb_options.cc
     sorted_files.cc state_copy.cc state_files.cc state_files_writes.cc state_folders.cc storage_environment.cc
     verifying_file_system.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
 lockstep_component(disk
@@ -260,14 +262,14 @@ lockstep_library(lockstep.kvsm.znodes.znodes
   DIRECTORY kvsm/znodes
   SOURCES acl.cc batch.cc commands.cc journal.cc jute.cc node.cc path.cc planner.cc reads.cc request.cc row_format.cc
     row_loader.cc schemes.cc sessions.cc state.cc tables.cc transaction.cc tree.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::btree absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core)
 lockstep_library(lockstep.kvsm.kvsm
   DIRECTORY kvsm
   SOURCES auth.cc cluster_version.cc command.cc deferred_ranges.cc encoded.cc errors.cc image.cc key_set.cc keys_of.cc
     lease_terms.cc leases.cc machine.cc members.cc permission.cc persistence.cc query.cc range_request.cc
     revocation.cc sorter.cc state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
-  PARTS 3
+  PARTS 2
   LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.znodes.znodes)
 lockstep_library(lockstep.kvsm.memory.memory
@@ -293,14 +295,14 @@ lockstep_library(lockstep.server.http.http
   SOURCES grpc_format.cc http1_parser.cc http1_request.cc http1_session.cc http2_call.cc http2_client.cc
     http2_session.cc http_access.cc http_connection.cc http_get.cc http_server.cc send_queue.cc shared_port.cc
     websocket.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.runtime lockstep.server.rpc.rpc
     pkg:libcrypto pkg:libnghttp2)
 lockstep_library(lockstep.server.kv.kv
   DIRECTORY server/kv
   SOURCES administration.cc backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc
     local_reads.cc messages.cc operations.cc types.cc watch_stream.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
     lockstep.runtime.driver.driver lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http
     lockstep.server.rpc.rpc pkg:libcrypto)
@@ -308,20 +310,25 @@ lockstep_library(lockstep.server.member.settings
   DIRECTORY server/member
   SOURCES settings.cc
   LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
-lockstep_library(lockstep.server.embed.client
+lockstep_library(lockstep.server.embed.dispatcher
   DIRECTORY server/embed
-  SOURCES backup_call.cc callback_gates.cc client.cc dispatcher.cc exit_hook.cc future.cc handles.cc loop.cc
-    remote_loop.cc this_process.cc
+  SOURCES callback_gates.cc dispatcher.cc exit_hook.cc future.cc loop.cc this_process.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
     lockstep.runtime.runtime lockstep.server.kv.kv lockstep.server.member.settings)
+lockstep_library(lockstep.server.embed.client
+  DIRECTORY server/embed
+  SOURCES backup_call.cc client.cc handles.cc remote_loop.cc
+  PARTS 1
+  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
+    lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv lockstep.server.member.settings)
 lockstep_component(kv_client
   LINKS Lockstep::kv lockstep.server.embed.client)
 lockstep_library(lockstep.kvsm.disk.disk
   DIRECTORY kvsm/disk
   SOURCES batches.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc garbage.cc
     key_cache.cc key_counts.cc loader.cc prefetch.cc records.cc rows.cc tombstones.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm
     lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
 lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
@@ -367,6 +374,7 @@ lockstep_protos(lockstep.server.common.peer_request_proto
 lockstep_library(lockstep.server.common.common
   DIRECTORY server/common
   SOURCES fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
+  PARTS 1
   LINKS absl::status lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.runtime
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.service
@@ -376,7 +384,7 @@ lockstep_library(lockstep.server.etcd.service.service
     lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc parsed_request.cc passwords.cc
     prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc service_call.cc
     services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_gate
     lockstep.runtime.admission_queue lockstep.runtime.driver.driver lockstep.runtime.group.group
@@ -408,7 +416,7 @@ lockstep_library(lockstep.server.zookeeper.server
   SOURCES batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc event_batcher.cc
     four_letter_words.cc frames.cc local_requests.cc output_queue.cc owned_sessions.cc request_queue.cc server.cc
     watch_table.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.znodes.znodes lockstep.runtime.runtime lockstep.server.zookeeper.hashes pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.files.files
@@ -427,7 +435,7 @@ lockstep_library(lockstep.server.member.member
     monitoring/pages.cc monitoring/service_monitor.cc networks.cc publication.cc refusals.cc restore/backup_file.cc
     restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc
     restore/zookeeper_import.cc service_options.cc space_guard.cc survivor.cc ties.cc zookeeper_port.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
@@ -451,13 +459,19 @@ lockstep_library(lockstep.server.member.posix.posix
     lockstep.server.http.http lockstep.server.member.member lockstep.server.member.settings
     lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto
     pkg:libssl)
-lockstep_library(lockstep.server.embed.server
+lockstep_library(lockstep.server.embed.server_loop
   DIRECTORY server/embed
-  SOURCES server.cc server_loop.cc server_options.cc
+  SOURCES server_loop.cc server_options.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.runtime.machine.machine lockstep.runtime.posix.posix
-    lockstep.server.embed.client lockstep.server.kv.local_client lockstep.server.member.member
+    lockstep.server.embed.dispatcher lockstep.server.kv.local_client lockstep.server.member.member
     lockstep.server.member.posix.posix lockstep.server.member.settings)
+lockstep_library(lockstep.server.embed.server
+  DIRECTORY server/embed
+  SOURCES server.cc
+  PARTS 1
+  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.server.embed.client
+    lockstep.server.embed.server_loop lockstep.server.member.member lockstep.server.member.posix.posix)
 lockstep_component(kv_server
   LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.server)
 lockstep_library(lockstep.client.caller
@@ -504,7 +518,7 @@ lockstep_library(lockstep.runtime.objects.objects
   SOURCES chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc chunk_store.cc object.cc object_backup.cc object_machine.cc
     object_reader.cc object_replica.cc object_report.cc object_snapshots.cc object_state.cc object_table.cc
     pack_label.cc reclaimer.cc scrubber.cc space_guard.cc state_encoding.cc stored_objects.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.multi
     lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.runtime
@@ -516,7 +530,7 @@ lockstep_library(lockstep.spec.properties.properties
   SOURCES cluster_facts.cc determinism.cc disk_model.cc durability.cc followed_node.cc history.cc late_laws.cc
     lone_node.cc membership.cc monitor.cc paper.cc reads.cc requests.cc step_laws.cc term_runs.cc timer_laws.cc
     violation.cc
-  PARTS 5
+  PARTS 1
   LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::strings lockstep.core.core)
 lockstep_library(lockstep.spec.model.model
   DIRECTORY spec/model
@@ -532,7 +546,7 @@ lockstep_library(lockstep.sim.sim
   DIRECTORY sim
   SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc membership.cc
     nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc swarm.cc world.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status lockstep.core.core lockstep.runtime.admission_queue lockstep.runtime.machine.machine
     lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
     lockstep.spec.refinement.refinement)
@@ -558,7 +572,7 @@ lockstep_library(lockstep.sim.full.full
     node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc node_wrappers.cc older_copy.cc
     recovery_checks.cc removal_check.cc seams.cc session_codec.cc solo_node.cc stack_cluster.cc stall_check.cc
     stored_state.cc strangers.cc survivor.cc version_check.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::function_ref absl::status absl::strings lockstep.client.caller lockstep.core.core
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
@@ -987,7 +1001,7 @@ lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
   SOURCES campaign/report.cc cgroups.cc coverage_table.cc cpus.cc escape.cc failure.cc interrupt.cc program.cc
     progress.cc safe_output.cc terminal.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.runtime
     lockstep.sim.campaign lockstep.sim.full.full lockstep.sim.node_runner
     lockstep.sim.recording.make_build_fingerprint lockstep.sim.recording.recording lockstep.sim.service.goals
@@ -1031,7 +1045,7 @@ lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
   SOURCES campaign/file.cc campaign/html.cc campaign/merge.cc campaign/output.cc campaign/overview.cc campaign/plan.cc
     campaign/shard.cc campaign/summary.cc campaign/verdict.cc fuzz.cc hang_guard.cc merge.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.sim lockstep.traces.view.view pkg:CLI11 pkg:nlohmann_json)
 lockstep_library(lockstep.sim.service.request_generator
@@ -1054,7 +1068,7 @@ lockstep_library(lockstep.sim.service.service
     judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc
     plain_history.cc reload_check.cc replica_progress.cc request_rules.cc service_application.cc service_replica.cc
     watch_audit.cc
-  PARTS 3
+  PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.kvsm.memory.poisoning_engine
     lockstep.kvsm.model.model lockstep.runtime.driver.driver lockstep.runtime.machine.machine
@@ -1082,7 +1096,7 @@ lockstep_library(lockstep.cli.isolation.isolation
 lockstep_library(lockstep.sim.script.script
   DIRECTORY sim/script
   SOURCES directive.cc expectation.cc likeness.cc player.cc script.cc setup.cc stage.cc stage_events.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim)
 lockstep_library(lockstep.sim.shrink.shrink
   DIRECTORY sim/shrink
@@ -1093,7 +1107,7 @@ lockstep_library(lockstep.sim.incident.incident
   DIRECTORY sim/incident
   SOURCES answers.cc excerpt.cc forced_restart.cc incident.cc leadership.cc member.cc order.cc reenactment.cc
     schedule.cc story.cc window.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.sim.recording.recording lockstep.sim.script.script lockstep.sim.shrink.shrink lockstep.sim.sim
     lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
@@ -1115,7 +1129,7 @@ lockstep_library(lockstep.cli.replay_verbs
   SOURCES coverage.cc dispatch.cc group_recordings.cc incident_view.cc model_trace.cc operation_counts.cc
     own_program.cc recording_replay.cc recording_scenario.cc replay.cc run_verbs.cc scenario_replay.cc shrink.cc
     time_text.cc trace_printer.cc view.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs lockstep.cli.fuzz_verb
     lockstep.cli.isolation.isolation lockstep.core.core lockstep.runtime.recording.make_core_build
     lockstep.sim.campaign lockstep.sim.incident.incident lockstep.sim.own.own lockstep.sim.recording.playback
@@ -1138,7 +1152,7 @@ lockstep_library(lockstep.sim.process.process
   DIRECTORY sim/process
   SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
     simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
 lockstep_library(lockstep.kvsm.znodes.model.model
@@ -1154,7 +1168,7 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
   DIRECTORY sim/zookeeper
   SOURCES connection.cc context.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc request_generator.cc
     session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
-  PARTS 2
+  PARTS 1
   LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
     lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes
@@ -1201,7 +1215,7 @@ lockstep_library(lockstep.spec.linearizability.format.format
     interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_words.cc output.cc
     packed_text.cc possible_keys.cc protobuf.cc read.cc record_conventions.cc settings.cc source.cc unused_fields.cc
     utf8.cc value_reader.cc write.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
     absl::strings absl::time lockstep.spec.linearizability.format.history_proto
     lockstep.spec.linearizability.linearizability pkg:nlohmann_json pkg:protobuf pkg:zlib)
@@ -1321,7 +1335,7 @@ lockstep_library(lockstep.sim.multi.multi
     mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
     process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc slow_network.cc slow_transfers.cc
     space_checks.cc tuning.cc workload.cc
-  PARTS 3
+  PARTS 1
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
     lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.multi.admin.admin
@@ -1336,7 +1350,7 @@ lockstep_library(lockstep.sim.member.member
     older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc
     stalled_client.cc typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc typed_leases.cc
     typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc zookeeper_import.cc
-  PARTS 4
+  PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
     lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap
@@ -1364,7 +1378,7 @@ lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
   SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc jaas_file.cc
     java_properties.cc log_file.cc plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
-  PARTS 2
+  PARTS 1
   LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member
     lockstep.server.member.posix.posix lockstep.server.member.settings lockstep.server.telemetry.telemetry
@@ -1374,7 +1388,7 @@ lockstep_library(lockstep.server.lockstepd.main
   DIRECTORY server/lockstepd
   SOURCES main.cc
   LINKS -l:libtcmalloc_minimal.so.4 absl::strings lockstep.kvsm.kvsm lockstep.runtime.posix.posix
-    lockstep.runtime.runtime lockstep.server.embed.server lockstep.server.lockstepd.library
+    lockstep.runtime.runtime lockstep.server.embed.server_loop lockstep.server.lockstepd.library
     lockstep.server.member.member lockstep.server.member.posix.posix)
 lockstep_program(lockstepd
   DIRECTORY server/lockstepd

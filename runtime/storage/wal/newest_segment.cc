@@ -10,14 +10,14 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kName = "newest";
-constexpr std::string_view kMagic = "LKSTPNEW";
+constexpr std::string_view kNewestMagic = "LKSTPNEW";
 constexpr uint32_t kVersion = 2;
-constexpr size_t kSegmentOffset = kMagic.size() + sizeof(kVersion);
+constexpr size_t kSegmentOffset = kNewestMagic.size() + sizeof(kVersion);
 // The file is one whole block, as direct writes require.
 constexpr size_t kFileBytes = 4096;
 
 std::string Encode(uint32_t salt, uint32_t segment, uint32_t version = kVersion) {
-  std::string content(kMagic);
+  std::string content(kNewestMagic);
   AppendLittle(content, version);
   AppendLittle(content, segment);
   if (version > 1) AppendLittle(content, salt);

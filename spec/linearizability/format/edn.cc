@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "absl/strings/ascii.h"
 #include "spec/linearizability/format/utf8.h"
 
 namespace lockstep::linearizability::format {
@@ -24,8 +25,6 @@ constexpr std::array<uint8_t, 256> MakeClasses() {
 constexpr std::array<uint8_t, 256> kClasses = MakeClasses();
 
 uint8_t ClassOf(char c) { return kClasses[static_cast<unsigned char>(c)]; }
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-
 }  // namespace
 
 bool EdnScanner::Fail(size_t offset, std::string_view expected) {
@@ -98,8 +97,8 @@ bool EdnScanner::ReadNested(Data& data, int depth) {
     default:
       break;
   }
-  const bool sign = (c == '-' || c == '+') && at_ + 1 < text_.size() && IsDigit(text_[at_ + 1]);
-  return IsDigit(c) || sign ? ReadNumber(data) : ReadWord(data);
+  const bool sign = (c == '-' || c == '+') && at_ + 1 < text_.size() && absl::ascii_isdigit(text_[at_ + 1]);
+  return absl::ascii_isdigit(c) || sign ? ReadNumber(data) : ReadWord(data);
 }
 
 bool EdnScanner::ReadCollection(Data& data, Kind kind, char close, int depth) {

@@ -50,15 +50,13 @@ bool Fits(const Evidence& seen, ModelKind model) {
   return false;
 }
 
-std::string Text(std::string_view view) { return std::string(view); }
-
 }  // namespace
 
 std::string KindsInWords(const Evidence& evidence) {
   std::string words;
   for (uint32_t kind = 0; kind <= static_cast<uint32_t>(kLastKind); ++kind) {
     if (!evidence.Has(static_cast<K>(kind))) continue;
-    absl::StrAppend(&words, words.empty() ? "" : ", ", Text(linearizability::Name(static_cast<K>(kind))));
+    absl::StrAppend(&words, words.empty() ? "" : ", ", std::string(linearizability::Name(static_cast<K>(kind))));
   }
   return words;
 }
@@ -79,7 +77,7 @@ absl::StatusOr<ModelKind> InferModel(const Evidence& evidence) {
   }
   std::string names;
   for (ModelKind model : fitting) {
-    absl::StrAppend(&names, names.empty() ? "" : " or ", Text(linearizability::Name(model)));
+    absl::StrAppend(&names, names.empty() ? "" : " or ", std::string(linearizability::Name(model)));
   }
   return absl::InvalidArgumentError(absl::StrCat(seen, " fit several models; say --model=", names));
 }

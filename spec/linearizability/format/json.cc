@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+
 namespace lockstep::linearizability::format {
 namespace {
 
 using Kind = Datum::Kind;
 
 bool IsBlank(char c) { return c == ' ' || c == '\n' || c == '\t' || c == '\r'; }
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-
 // Bytes that may stand in a plain string: ASCII but control characters, quote and backslash.
 constexpr std::array<bool, 256> MakePlain() {
   std::array<bool, 256> plain{};
@@ -180,7 +180,7 @@ bool JsonScanner::ReadPlain(Data& data, int depth) {
   const char c = Peek();
   if (c == '{' || c == '[') return depth < kDepthMax && ReadPlainCollection(data, depth);
   if (c == '"') return ReadPlainString(data);
-  if (c == '-' || IsDigit(c)) return ReadPlainInteger(data);
+  if (c == '-' || absl::ascii_isdigit(c)) return ReadPlainInteger(data);
   return ReadPlainWord(data);
 }
 
@@ -231,7 +231,7 @@ bool JsonScanner::ReadPlainInteger(Data& data) {
   if (negative) ++at_;
   const size_t first_digit = at_;
   uint64_t value = 0;  // of one digit too many, which still fits
-  for (; IsDigit(Peek()) && at_ - first_digit <= kDigitsMax; ++at_) {
+  for (; absl::ascii_isdigit(Peek()) && at_ - first_digit <= kDigitsMax; ++at_) {
     value = value * 10 + static_cast<uint64_t>(Peek() - '0');
   }
   const size_t digits = at_ - first_digit;
