@@ -93,7 +93,7 @@ print_theorems() {
 }
 
 build_targets() {
-  echo 'Building the simulator (a first build takes several minutes)' >&2
+  echo 'Building the simulator (a first build takes 5 to 20 minutes on two cores)' >&2
   (cd "$root" && bazel build "$@" </dev/null >"$work/bazel.log" 2>&1) || {
     tail -n 30 "$work/bazel.log" >&2
     die 2 "the build failed (whole log: $work/bazel.log)"

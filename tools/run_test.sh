@@ -2,15 +2,20 @@
 # Tests `./run test` in an empty workspace, with a script in the place of Bazel.
 set -euo pipefail
 work="$TEST_TMPDIR/workspace"
-mkdir -p "$work"/{tools,third_party,bin,bazel-testlogs/a/b,.cache/lockstep-etcd}
+mkdir -p "$work"/{tools,tests,third_party,bin,bazel-testlogs/a/b,.cache/lockstep-etcd}
 cp run "$work"
-cp tools/test_report.py "$work/tools"
+cp tools/{progress,test_report}.py "$work/tools"
 cd "$work"
 touch third_party/{,test_}packages.txt
+printf '# A comment.\n//a/...\n-//a:slow\n' >tests/quick_tier.txt
 echo '<testsuites><testcase/></testsuites>' >bazel-testlogs/a/b/test.xml
 ln -s /bin/true bin/dpkg-query
 cat >bin/bazel <<'END'
 #!/usr/bin/env bash
+case "$*" in
+  'query tests('*) printf '//a:slow\n//tests/x:y\n//tests/x/z:z\n' && exit ;;
+  query*) exit ;;
+esac
 echo "$*" >arguments
 case "$*" in
   *--typo*) exit 2 ;;
@@ -35,6 +40,15 @@ expect 2 'rejected an option or a target' //typo
 expect 130 'interrupted$' --interrupted
 expect 0 '1 passed, 0 failed$' --color=yes --test_summary=terse
 grep -q -- '--test_summary=terse --color=no --test_summary=short' arguments
+
+expect 0 'Left out: 3 slower test targets.*tests/x \(2\), a \(1\).1 passed, 0 failed$'
+grep -q -- '--build_tests_only .* -- //a/... -//a:slow$' arguments
+expect 0 'skipped.1 passed, 0 failed$' --all
+grep -q -- ' -- //...$' arguments
+expect 0 'skipped.1 passed, 0 failed$' --all -//a:slow
+grep -q -- ' -- //... -//a:slow$' arguments
+expect 0 'skipped.1 passed, 0 failed$' //a:b
+grep -q -- ' -- //a:b$' arguments
 
 # The pipe reaches its end only when Bazel has exited.
 mkfifo running

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Prints the results of `./run test`: a line for each target, the skipped cases, and `N passed, N failed`.
+"""Prints the results of `./run test`: each target, the slowest ones, what did not run, and `N passed, N failed`.
 
-Usage: test_report.py TESTLOGS BAZEL_STATUS BAZEL_OPTIONS, with Bazel's summary lines on standard input.
+Usage: test_report.py TESTLOGS BAZEL_STATUS BAZEL_OPTIONS [LEFT_OUT], with Bazel's summary lines on standard input.
+LEFT_OUT is a file with the labels of the tests that only `./run test --all` runs.
 It exits with 0 only if some case passed and none failed.
 
 GoogleTest reports its cases in test.xml. Any other test counts as one case. It reports skipped cases with lines of the
@@ -13,7 +14,10 @@ import dataclasses
 import pathlib
 import re
 import sys
+import textwrap
 from xml.etree import ElementTree
+
+SLOWEST_SHOWN = 10
 
 
 @dataclasses.dataclass
@@ -65,8 +69,24 @@ def count_target(directory: pathlib.Path, status: str, is_repeated: bool) -> Cou
     return counts
 
 
-def main(testlogs: str, bazel_status: str, options: str) -> int:
+def print_slowest(seconds: dict[str, float]) -> None:
+    if len(seconds) > SLOWEST_SHOWN:
+        print(f"The {SLOWEST_SHOWN} slowest targets, of {sum(seconds.values()):.0f} s in all:")
+        for target in sorted(seconds, key=lambda target: -seconds[target])[:SLOWEST_SHOWN]:
+            print(f"  {seconds[target]:5.1f} s {target}")
+
+
+def print_left_out(labels: list[str]) -> None:
+    """Counts the labels by top-level directory, and those of `tests` by its directories."""
+    places = collections.Counter(re.sub(r"//((?:tests/)?\w*).*", r"\1", label) for label in labels)
+    listed = ", ".join(f"{place}\N{NO-BREAK SPACE}({number})" for place, number in places.most_common())
+    print(f"Left out: {len(labels)} slower test targets, which `./run test --all` also runs. They are in")
+    print(textwrap.fill(listed, 120, initial_indent="  ", subsequent_indent="  ").replace("\N{NO-BREAK SPACE}", " "))
+
+
+def main(testlogs: str, bazel_status: str, options: str, left_out: str = "") -> int:
     total = Counts()
+    seconds: dict[str, float] = {}
     has_unbuilt = False
     for line in sys.stdin:
         target, result = line.strip().split(maxsplit=1)
@@ -80,6 +100,8 @@ def main(testlogs: str, bazel_status: str, options: str) -> int:
         else:
             directory = pathlib.Path(testlogs, target.removeprefix("//").replace(":", "/").lstrip("/"))
             counts = count_target(directory, result.split()[0], "--runs_per_test" in options)
+        if duration := re.search(r" in ([\d.]+)s$", result):
+            seconds[target] = float(duration[1])
         if "--gtest_list_tests" in options:
             counts.skipped.update(["the cases were only listed"] * counts.passed)
             counts.passed = 0
@@ -92,9 +114,12 @@ def main(testlogs: str, bazel_status: str, options: str) -> int:
     # A failure that names no test, such as a BUILD file that does not load, counts once.
     if (bazel_status == "1" and not has_unbuilt) or (bazel_status != "0" and total.failed == 0):
         total.failed += 1
+    print_slowest(seconds)
     print(f"{total.skipped.total()} skipped")
     for reason, number in total.skipped.most_common():
         print(f"  {number:5} {reason}")
+    if left_out:
+        print_left_out(pathlib.Path(left_out).read_text(encoding="utf-8").split())
     print(f"{total.passed} passed, {total.failed} failed")
     return 0 if total.passed > 0 and total.failed == 0 else 1
 

@@ -35,6 +35,12 @@ class TestReportTest(unittest.TestCase):
     def test_a_cached_result_is_marked(self):
         self.assertTrue(report('//a:b (cached) PASSED', ONE_CASE, line=0)[1].endswith('1 passed PASSED (cached)'))
 
+    def test_the_ten_slowest_targets_are_listed_in_order(self):
+        summary = ''.join(f'//a:b{n} PASSED in {n}.0s\n' for n in range(1, 13)) + '//a:b PASSED in 99.5s\n'
+        lines = [report(summary, ONE_CASE, line=line)[1] for line in (13, 14, 23, 24)]
+        self.assertEqual(lines, ['The 10 slowest targets, of 178 s in all:', '   99.5 s //a:b', '    4.0 s //a:b4',
+                                 '12 skipped'])
+
     def test_an_unreadable_report_is_a_failure(self):
         self.assertEqual(report('//a:b PASSED', ''), (1, '0 passed, 1 failed'))
 

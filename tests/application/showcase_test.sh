@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Follows the tutorial: finds, shrinks, replays and draws the bug of examples/standby, and runs it as real processes.
+# Runs `./run demo`, which finds, shrinks and draws the bug of examples/standby, and runs the example as real processes.
 set -euo pipefail
-fuzz="$PWD/examples/standby/fuzz" master="$PWD/examples/standby/master"
+fuzz="$PWD/examples/standby/fuzz" master="$PWD/examples/standby/master" demo="$PWD/examples/standby/demo.py"
 cd "$TEST_TMPDIR"
 
 fail() {
@@ -16,8 +16,16 @@ expect() {
   if [[ "$status" != "$1" ]] || ! grep -Eq "$2" out; then fail "${*:3} ended with $status: $(cat out)"; fi
 }
 
+STANDBY_FUZZ="$fuzz" "$demo" --output=. >story
+(($(wc -l <story) <= 10)) || fail "the story is too long: $(cat story)"
+for told in 'wins the election' 'has expired, and master-. becomes the primary' 'overwrites it' '^Page: .*two-primaries.html$'; do
+  grep -q "$told" story || fail "the story lacks '$told': $(cat story)"
+done
+grep -q '"lane":"journal"' two-primaries.html || fail "the demo's page has no lane for the journal"
+
 export UNFENCED=1
-expect 1 'FAILED: NoEntryIsOverwritten' fuzz --start-seed=1 --seeds=1000 --jobs=1
+seed="$(basename seed-*.trace .trace)"
+expect 1 'FAILED: NoEntryIsOverwritten' fuzz --start-seed="${seed#seed-}" --seeds=1 --jobs=1
 expect 1 '^Reproduced' replay seed-*.trace
 expect 1 '^Reproduced' replay --in-process seed-*.trace
 expect 1 'AppendEntries' replay --group=1 seed-*.trace

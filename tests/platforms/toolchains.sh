@@ -83,5 +83,5 @@ check_debian13() {
   unshare --mount --pid --fork --kill-child bash -ec '
     mount -t proc proc root/proc
     mount --rbind /dev root/dev
-    exec chroot root env -i HOME=/root PATH=/usr/sbin:/usr/bin bash -ec "cd /lockstep; ./run fuzz --minutes=0.5; ./run test"'
+    exec chroot root env -i HOME=/root PATH=/usr/sbin:/usr/bin bash -ec "cd /lockstep; ./run fuzz --minutes=0.5; ./run test --all"'
 }

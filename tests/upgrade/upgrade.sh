@@ -9,7 +9,7 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 for commit in 88e9bd0 3eb15a3 77c0248; do
   release="$LOCKSTEP_RELEASES/$commit"
   [[ -x $release/lockstepd ]] && continue
-  echo "Building the daemon of $commit (this takes several minutes, once)" >&2
+  echo "Building the daemon of $commit (once; this takes 5 to 15 minutes on two cores)" >&2
   # The sources must be outside this workspace, because Bazel would otherwise treat them as its own packages.
   source="$(mktemp -d)"
   mkdir -p "$release"

@@ -108,7 +108,7 @@ class ZooKeeperMember(Server):
     def command(self):
         return [
             self.program, '-Xmx1000m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', ':'.join(CLASS_PATH),
-            'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.data}.cfg'
+            f'-Djdk.net.hosts.file={self.data}.hosts', 'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.data}.cfg'
         ]
 
 
@@ -117,11 +117,16 @@ class ZooKeeper(Cluster):
 
     name = 'ZooKeeper'
 
-    def __init__(self, directory):
+    def __init__(self, directory, route=lambda host, ports: host):
+        """`route` returns the host at which the other members reach a member's ports."""
         super().__init__(directory)
-        port = self.addresses.next_port
-        quorum = [f'server.{member + 1}={self.host}:{port()}:{port()}' for member in range(MEMBERS)]
+        ports = [[self.addresses.next_port(), self.addresses.next_port()] for _ in range(MEMBERS)]
+        # The members must have the same configuration, so each resolves the names in it differently.
+        quorum = [f'server.{n + 1}=member{n}:{ports[n][0]}:{ports[n][1]}' for n in range(MEMBERS)]
+        routed = [route(self.host, own) for own in ports]
         for member in range(MEMBERS):
+            hosts = [f'{self.host if n == member else routed[n]} member{n}\n' for n in range(MEMBERS)]
+            (self.directory / f'{member}.hosts').write_text(''.join(hosts) + '127.0.0.1 localhost\n')
             data = self.directory / str(member)
             data.mkdir()
             (data / 'myid').write_text(f'{member + 1}\n')
