@@ -78,10 +78,9 @@ void AdmissionQueue::Finish(int64_t now, const Ticket& ticket, bool is_delivered
     idle_latency_micros_ =
         std::min(latency, ticket.is_probe ? idle_latency_micros_ * 5 / 4 + 1000 : idle_latency_micros_);
   const bool is_slow = latency > 2 * idle_latency_micros_ + election_timeout_micros_ / kTargetsPerElectionTimeout;
-  // One impatient caller must not close the window on the others. Nor would a smaller window have saved a request that
-  // was no slower than in an idle cluster.
+  // One impatient caller must not close the window on the others.
   wasted_in_a_row_ = is_delivered ? 0 : wasted_in_a_row_ + 1;
-  if (wasted_in_a_row_ > kWastedMax && is_slow) {
+  if (wasted_in_a_row_ > kWastedMax) {
     window_ = std::max(kWindowMin, std::min(window_, 2 * in_flight_) - ticket.cost);
   } else if (is_slow && window_ > kWindowUsual) {
     window_ -= ticket.cost / 2;
