@@ -156,6 +156,9 @@ int Shrink(const Program& program, const ShrinkArguments& arguments) {
   if (!replayable->trace.end.has_violation()) {
     return FailShrink(absl::StrCat(arguments.path, ": the run does not fail: there is nothing to keep"));
   }
+  if (replayable->scenario.application_stack && program.stack != sim::Stack::kApplication) {
+    return FailShrink(arguments.path + " is a run of an application: shrink it with the program that wrote it");
+  }
   const std::optional<sim::FailingRun> failing = RepeatFailure(program.recorder.run, *replayable);
   if (!failing.has_value()) {
     return FailShrink(absl::StrCat(arguments.path, ": this program does not break ",

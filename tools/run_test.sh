@@ -49,6 +49,8 @@ expect 0 'skipped.1 passed, 0 failed$' --all -//a:slow
 grep -q -- ' -- //... -//a:slow$' arguments
 expect 0 'skipped.1 passed, 0 failed$' //a:b
 grep -q -- ' -- //a:b$' arguments
+expect 0 'skipped.1 passed, 0 failed$' --test_output all --nocache_test_results a:b a/...
+grep -q -- '--test_output all .* -- //a:b //a/...$' arguments
 
 # The pipe reaches its end only when Bazel has exited.
 mkfifo running

@@ -9,8 +9,8 @@ usage: ./run serve [--single] [--data=DIR] [--port=PORT] [--zookeeper[=PORT]] [-
 Starts three members of the key-value store on this machine, prints how to reach them with etcdctl, and stops them on Ctrl-C.
 
   --single        start one member instead of three
-  --data=DIR      the directory for data and logs (default: lockstep-data); a restart with the same directory keeps
-                  the data
+  --data=DIR      the directory for data and logs (default: lockstep-data); a restart with the same directory, ports
+                  and number of members keeps the data
   --port=PORT     the first member's client port (default: 2379). Member N serves clients at PORT + 100 (N - 1) and its peers
                   at the next port. Everything listens on 127.0.0.1 only.
   --zookeeper     also serve ZooKeeper's clients, and print their connect string. Member N uses port 2181 + N - 1;
@@ -45,6 +45,23 @@ while [[ $# -gt 0 ]]; do
       ;;
   esac
   shift
+done
+
+refuse() { echo "serve: $1" >&2 && exit 2; }
+if [[ ! $port =~ ^[1-9][0-9]{0,4}$ ]] || ((port + 100 * (count - 1) + 1 > 65535)); then
+  refuse "--port must be a number from 1 to $((65534 - 100 * (count - 1)))"
+fi
+# The members' addresses are stored with their data.
+layout="--port=$port$( ((count > 1)) || echo ' --single')"
+if [[ -f $data/layout && $(<"$data/layout") != "$layout" ]]; then
+  refuse "$data was created with $(<"$data/layout"); use the same options, or another --data"
+fi
+# A new member that met another `./run serve` on its ports would take itself for a member that has lost its disk.
+for ((i = 0; i < count; i++)); do
+  for wanted in $((port + 100 * i)) $((port + 100 * i + 1)); do
+    python3 -c 'import socket, sys; socket.create_server(("127.0.0.1", int(sys.argv[1])))' "$wanted" 2>/dev/null ||
+      refuse "cannot listen on 127.0.0.1:$wanted; stop the program that uses it, or choose another --port"
+  done
 done
 
 client_url() { echo "http://127.0.0.1:$((port + 100 * ($1 - 1)))"; }
@@ -100,6 +117,7 @@ for ((i = 1; i <= count; i++)); do
   done
 done
 
+echo "$layout" >"$data/layout"
 cat <<END
 $count member(s) serve; data and logs are in $data/.
 

@@ -13,6 +13,7 @@ import collections
 import dataclasses
 import pathlib
 import re
+import signal
 import sys
 import textwrap
 from xml.etree import ElementTree
@@ -125,4 +126,5 @@ def main(testlogs: str, bazel_status: str, options: str, left_out: str = "") -> 
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
     sys.exit(main(*sys.argv[1:]))

@@ -63,7 +63,11 @@ bool CampaignOutput::Write(const char* verb, const CampaignSummary& summary) con
   const std::string report =
       json_ ? CampaignJson(summary)
             : CampaignText(summary, TerminalWidth(stdout), PaletteFor(UseColor(stdout, no_color_)), counters_);
-  std::fwrite(report.data(), 1, report.size(), stdout);
+  if (std::fwrite(report.data(), 1, report.size(), stdout) != report.size() || std::fflush(stdout) != 0 ||
+      std::ferror(stdout) != 0) {
+    std::fprintf(stderr, "%s: cannot write to standard output: %s\n", verb, std::strerror(errno));
+    return false;
+  }
   return (has_page || html_.empty()) && (has_junit || junit_.empty());
 }
 

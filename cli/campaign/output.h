@@ -18,7 +18,7 @@ class CampaignOutput {
   // Returns an error if a report file cannot be created, so that a long campaign does not run in vain.
   absl::Status CheckPaths() const;
 
-  // Writes the report files, and prints the report. If a file cannot be written, prints an error that starts with
+  // Writes the report files, and prints the report. If either cannot be written, prints an error that starts with
   // `verb` (the subcommand's name) and returns false.
   bool Write(const char* verb, const CampaignSummary& summary) const;
 

@@ -14,6 +14,7 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
 
 SEEDS = 1000
 SHRINK_SECONDS = 3
@@ -81,6 +82,7 @@ def main() -> None:
     output = parser.parse_args().output
     try:
         output.mkdir(parents=True, exist_ok=True)
+        tempfile.TemporaryFile(dir=output).close()
     except OSError as error:
         parser.error(f"cannot use --output={output}: {error.strerror}")
     print(f"Simulating three masters under faults, for up to {SEEDS:,} seeds...", file=sys.stderr)

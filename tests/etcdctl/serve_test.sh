@@ -44,13 +44,23 @@ stop() {
   grep -q '^stopped.$' "$folder/out" || fail 'it does not say that it has stopped'
 }
 
+# PATTERN FLAGS...: expects that the script refuses to start.
+refuses() {
+  local status=0 output
+  output="$("$serve" "${@:2}" 2>&1)" || status=$?
+  [[ $status == 2 && $output == *"$1"* ]] || fail "${*:2} gives $status: $output"
+}
+
+refuses 'must be a number from 1 to 65334' --port=65500
 for what in --single ''; do
   # A shell starts what it puts in the background with Ctrl-C ignored; with job control it does not.
   set -m
   start "$what" $what
   etcdctl --endpoints="$endpoints" put greeting "hello$what" >/dev/null || fail 'a put'
   [[ $what == --single && $endpoints == *,* ]] && fail 'more than one member'
+  refuses 'choose another --port' --data="$folder/second" --port="$port"
   stop
+  refuses "was created with --port=$port" --data="$folder/data$what" --port=$((port + 2))
   start "$what" $what
   [[ $(etcdctl --endpoints="$endpoints" get greeting --print-value-only) == "hello$what" ]] || fail 'the data are gone'
   stop

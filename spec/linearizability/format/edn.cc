@@ -25,6 +25,7 @@ constexpr std::array<uint8_t, 256> MakeClasses() {
 constexpr std::array<uint8_t, 256> kClasses = MakeClasses();
 
 uint8_t ClassOf(char c) { return kClasses[static_cast<unsigned char>(c)]; }
+
 }  // namespace
 
 bool EdnScanner::Fail(size_t offset, std::string_view expected) {

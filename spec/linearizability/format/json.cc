@@ -16,6 +16,7 @@ namespace {
 using Kind = Datum::Kind;
 
 bool IsBlank(char c) { return c == ' ' || c == '\n' || c == '\t' || c == '\r'; }
+
 // Bytes that may stand in a plain string: ASCII but control characters, quote and backslash.
 constexpr std::array<bool, 256> MakePlain() {
   std::array<bool, 256> plain{};
