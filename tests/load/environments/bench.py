@@ -93,7 +93,7 @@ class Subject:
             row += [f'{100 * len(served) // len(latencies)} %', p99, str(terms) if term > 0 and terms >= 0 else '-']
 
     def load(self, client, seconds):
-        """Makes calls at a fixed rate. Returns the time from when each was due to its response, or None if it failed."""
+        """Makes calls at a fixed rate. Returns the latency of each from when it was due, or None if it failed."""
         def call(number, due):
             is_served = client.call(self.alive[number // 2 % len(self.alive)], is_write=number % 2 == 0)
             return time.monotonic() - due if is_served else None

@@ -108,7 +108,8 @@ class ZooKeeperMember(Server):
     def command(self):
         return [
             self.program, '-Xmx1000m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', ':'.join(CLASS_PATH),
-            f'-Djdk.net.hosts.file={self.data}.hosts', 'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.data}.cfg'
+            f'-Djdk.net.hosts.file={self.data}.hosts',
+            'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.data}.cfg'
         ]
 
 
