@@ -160,6 +160,7 @@ class Engine {
   virtual bool Collect(size_t versions_max) = 0;
   // Keeps all that can be seen from `revision` on, whatever is compacted, until it is unpinned as often as pinned.
   virtual void Pin(Revision revision) = 0;
+  virtual size_t pinned_revisions() const = 0;
   virtual void Unpin(Revision revision) = 0;
 
   // ---- Lasting: of an engine whose state is found again at the next start (storage.h). By default nothing lasts.

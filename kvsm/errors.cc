@@ -76,9 +76,9 @@ constexpr ErrorInfo kInfos[] = {
     {Error::kNoInflightDowngrade, Code::kFailedPrecondition, "etcdserver: no inflight downgrade job"},
     {Error::kCanceled, Code::kCanceled, "etcdserver: request canceled"},
     {Error::kDeadlineExceeded, Code::kDeadlineExceeded, "etcdserver: context deadline exceeded"},
-    {Error::kResponseTooLarge, Code::kResourceExhausted, "etcdserver: response is too large"},
-    {Error::kResponseOmitted, Code::kResourceExhausted,
-     "etcdserver: request was applied, but its response is too large"},
+    // Some clients repeat a write after RESOURCE_EXHAUSTED, and none after OUT_OF_RANGE.
+    {Error::kResponseTooLarge, Code::kOutOfRange, "etcdserver: response is too large"},
+    {Error::kResponseOmitted, Code::kOutOfRange, "etcdserver: request was applied, but its response is too large"},
     {Error::kDiskFull, Code::kResourceExhausted, "etcdserver: no space left on device: the disk of the leader is full"},
 };
 

@@ -98,6 +98,7 @@ class Machine {
   // Keeps all that can be seen from `revision` on, until it is unpinned as often as pinned. Changes no state.
   void Pin(Revision revision) { store_.engine().Pin(revision); }
   void Unpin(Revision revision) { store_.engine().Unpin(revision); }
+  size_t pinned_revisions() const { return store_.engine().pinned_revisions(); }
 
   // Null: there is none.
   const Lease* FindLease(LeaseId id) const { return leases_.Find(id); }

@@ -10,9 +10,12 @@ Clients::Clients(World& world, Servers& servers, Conversation* conversation)
     : world_(world),
       servers_(servers),
       clients_(world.scenario.clients),
-      admission_(kServersMax + 1, runtime::AdmissionQueue(world.scenario.election_timeout_micros)),
       registers_(conversation == nullptr ? std::make_unique<Registers>(world) : nullptr),
-      conversation_(conversation == nullptr ? *registers_ : *conversation) {}
+      conversation_(conversation == nullptr ? *registers_ : *conversation) {
+  while (admission_.size() <= kServersMax) {
+    admission_.emplace_back(admission_clock_, admission_clock_, world.scenario.election_timeout_micros);
+  }
+}
 
 void Clients::Begin() {
   for (uint32_t i = 0; i < clients_.size(); ++i) {
@@ -83,21 +86,22 @@ void Clients::Try(uint32_t number, uint32_t server) {
   client.server = server;
   const int64_t timeout_micros = world_.scenario.request_timeout_micros;
   runtime::AdmissionQueue& admission = admission_[server];
-  const runtime::AdmissionQueue::Ticket ticket = admission.MakeTicket(world_.now, number, /*bytes=*/0, timeout_micros);
+  const runtime::AdmissionQueue::Request request{.source = number, .timeout_micros = timeout_micros};
+  RunAdmission();
   // A client treats a refusal like a lost request, and tries again at its timeout.
-  const auto start = [this, number, attempt = client.attempt](const runtime::AdmissionQueue::Ticket* admitted) {
+  const auto start = [this, number, attempt = client.attempt](const runtime::AdmissionQueue::Turn& turn) {
     Client& waiter = clients_[number];
-    if (admitted == nullptr || !waiter.open || waiter.attempt != attempt) return false;
-    waiter.ticket = *admitted;
+    if (turn == nullptr || !waiter.open || waiter.attempt != attempt) return false;
+    waiter.turn = turn;
     Send(number);
     return true;
   };
   if (client.asked.reads) {
     Send(number);
-  } else if (admission.TryStart(ticket)) {
-    start(&ticket);
+  } else if (const runtime::AdmissionQueue::Turn turn = admission.TryEnter(request)) {
+    start(turn);
   } else {
-    admission.Wait(ticket, start);
+    admission.Wait(request, start);
   }
   QueuedEvent event;
   event.kind = EventKind::kTimeout;
@@ -107,11 +111,10 @@ void Clients::Try(uint32_t number, uint32_t server) {
 }
 
 void Clients::EndAttempt(Client& client, bool is_answered) {
-  if (!client.ticket.has_value()) return;
-  runtime::AdmissionQueue& admission = admission_[client.server];
-  admission.Finish(world_.now, *client.ticket, is_answered);
-  client.ticket.reset();
-  while (admission.can_resume()) admission.ResumeWaiters(world_.now);
+  if (client.turn == nullptr) return;
+  RunAdmission();
+  std::exchange(client.turn, nullptr)->Finish(is_answered);
+  RunAdmission();
 }
 
 void Clients::Send(uint32_t number) {

@@ -7,7 +7,9 @@
 #ifndef LOCKSTEP_SIM_CLIENT_H_
 #define LOCKSTEP_SIM_CLIENT_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -15,7 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/admission_queue.h"
+#include "runtime/limits/admission_queue.h"
+#include "runtime/memory/memory_clock.h"
 #include "sim/conversation.h"
 #include "sim/links.h"
 #include "sim/observer.h"
@@ -75,7 +78,7 @@ class Clients : public Workload {
     uint64_t session = 0;  // With whole nodes.
     int64_t invoked = 0;
     uint32_t hint = 0;  // Whom it was told to ask.
-    std::optional<runtime::AdmissionQueue::Ticket> ticket;  // The ticket is set while a write is in flight.
+    runtime::AdmissionQueue::Turn turn;  // The turn is set while a write is in flight.
     std::function<void(Answer)> probed;
   };
 
@@ -83,6 +86,7 @@ class Clients : public Workload {
   uint32_t ChooseServer(const Client& client);
   void Send(uint32_t number);
   void EndAttempt(Client& client, bool is_answered);
+  void RunAdmission() { admission_clock_.Advance(std::max<int64_t>(0, world_.now - admission_clock_.now_micros())); }
   void TryAgain(uint32_t number);
   // Whether what it asks now is a session.
   bool OpensSession(const Client& client) const {
@@ -92,7 +96,8 @@ class Clients : public Workload {
   World& world_;
   Servers& servers_;
   std::vector<Client> clients_;
-  std::vector<runtime::AdmissionQueue> admission_;
+  runtime::MemoryClock admission_clock_;  // This clock catches up with the world's whenever a queue is used.
+  std::deque<runtime::AdmissionQueue> admission_;
   const std::unique_ptr<Conversation> registers_;  // Null: about something else.
   Conversation& conversation_;
   uint32_t next_attempt_ = 1;

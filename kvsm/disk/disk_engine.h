@@ -69,6 +69,7 @@ class DiskEngine final : public Engine {
   // A compaction's garbage is collected only after EndTurn has committed the compaction.
   bool Collect(size_t versions_max) override;
   void Pin(Revision revision) override { ++pins_[revision]; }
+  size_t pinned_revisions() const override { return pins_.size(); }
   void Unpin(Revision revision) override;
   bool Dismantle(const Slice& slice) override;
   int64_t bytes() const override { return bytes_; }

@@ -32,6 +32,7 @@ class MemoryEngine : public Engine {
   bool CompactSome(Revision revision, const Slice& slice) override;
   bool Collect(size_t versions_max) override;
   void Pin(Revision revision) override { ++pins_[revision]; }
+  size_t pinned_revisions() const override { return pins_.size(); }
   void Unpin(Revision revision) override;
   bool Dismantle(const Slice& slice) override { return keys_.FreeSome(slice, work()); }
   int64_t bytes() const override { return bytes_; }

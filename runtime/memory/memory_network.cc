@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/buffer_budget.h"
+#include "runtime/half_close.h"
 
 namespace lockstep::runtime {
 namespace {

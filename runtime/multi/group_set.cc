@@ -271,6 +271,12 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
   return absl::OkStatus();
 }
 
+size_t GroupSet::client_calls() const { return impl_->client_port == nullptr ? 0 : impl_->client_port->open_calls(); }
+
+size_t GroupSet::client_buffer_bytes() const {
+  return impl_->client_port == nullptr ? 0 : impl_->client_port->buffer_bytes();
+}
+
 std::string GroupSet::client_address() const {
   return impl_->client_port == nullptr ? "" : impl_->client_port->address();
 }

@@ -168,6 +168,9 @@ class GroupSet final {
   absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
+  // These return the number of the clients' unanswered calls, and the bytes that are buffered for clients.
+  size_t client_calls() const;
+  size_t client_buffer_bytes() const;
   // Passes the administrative requests of clients to `administer` (admin/admin_service.h). While it is null, they are
   // refused. `client` is the common name of the client's certificate.
   using Administer = std::function<void(const std::string& client, std::string_view request, AnswerDone done)>;

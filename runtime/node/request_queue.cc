@@ -24,8 +24,6 @@ Answer OverloadAnswer() {
 
 }  // namespace
 
-RequestQueue::Lane::Lane(Scheduler& scheduler) : admission(kUsualElectionMicros), resume_timer(scheduler) {}
-
 Answer TimeoutAnswer() {
   return {.status = absl::UnknownError("the outcome is unknown: the request timed out, and may still take effect"),
           .reason = effect::Reason::kTimedOut};
@@ -83,7 +81,7 @@ void RequestQueue::StartQueued() {
     queued_bytes_ = 0;
   }
   if (lanes_.size() > 2 * busy_lanes_ + kIdleLanesMax) {
-    std::erase_if(lanes_, [](const auto& lane) { return lane.second.admission.is_idle(); });
+    std::erase_if(lanes_, [](const auto& lane) { return lane.second.is_idle(); });
     busy_lanes_ = lanes_.size();
   }
   const int64_t now = loop_.ReadMonotonic().micros;
@@ -95,14 +93,16 @@ void RequestQueue::StartQueued() {
     const uint32_t index = free_slots_.back();
     free_slots_.pop_back();
     Slot& slot = slots_[index];
-    Lane& lane = lanes_.try_emplace({queued.group, queued.start.target_type()}, loop_).first->second;
-    slot = {slot.generation, std::move(queued), &lane};
-    Admit(index, now);
+    AdmissionQueue& lane =
+        lanes_.try_emplace({queued.group, queued.start.target_type()}, loop_, loop_, kUsualElectionMicros)
+            .first->second;
+    slot = {slot.generation, std::move(queued)};
+    Admit(index, lane, now);
   }
   starting_.clear();
 }
 
-void RequestQueue::Admit(uint32_t index, int64_t now) {
+void RequestQueue::Admit(uint32_t index, AdmissionQueue& lane, int64_t now) {
   const Slot& slot = slots_[index];
   const Queued& request = slot.request;
   const uint32_t generation = slot.generation;
@@ -110,25 +110,26 @@ void RequestQueue::Admit(uint32_t index, int64_t now) {
   waiting_bytes_ += request.payload.size();
   if (request.deadline_micros <= now) return Finish(index, generation, TimeoutAnswer());
   ExpireAt(request.deadline_micros);
-  AdmissionQueue& admission = slot.lane->admission;
-  const AdmissionQueue::Ticket ticket =
-      admission.MakeTicket(now, request.may_overtake ? 1 : 0, request.payload.size(), request.deadline_micros - now);
-  if (admission.TryStart(ticket)) return StartAdmitted(index, ticket);
-  if (waiting_ > limits_.requests_max || waiting_bytes_ > limits_.bytes_max || !admission.MayWait(ticket)) {
+  const AdmissionQueue::Request asked{.source = request.may_overtake ? 1U : 0U,
+                                      .bytes = request.payload.size(),
+                                      .timeout_micros = request.deadline_micros - now,
+                                      .is_ordered = !request.may_overtake};
+  if (const AdmissionQueue::Turn turn = lane.TryEnter(asked)) return StartAdmitted(index, turn);
+  if (waiting_ > limits_.requests_max || waiting_bytes_ > limits_.bytes_max) {
     return Finish(index, generation, OverloadAnswer());
   }
-  admission.Wait(ticket, [this, index, generation](const AdmissionQueue::Ticket* admitted) {
-    if (admitted == nullptr) Finish(index, generation, OverloadAnswer());
-    if (admitted == nullptr || slots_[index].generation != generation) return false;
-    StartAdmitted(index, *admitted);
-    return true;
+  lane.Wait(asked, [this, index, generation](const AdmissionQueue::Turn& turn) {
+    // The node may be shutting down, after which AbandonAll answers the waiting requests.
+    if (slots_[index].generation != generation || !thread_.CheckRunning().ok()) return false;
+    turn != nullptr ? StartAdmitted(index, turn) : Finish(index, generation, OverloadAnswer());
+    return turn != nullptr;
   });
 }
 
-void RequestQueue::StartAdmitted(uint32_t index, const AdmissionQueue::Ticket& ticket) {
+void RequestQueue::StartAdmitted(uint32_t index, const AdmissionQueue::Turn& turn) {
   Slot& slot = slots_[index];
   const uint32_t generation = slot.generation;
-  slot.ticket = ticket;
+  slot.turn = turn;
   --waiting_;
   waiting_bytes_ -= slot.request.payload.size();
   const Start start = std::exchange(slot.request.start, nullptr);
@@ -139,25 +140,14 @@ void RequestQueue::StartAdmitted(uint32_t index, const AdmissionQueue::Ticket& t
   slot.id = *id;
 }
 
-void RequestQueue::ResumeWaitersSoon(Lane& lane) {
-  if (!lane.admission.can_resume() || lane.resume_timer.is_set()) return;
-  lane.resume_timer.Set(0, [this, &lane] {
-    // The node may be shutting down, after which AbandonAll answers the waiting requests.
-    if (!thread_.CheckRunning().ok()) return;
-    lane.admission.ResumeWaiters(loop_.ReadMonotonic().micros);
-    ResumeWaitersSoon(lane);
-  });
-}
-
 void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
   Slot& slot = slots_[index];
   if (slot.generation != generation) return;
   ++slot.generation;
   free_slots_.push_back(index);
-  if (slot.ticket.has_value()) {
+  if (slot.turn != nullptr) {
     // An error with an index is the state machine's own answer.
-    slot.lane->admission.Finish(loop_.ReadMonotonic().micros, *slot.ticket, answer.ok() || answer.index != 0);
-    ResumeWaitersSoon(*slot.lane);
+    std::exchange(slot.turn, nullptr)->Finish(answer.ok() || answer.index != 0);
   } else {
     --waiting_;
     waiting_bytes_ -= std::exchange(slot.request.payload, {}).size();

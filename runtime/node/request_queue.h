@@ -13,16 +13,15 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <typeindex>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "runtime/admission_queue.h"
 #include "runtime/bytes.h"
 #include "runtime/driver/requests.h"
+#include "runtime/limits/admission_queue.h"
 #include "runtime/posix/loop_thread.h"
 
 namespace lockstep::runtime {
@@ -45,7 +44,7 @@ class RequestQueue {
   RequestQueue(LoopThread& thread, const RequestLimits& limits, bool defers_callbacks, Cancel cancel);
 
   // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, and gets TimeoutAnswer if the
-  // timeout expires first, or ResourceExhausted if the node is too busy to answer in time. This method is thread-safe.
+  // timeout expires first, or ResourceExhausted if the request has waited in vain. This method is thread-safe.
   // Errors, after which `done` does not run: ResourceExhausted; InvalidArgument if it is null; FailedPrecondition once
   // the thread is stopping.
   absl::Status Submit(uint64_t group, SharedBytes payload, int64_t timeout_micros, Start start, AnswerDone done);
@@ -71,16 +70,10 @@ class RequestQueue {
     bool is_deferred = false;
     bool may_overtake = false;  // If false, the request keeps its order with all other such requests of its kind.
   };
-  struct Lane {
-    explicit Lane(Scheduler& scheduler);
-    AdmissionQueue admission;
-    Timer resume_timer;
-  };
   struct Slot {
     uint32_t generation = 0;  // Increases each time a request completes and frees this Slot for reuse.
     Queued request;           // Its `done` is null while this Slot holds no request.
-    Lane* lane = nullptr;
-    std::optional<AdmissionQueue::Ticket> ticket;  // The ticket is set once the request has started.
+    AdmissionQueue::Turn turn;  // The turn is set once the request has started.
     RequestId id = kNotCancellable;
   };
 
@@ -95,9 +88,8 @@ class RequestQueue {
   }
   absl::Status Push(Queued request);
   void StartQueued();
-  void Admit(uint32_t index, int64_t now);
-  void StartAdmitted(uint32_t index, const AdmissionQueue::Ticket& ticket);
-  void ResumeWaitersSoon(Lane& lane);
+  void Admit(uint32_t index, AdmissionQueue& lane, int64_t now);
+  void StartAdmitted(uint32_t index, const AdmissionQueue::Turn& turn);
   void Finish(uint32_t index, uint32_t generation, Answer answer);
   void Expire();
   void ExpireAt(int64_t micros);
@@ -112,14 +104,13 @@ class RequestQueue {
   std::vector<Queued> queued_;
   uint64_t queued_bytes_ = 0;
 
-  std::map<std::pair<uint64_t, std::type_index>, Lane> lanes_;
+  std::map<std::pair<uint64_t, std::type_index>, AdmissionQueue> lanes_;
   size_t busy_lanes_ = 0;  // This many lanes remained when the idle ones were last removed.
   // These count the requests in `slots_` that have not started.
   size_t waiting_ = 0;
   uint64_t waiting_bytes_ = 0;
 
-  // The containers below are reused, so starting and ending a request allocates nothing. Timeouts are rare, and are
-  // found by scanning `slots_`.
+  // The containers below are reused. Timeouts are rare, and are found by scanning `slots_`.
   std::vector<Queued> starting_;
   std::deque<Slot> slots_;
   std::vector<uint32_t> free_slots_;

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "runtime/buffer_budget.h"
+#include "runtime/half_close.h"
 #include "runtime/posix/system_calls.h"
 #include "runtime/posix/unix_socket.h"
 

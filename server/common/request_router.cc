@@ -61,6 +61,7 @@ void RequestRouter::Try(uint64_t id) {
   }
   const auto proposed = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
   if (proposed.ok()) return;
+  if (absl::IsResourceExhausted(proposed.status())) return Wait(id, open_.at(id));
   scheduler_.RunAfter(0, [this, id, error = ErrorOf(proposed.status())] { Fail(id, error); });
 }
 
@@ -192,7 +193,10 @@ void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source&
     }
     peers_.Reply(source, {.not_leader = MayRetry(answer), .status = options_.status_of(ErrorOf(answer)), .body = {}});
   });
-  if (!proposed.ok()) peers_.Reply(source, {.status = options_.status_of(ErrorOf(proposed.status())), .body = {}});
+  if (proposed.ok()) return;
+  peers_.Reply(source, {.not_leader = absl::IsResourceExhausted(proposed.status()),
+                        .status = options_.status_of(ErrorOf(proposed.status())),
+                        .body = {}});
 }
 
 }  // namespace lockstep::runtime

@@ -90,10 +90,15 @@ RpcStatus GrpcMessageReader::ReadPrefix(std::string_view bytes, size_t& size) co
                                            std::to_string(message_bytes_max_) + ")"};
 }
 
+size_t GrpcMessageReader::announced_bytes() const {
+  size_t size = 0;
+  return kept_.size() >= kGrpcPrefixBytes && ReadPrefix(kept_, size).ok() ? kGrpcPrefixBytes + size : 0;
+}
+
 void GrpcMessageReader::Keep(std::string_view rest) {
   if (kept_.empty()) {
     kept_.assign(rest);
-  } else {
+  } else if (rest.size() < kept_.size()) {
     kept_.erase(0, kept_.size() - rest.size());
     // A stream can live for days, and must not keep the memory of its largest message.
     if (kept_.size() < kept_.capacity() / 4) kept_.shrink_to_fit();

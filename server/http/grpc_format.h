@@ -59,6 +59,10 @@ class GrpcMessageReader {
   }
   // Whether a message has begun and not ended.
   bool within_message() const { return !kept_.empty(); }
+  // Returns the size of the first kept message with its prefix, or 0 if that is not known yet.
+  size_t announced_bytes() const;
+  size_t kept_bytes() const { return kept_.size(); }
+  void Allocate(size_t bytes) { kept_.reserve(bytes); }
   // Returns the memory that the kept bytes hold.
   size_t capacity() const { return kept_.capacity(); }
   // Frees the kept bytes. Must not be called within Add.

@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "server/http/body_reservation.h"
 #include "server/http/http_access.h"
 
 namespace lockstep::runtime {
 namespace {
-
-// A response up to this size is never dropped, because the error would take about as much memory.
-constexpr size_t kShortBytes = 512;
 
 const char* Reason(int status) {
   switch (status) {
@@ -50,15 +49,12 @@ int HttpStatusOf(const absl::Status& why) {
       return 413;
     case absl::StatusCode::kOutOfRange:
       return 431;
-    case absl::StatusCode::kUnavailable:
-      return 503;
     default:
       return 400;
   }
 }
 
 WebSocketCloseCode CloseCodeOf(const absl::Status& why) {
-  if (absl::IsUnavailable(why)) return WebSocketCloseCode::kTryAgainLater;
   return absl::IsResourceExhausted(why) ? WebSocketCloseCode::kMessageTooBig : WebSocketCloseCode::kProtocolError;
 }
 
@@ -77,7 +73,7 @@ class Http1Session::Reply final : public HttpReply {
     if (session_ != nullptr) session_->Respond(std::move(response));
   }
   size_t unsent_bytes() const override { return session_ == nullptr ? 0 : session_->out_.size(); }
-  std::shared_ptr<BufferAccount> account() const override { return session_ == nullptr ? nullptr : session_->account_; }
+  std::shared_ptr<MemoryHolder> holder() const override { return session_ == nullptr ? nullptr : session_->holder_; }
   void AcceptWebSocket() override {
     if (session_ != nullptr) session_->AcceptWebSocket();
   }
@@ -100,13 +96,18 @@ class Http1Session::Reply final : public HttpReply {
   Http1Session* session_;
 };
 
-Http1Session::Http1Session(HttpService& service, std::shared_ptr<BufferAccount> account, bool encrypted,
+Http1Session::Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, bool encrypted,
                            std::function<void()> wants_send)
     : service_(service),
-      account_(std::move(account)),
+      holder_(std::move(holder)),
       encrypted_(encrypted),
       wants_send_(std::move(wants_send)),
-      charge_(account_) {}
+      input_(holder_, Account::kRequests,
+             [this] {
+               UpdateCharge();
+               wants_send_();
+             }),
+      output_(holder_, Account::kResponses) {}
 
 Http1Session::~Http1Session() {
   if (reply_ != nullptr) reply_->Leave();
@@ -119,9 +120,6 @@ void Http1Session::Receive(std::string_view bytes) {
     discarded_bytes_ += bytes.size();
     return;
   }
-  // An error response cannot interrupt another response. Input that waits for one is bounded by wants_read.
-  const bool may_refuse = reply_ == nullptr || websocket_ != nullptr;
-  if (may_refuse && !charge_.AdmitsRequest(bytes.size())) Refuse(absl::UnavailableError(kRequestRefused));
   in_.erase(0, std::exchange(in_read_, 0));
   in_.append(bytes);
   Process();
@@ -160,7 +158,6 @@ bool Http1Session::ParseRequest() {
   Http1Request complete = *std::exchange(request_, std::nullopt);
   if (complete.request.method == "POST") complete.request.body = std::move(parser_->message().body);
   parser_.reset();
-  // The handler charges whatever it keeps of the body.
   UpdateCharge();
   upgrade_response_ = std::move(complete.upgrade_response);
   Dispatch(complete.request);
@@ -171,6 +168,11 @@ absl::Status Http1Session::ReadHead() {
   Http1Message& head = parser_->message();
   auto request = InterpretRequest(head, service_.options);
   if (!request.ok()) return request.status();
+  body_bytes_ = service_.options.body_bytes_max;
+  for (const auto& [name, value] : head.headers) {
+    if (size_t bytes = 0; name == "content-length" && absl::SimpleAtoi(value, &bytes))
+      body_bytes_ = std::min(body_bytes_, bytes);
+  }
   head.headers = decltype(head.headers)();
   chunked_ = head.is_http_1_1;
   last_request_ = last_request_ || !head.is_http_1_1 || !head.keep_alive;
@@ -199,7 +201,6 @@ void Http1Session::Refuse(const absl::Status& why) {
   error_ = absl::InvalidArgumentError("HTTP/1: " + text);
   if (websocket_ != nullptr) return CloseWebSocket(CloseCodeOf(why), text);
   last_request_ = with_body_ = true;
-  is_overloaded_ = absl::IsUnavailable(why);
   head_sent_ = false;
   allowed_origin_.clear();
   AppendResponse({.status = HttpStatusOf(why), .body = text + "\n"});
@@ -217,9 +218,8 @@ void Http1Session::Respond(HttpResponse response) {
     if (!response.body.empty()) out_.Append(WebSocketFrameHeader(opcode, response.body.size(), !response.is_partial));
     out_.Adopt(std::move(response.body));
     if (!more) out_.Append(WebSocketCloseFrame(WebSocketCloseCode::kNormal, ""));
-  } else if (!head_sent_ && !more && response.body.size() > kShortBytes && !charge_.Admits(response.body.size())) {
-    AppendResponse({.status = 503, .body = std::string(kResponseDropped) + "\n"});
   } else {
+    reserved_bytes_ = 0;
     AppendResponse(std::move(response));
   }
   if (!more) EndResponse();
@@ -270,16 +270,23 @@ void Http1Session::Produce(size_t bytes_max, std::string& out) {
 }
 
 void Http1Session::UpdateCharge() {
-  size_t held = in_.capacity() + out_.capacity();
-  if (parser_ != nullptr) held += parser_->message().body.capacity();
-  if (websocket_ != nullptr) held += websocket_->capacity();
-  if (message_.has_value()) held += message_->capacity();
-  charge_.Set(held, out_.size());
+  size_t arriving = 0;
+  if (parser_ != nullptr) arriving = parser_->message().body.capacity();
+  if (websocket_ != nullptr && !message_.has_value()) arriving = websocket_->capacity();
+  if (closing_) reserved_bytes_ = 0;
+  if (arriving <= MemoryBudget::kAllowanceBytes / 2) {
+    input_.StopWaiting();
+    input_.OnReceived();
+  } else if (const size_t bytes = BodyReservation(*holder_, body_bytes_);
+             reserved_bytes_ == 0 && input_.Reserve(bytes)) {
+    reserved_bytes_ = bytes;
+  }
+  input_.Set(in_.capacity() + std::max(reserved_bytes_, arriving + (message_.has_value() ? message_->capacity() : 0)));
+  output_.Set(out_.capacity());
 }
 
 void Http1Session::Shutdown() {
   last_request_ = true;
-  is_overloaded_ = false;
   if (reply_ == nullptr) closing_ = true;
 }
 
@@ -289,7 +296,8 @@ void Http1Session::AcceptWebSocket() {
   if (upgrade_response_.empty() || head_sent_) return;
   head_sent_ = last_request_ = true;
   out_.Append(std::exchange(upgrade_response_, {}));
-  websocket_ = std::make_unique<WebSocketReader>(service_.options.body_bytes_max);
+  body_bytes_ = service_.options.body_bytes_max;
+  websocket_ = std::make_unique<WebSocketReader>(body_bytes_);
   wants_send_();
 }
 
@@ -317,6 +325,7 @@ bool Http1Session::ReadWebSocket() {
 std::optional<std::string> Http1Session::TakeMessage() {
   if (!message_.has_value()) return std::nullopt;
   std::optional<std::string> message = std::exchange(message_, std::nullopt);
+  reserved_bytes_ = 0;
   UpdateCharge();
   // Produce continues with the input.
   wants_send_();

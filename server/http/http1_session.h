@@ -14,7 +14,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "runtime/buffer_budget.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/http/http1_parser.h"
 #include "server/http/http1_request.h"
 #include "server/http/http_options.h"
@@ -26,7 +26,7 @@ namespace lockstep::runtime {
 class Http1Session {
  public:
   // `wants_send` is called when there is something to Produce.
-  Http1Session(HttpService& service, std::shared_ptr<BufferAccount> account, bool encrypted,
+  Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, bool encrypted,
                std::function<void()> wants_send);
   Http1Session(const Http1Session&) = delete;
   Http1Session& operator=(const Http1Session&) = delete;
@@ -36,12 +36,15 @@ class Http1Session {
   void Receive(std::string_view bytes);
   // Appends about `bytes_max` of what is to be sent.
   void Produce(size_t bytes_max, std::string& out);
-  // Returns false while enough input is waiting for an earlier response to finish, or has followed the last request.
-  bool wants_read() const { return lingers() || unread().size() + discarded_bytes_ <= service_.options.head_bytes_max; }
+  // Returns false while a large request waits for memory, or enough input is waiting for an earlier response to finish
+  // or has followed the last request.
+  bool wants_read() const {
+    return !input_.is_waiting() && unread().size() + discarded_bytes_ <= service_.options.head_bytes_max;
+  }
   // Whether a request is being answered.
   bool answers() const { return reply_ != nullptr; }
   // Whether nothing more is to be read or written.
-  bool done() const { return closing_ && out_.empty() && !lingers(); }
+  bool done() const { return closing_ && out_.empty(); }
   // Returns why the client's input was refused, or OK.
   const absl::Status& error() const { return error_; }
   // Done once the request under way is answered.
@@ -50,10 +53,6 @@ class Http1Session {
   void DiscardOutput() { out_.Clear(); }
 
  private:
-  // Returns true while the rest of a refused request is discarded. Closing would reset the connection, and the client
-  // would not learn that its request had no effect.
-  bool lingers() const { return is_overloaded_ && discarded_bytes_ <= service_.options.body_bytes_max; }
-
   class Reply;
 
   std::string_view unread() const { return std::string_view(in_).substr(in_read_); }
@@ -77,10 +76,13 @@ class Http1Session {
   void CloseWebSocket(WebSocketCloseCode code, std::string_view reason);
 
   HttpService& service_;
-  const std::shared_ptr<BufferAccount> account_;
+  const std::shared_ptr<MemoryHolder> holder_;
   const bool encrypted_;
   const std::function<void()> wants_send_;
-  BufferCharge charge_;
+  MemoryCharge input_;
+  MemoryCharge output_;
+  size_t body_bytes_ = 0;      // This bounds the body that is arriving.
+  size_t reserved_bytes_ = 0;  // A large request keeps this much until its response begins.
   std::string in_;
   size_t in_read_ = 0;  // The bytes of in_ that have been parsed.
   SendQueue out_;
@@ -98,7 +100,6 @@ class Http1Session {
   bool is_within_message_ = false;  // A WebSocket message has been sent in part.
   bool last_request_ = false;       // The connection ends with the answer under way.
   bool closing_ = false;
-  bool is_overloaded_ = false;  // The last request was refused for lack of memory.
   size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "server/http/body_reservation.h"
 #include "server/http/http2_session.h"
 #include "server/http/http_access.h"
 
@@ -19,9 +21,11 @@ Http2Call::Http2Call(Http2Session& session, int32_t id)
       service_(session.service()),
       id_(id),
       reader_(session.service().options.message_bytes_max),
-      charge_(session.account(), [this] { OnRoom(); }) {
+      window_bytes_(session.stream_window_bytes()),
+      input_(session.holder(), Account::kRequests, [this] { UpdateWindow(); }),
+      output_(session.holder(), Account::kResponses, [this] { OnRoom(); }) {
   metadata_.peer_address = session.peer_address();
-  metadata_.connection = session.number();
+  metadata_.connection = session.holder()->number();
   metadata_.peer_name = session.peer_name();
 }
 
@@ -38,6 +42,8 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
     metadata_.authority = value;
   } else if (name == "origin") {
     origin_ = value;
+  } else if (name == "content-length") {
+    if (!absl::SimpleAtoi(absl::string_view(value.data(), value.size()), &body_bytes_)) body_bytes_ = SIZE_MAX;
   } else if (name == "grpc-timeout") {
     metadata_.timeout_micros = ParseGrpcTimeout(value);
   } else if (name == "hasleader") {
@@ -51,7 +57,8 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
 
 void Http2Call::OnHeaders() {
   kind_ = method_ == "POST" && content_type_.starts_with("application/grpc") ? Kind::kStream : Kind::kPage;
-  if (!charge_.TrySet(HeldBytes())) return RefuseRequest();
+  UpdateCharge();
+  if (!input_.Admits(0)) return RefuseRequest();
   if (kind_ == Kind::kPage) return BeginPage();
   BeginCall();
 }
@@ -59,14 +66,53 @@ void Http2Call::OnHeaders() {
 size_t Http2Call::HeldBytes() const {
   const size_t headers = method_.size() + path_.size() + content_type_.size() + origin_.size() +
                          metadata_.authority.size() + metadata_.token.size();
-  return sizeof(Http2Call) + kServiceBytes + headers + reader_.capacity() + body_.capacity() + request_bytes_ +
-         out_.capacity();
+  return sizeof(Http2Call) + kServiceBytes + headers + request_bytes_ +
+         std::max(reserved_bytes_, reader_.capacity() + body_.capacity());
 }
 
 void Http2Call::UpdateCharge() {
-  const size_t held = HeldBytes();
-  charge_.Set(held, out_.size());
-  charge_.SetPending(kind_ == Kind::kUnary && unary_ == nullptr && !ended_ ? held : 0);
+  input_.Set(HeldBytes());
+  output_.Set(out_.capacity());
+}
+
+void Http2Call::UpdateWindow() {
+  if (session_ == nullptr || half_closed_ || deferred_) return;
+  const int64_t usual_bytes = session_->stream_window_bytes();
+  const size_t arrived = kind_ == Kind::kPage ? body_.size() : reader_.kept_bytes();
+  size_t announced = reader_.announced_bytes();
+  if (kind_ == Kind::kPage && arrived > 0) announced = std::min(body_bytes_, service_.options.body_bytes_max);
+  if (!ended_ && reserved_bytes_ == 0 && static_cast<int64_t>(announced) > usual_bytes) {
+    const size_t bytes = kind_ == Kind::kPage ? BodyReservation(*session_->holder(), announced) : announced;
+    if (!input_.Reserve(bytes)) return;
+    reserved_bytes_ = bytes;
+    if (kind_ != Kind::kPage) reader_.Allocate(announced);
+    UpdateCharge();
+  }
+  const size_t expected = kind_ == Kind::kPage && reserved_bytes_ > 0 ? announced : reserved_bytes_;
+  const auto missing = static_cast<int64_t>(expected - std::min(expected, arrived));
+  if (window_bytes_ >= missing + usual_bytes / 2) return;
+  const int64_t window = missing + usual_bytes;
+  session_->OpenWindow(*this, window - std::exchange(window_bytes_, window));
+}
+
+void Http2Call::OnWait() {
+  if (is_seated_ && !std::exchange(awaits_admission_, true)) session_->seat().OnWait();
+}
+
+void Http2Call::OnWaitEnded(bool has_started) {
+  if (std::exchange(awaits_admission_, false)) session_->seat().OnWaitEnded(has_started);
+}
+
+void Http2Call::LeaveSeat(bool is_answered) {
+  OnWaitEnded(/*has_started=*/false);
+  if (!std::exchange(is_seated_, false)) return;
+  session_->seat().OnEnded(is_answered);
+  if (unary_ == nullptr) session_->CountDelivered(-1);
+}
+
+void Http2Call::OnLasting() {
+  LeaveSeat(/*is_answered=*/false);
+  if (session_ != nullptr && !std::exchange(is_lasting_, true)) session_->CountLasting(1);
 }
 
 void Http2Call::RefuseRequest() {
@@ -77,7 +123,7 @@ void Http2Call::RefuseRequest() {
   if (method_ != "HEAD") std::string().swap(method_);
   reader_.Clear();
   if (kind_ == Kind::kPage) return Respond({.status = 503, .body = std::string(kRequestRefused) + "\n"});
-  End({RpcCode::kResourceExhausted, kRequestRefused});
+  End({RpcCode::kUnavailable, kRequestRefused});
 }
 
 void Http2Call::BeginCall() {
@@ -96,13 +142,16 @@ void Http2Call::BeginCall() {
   if (const auto* unary = std::get_if<RpcUnary>(method)) {
     kind_ = Kind::kUnary;
     unary_ = unary;
-    return;
+    is_seated_ = true;
+    return session_->OnCall(begun_micros_, metadata_.timeout_micros);
   }
+  OnLasting();
   begin_ = &std::get<RpcBegin>(*method);
   Deliver({});
 }
 
 void Http2Call::BeginPage() {
+  OnLasting();
   if (method_ == "POST") return;  // Its body comes first.
   if (method_ != "GET" && method_ != "HEAD" && method_ != "OPTIONS")
     return Respond({.status = 405, .body = "Method Not Allowed\n"});
@@ -121,7 +170,8 @@ void Http2Call::AskForPage() {
                             .origin = origin_,
                             .encrypted = session_->encrypted(),
                             .token = metadata_.token};
-  // The handler charges whatever it keeps of the body.
+  request_bytes_ = request.body.size();
+  OnRequestArrived();
   UpdateCharge();
   HttpAccess access = CheckAccess(service_.options, request);
   allowed_origin_ = std::move(access.allowed_origin);
@@ -130,16 +180,12 @@ void Http2Call::AskForPage() {
   service_.pages(request, shared_from_this());
 }
 
-std::shared_ptr<BufferAccount> Http2Call::account() const {
-  return session_ == nullptr ? nullptr : session_->account();
-}
+std::shared_ptr<MemoryHolder> Http2Call::holder() const { return session_ == nullptr ? nullptr : session_->holder(); }
 
 void Http2Call::Respond(HttpResponse response) {
   if (ended_ || session_ == nullptr) return;
-  const size_t bytes = response.body.size();
-  if (!headers_sent_ && !response.more && bytes > kServiceBytes && !charge_.Admits(bytes)) {
-    response = {.status = 503, .body = std::string(kResponseDropped) + "\n"};
-  }
+  request_bytes_ = 0;
+  OnRequestArrived();
   ended_ = !response.more;
   if (ended_) Forget();
   const size_t body_bytes = response.body.size();
@@ -154,13 +200,12 @@ void Http2Call::Respond(HttpResponse response) {
 }
 
 void Http2Call::OnData(std::string_view bytes) {
+  window_bytes_ -= static_cast<int64_t>(bytes.size());
   // The body of a request other than POST has no meaning.
-  if (ended_ || (kind_ == Kind::kPage && method_ != "POST")) return session_->ReturnWindow(*this, bytes.size());
+  if (ended_ || (kind_ == Kind::kPage && method_ != "POST")) return UpdateWindow();
   // A stream, such as that of a lease's renewals, outlasts a flood of requests on its connection.
-  if (!(kind_ == Kind::kStream ? charge_.Admits(bytes.size()) : charge_.AdmitsRequest(bytes.size()))) {
-    return RefuseRequest();
-  }
-  unconsumed_bytes_ += bytes.size();
+  const bool is_renewal = kind_ == Kind::kStream && reader_.kept_bytes() + bytes.size() <= kServiceBytes;
+  if (reserved_bytes_ == 0 && !is_renewal && !input_.Admits(bytes.size())) return RefuseRequest();
   if (kind_ == Kind::kPage) {
     if (body_.size() + bytes.size() > service_.options.body_bytes_max) {
       std::string().swap(body_);
@@ -171,6 +216,17 @@ void Http2Call::OnData(std::string_view bytes) {
   Deliver(bytes);
 }
 
+void Http2Call::OnPadding(size_t bytes) {
+  window_bytes_ -= static_cast<int64_t>(bytes);
+  UpdateWindow();
+}
+
+void Http2Call::OnRequestArrived() {
+  reserved_bytes_ = 0;
+  input_.StopWaiting();
+  input_.OnReceived();
+}
+
 void Http2Call::OnHalfClosed() {
   half_closed_ = true;
   if (ended_) return;
@@ -179,11 +235,9 @@ void Http2Call::OnHalfClosed() {
 }
 
 bool Http2Call::MayDeliver() {
-  deferred_ = deferred_ || !charge_.MayStart();
-  if (!deferred_ && kind_ == Kind::kPage && !session_->TakePageTurn()) {
-    deferred_ = true;
-    charge_.Wait();
-  }
+  // A stream whose client has read all its messages goes on, so that other responses do not delay renewals.
+  if (stream_ != nullptr && out_.empty() && !deferred_) return true;
+  deferred_ = deferred_ || !output_.MayStart() || (kind_ == Kind::kPage && !session_->TakePageTurn(*this));
   return !deferred_;
 }
 
@@ -193,7 +247,7 @@ void Http2Call::Deliver(std::string_view bytes) {
   } else if (page_is_ready_ && MayDeliver()) {
     AskForPage();
   }
-  if (!deferred_ && unconsumed_bytes_ > 0) session_->ReturnWindow(*this, std::exchange(unconsumed_bytes_, 0));
+  UpdateWindow();
   UpdateCharge();
 }
 
@@ -214,11 +268,12 @@ void Http2Call::DeliverMessages(std::string_view bytes) {
 // Returns true if the call is still open.
 bool Http2Call::DeliverMessage(std::string_view message) {
   ++counted_->received_messages;
+  OnRequestArrived();
   if (kind_ == Kind::kStream) {
     if (stream_ != nullptr) stream_->OnMessage(message);
   } else if (const RpcUnary* unary = std::exchange(unary_, nullptr)) {
     request_bytes_ = message.size();
-    session_->OnRequestStarted(request_bytes_);
+    session_->CountDelivered(1);
     (*unary)(message, shared_from_this());
   } else {
     End({RpcCode::kInternal, "grpc: a unary call has one message"});
@@ -234,37 +289,27 @@ void Http2Call::OnRoom() {
 size_t Http2Call::unsent_bytes() const {
   if (ended_ || kind_ == Kind::kPage) return out_.size();
   // A unary call waits only for its own connection, so that other clients cannot delay small reads.
-  if (kind_ == Kind::kUnary ? charge_.MayStart() : charge_.MayProduce()) return out_.size();
+  if (kind_ == Kind::kUnary ? output_.MayStart() : output_.MayProduce()) return out_.size();
   producer_paused_ = true;
   return out_.size() + kCongestedBytes;
 }
 
 bool Http2Call::HasRoomFor(size_t bytes) const {
-  if (ended_ || charge_.AwaitRoomForResponse(bytes)) return true;
+  if (ended_ || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce())) return true;
   producer_paused_ = true;
   return false;
 }
 
-bool Http2Call::BeginMessage(size_t bytes) {
-  if (ended_) return false;
-  // Dropping the short response to a write would free nothing, and would leave its outcome unknown.
-  const bool is_short = out_.empty() && bytes <= kServiceBytes;
-  if (!is_short && !charge_.Admits(kGrpcPrefixBytes + bytes)) {
-    // The service is within one of its own calls, so it is notified later.
-    must_notify_ended_ = true;
-    service_.scheduler.RunAfter(0, [self = shared_from_this()] { self->NotifyEnded(); });
-    Finish({RpcCode::kUnavailable, kResponseDropped});
-    return false;
-  }
+void Http2Call::BeginMessage(size_t bytes) {
   ++counted_->sent_messages;
   std::string prefix;
   AppendGrpcPrefix(bytes, prefix);
   out_.Append(prefix);
-  return true;
 }
 
 void Http2Call::Send(std::string message) {
-  if (!BeginMessage(message.size())) return;
+  if (ended_) return;
+  BeginMessage(message.size());
   out_.Adopt(std::move(message));
   UpdateCharge();
   Wake();
@@ -273,7 +318,8 @@ void Http2Call::Send(std::string message) {
 void Http2Call::SendPieces(std::vector<std::string> pieces) {
   size_t bytes = 0;
   for (const std::string& piece : pieces) bytes += piece.size();
-  if (!BeginMessage(bytes)) return;
+  if (ended_) return;
+  BeginMessage(bytes);
   for (std::string& piece : pieces) out_.Adopt(std::move(piece));
   UpdateCharge();
   Wake();
@@ -293,7 +339,8 @@ void Http2Call::Finish(RpcStatus status) {
   ended_ = true;
   status_ = std::move(status);
   Count(status_.code);
-  session_->OnRequestEnded(request_bytes_);
+  OnRequestArrived();
+  LeaveSeat(/*is_answered=*/!abandoned_);
   if (!abandoned_) request_bytes_ = 0;
   UpdateCharge();
   if (!headers_sent_) {
@@ -311,14 +358,7 @@ void Http2Call::End(RpcStatus status) {
   if (stream_ != nullptr) stream_->OnEnded();
 }
 
-void Http2Call::NotifyEnded() {
-  if (std::exchange(must_notify_ended_, false) && stream_ != nullptr) stream_->OnEnded();
-}
-
-void Http2Call::Release() {
-  NotifyEnded();
-  stream_.reset();
-}
+void Http2Call::Release() { stream_.reset(); }
 
 void Http2Call::Count(RpcCode code) {
   if (counted_ == nullptr) return;
@@ -337,6 +377,7 @@ std::optional<size_t> Http2Call::Read(char* out, size_t size, bool* last) {
 
 void Http2Call::OnProgress() {
   producer_paused_ = false;
+  if (!ended_ && stream_ != nullptr && std::exchange(deferred_, false)) Deliver({});
   if (!ended_ && stream_ != nullptr) stream_->OnProgress();
   if (!ended_ && kind_ == Kind::kPage) TellProgress();
 }
@@ -348,17 +389,16 @@ void Http2Call::OnTime(int64_t now_micros) {
 }
 
 void Http2Call::OnClosed() {
-  if (!ended_) session_->OnRequestEnded(request_bytes_);
+  OnRequestArrived();
+  LeaveSeat(/*is_answered=*/false);
+  if (is_lasting_) session_->CountLasting(-1);
   session_ = nullptr;
   out_.Clear();
   reader_.Clear();
   std::string().swap(body_);
-  // Without this, a client could queue any number of requests in the services by cancelling each one at once.
-  if ((abandoned_ || !ended_) && weak_from_this().use_count() > 1) {
-    UpdateCharge();
-    charge_.ReleaseWith(weak_from_this());
-  }
-  charge_.Release();
+  // A cancelled request stays charged while a service holds it, or a client could queue any number of them there.
+  abandoned_ || !ended_ ? UpdateCharge() : input_.Release();
+  output_.Release();
   if (ended_) return;
   ended_ = true;
   status_ = {RpcCode::kCancelled, "context canceled"};

@@ -4,8 +4,8 @@
 // messages, messages become DATA and the status trailers. Services hold calls longer than connections last; `session_`
 // is null from the stream's end.
 //
-// Everything that the call holds is charged to its connection's BufferAccount. While the connection is congested the
-// call is deferred: its requests wait here, and the stream's flow-control window is not returned.
+// Everything that the call holds is charged to its connection. The stream's flow-control window stays closed while a
+// large request waits for memory, and while the call is deferred because its connection has a backlog of responses.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP2_CALL_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP2_CALL_H_
 
@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/buffer_budget.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/http/grpc_format.h"
 #include "server/http/http_options.h"
 #include "server/http/send_queue.h"
@@ -41,20 +41,26 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // Adds kCongestedBytes while an open gRPC call has no room for more messages.
   size_t unsent_bytes() const override;
   bool HasRoomFor(size_t bytes) const override;
+  void OnWait() override;
+  void OnWaitEnded(bool has_started) override;
+  void OnLasting() override;
 
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
-  std::shared_ptr<BufferAccount> account() const override;
+  std::shared_ptr<MemoryHolder> holder() const override;
 
   // ---- For the session, in the order of a stream's life.
   void OnHeader(std::string_view name, std::string_view value);
   // All headers are there: begins the call.
   void OnHeaders();
   void OnData(std::string_view bytes);
+  void OnPadding(size_t bytes);
   void OnHalfClosed();
   // What is to be sent next; nothing at present: no value. Sets `last` with the last of it.
   std::optional<size_t> Read(char* out, size_t size, bool* last);
   void OnProgress();
+  // Continues a deferred call.
+  void OnRoom();
   // Ends the call if its time is over.
   void OnTime(int64_t now_micros);
   // The stream is no more.
@@ -87,13 +93,15 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool DeliverMessage(std::string_view message);
   // Returns true if a request may be delivered now. Otherwise the call is deferred until OnRoom.
   bool MayDeliver();
-  void OnRoom();
-  // Queues the prefix of a message of `bytes` and returns true, or ends the call if the message is not admitted.
-  bool BeginMessage(size_t bytes);
+  void BeginMessage(size_t bytes);
   void RefuseRequest();
+  void LeaveSeat(bool is_answered);
+  // Records that no request is arriving any longer. What it has reserved stays so until it is freed.
+  void OnRequestArrived();
   size_t HeldBytes() const;
   void UpdateCharge();
-  void NotifyEnded();
+  // Lets the client send more, if the budget has room for the request that is arriving.
+  void UpdateWindow();
   void End(RpcStatus status);
   void Count(RpcCode code);
 
@@ -108,8 +116,10 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool half_close_delivered_ = false;
   bool page_is_ready_ = false;  // The request for a page is complete and has not been delivered.
   bool deferred_ = false;
-  bool abandoned_ = false;                // The call has ended without its service, which may still hold the request.
-  bool must_notify_ended_ = false;        // stream_ has not received its OnEnded yet.
+  bool abandoned_ = false;  // The call has ended without its service, which may still hold the request.
+  bool is_seated_ = false;  // The call counts among the open ones of its connection's seat.
+  bool awaits_admission_ = false;
+  bool is_lasting_ = false;
   mutable bool producer_paused_ = false;  // The service has seen kCongestedBytes.
   std::string method_;
   std::string path_;
@@ -125,10 +135,13 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   std::unique_ptr<RpcStream> stream_;
   GrpcMessageReader reader_;
   std::string body_;             // Of the request for a page.
+  size_t body_bytes_ = SIZE_MAX;  // This is the announced size of the body.
   size_t request_bytes_ = 0;     // The unary request that the service is working on.
-  size_t unconsumed_bytes_ = 0;  // Received bytes whose flow-control window has not been returned.
+  size_t reserved_bytes_ = 0;    // The large request that is arriving has this size.
+  int64_t window_bytes_;         // The client may send this much more.
   SendQueue out_;
-  mutable BufferCharge charge_;
+  MemoryCharge input_;
+  mutable MemoryCharge output_;
   RpcStatus status_;
 };
 

@@ -4,15 +4,18 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/big_endian.h"
 #include "core/check.h"
 #include "server/http/http_access.h"
+
+// This function is null before nghttp2 1.67.
+extern "C" void nghttp2_option_set_glitch_rate_limit(nghttp2_option*, uint64_t, uint64_t) __attribute__((weak));
 
 namespace lockstep::runtime {
 namespace {
@@ -28,7 +31,24 @@ constexpr std::array<uint8_t, 8> kShutdownPing = {'s', 'h', 'u', 't', 'd', 'o', 
 // The final GOAWAY waits at most this long for that acknowledgement.
 constexpr int64_t kShutdownPingMicros = 250'000;
 
-std::atomic<uint64_t> sessions_opened = 0;
+// This many calls within this time show that the client is busy, and make the session send a probe.
+constexpr size_t kBusyCalls = 8;
+constexpr int64_t kBusyMicros = 10'000;
+constexpr std::array<uint8_t, 8> kProbePing = {'p', 'r', 'o', 'b', 'e'};
+constexpr int64_t kUsualTimeoutMicros = 5'000'000;
+
+// Returns how many small calls fill a quarter of the account for requests. Some clients send the headers of all their
+// calls before any request, so nothing else could hold those back.
+size_t CallsThatFit(const MemoryBudget& memory) {
+  constexpr size_t kCallBytes = 1536;
+  return memory.limits().bytes[Account::kRequests] / 4 / kCallBytes + 1;
+}
+
+// Returns a window with which several thousand streams fit into the account for requests, if that is large enough.
+int32_t StreamWindowBytes(const MemoryBudget& memory) {
+  return static_cast<int32_t>(std::clamp<size_t>(memory.limits().bytes[Account::kRequests] / 8192,
+                                                 MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
+}
 
 uint8_t* Bytes(std::string_view text) {
   // nghttp2 does not change them.
@@ -89,6 +109,8 @@ struct Http2Session::Callbacks {
 
   static int OnBeginHeaders(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     Of(user).within_headers_ = true;
+    Of(user).charge_.Set(Of(user).GrownBytes());
+    Of(user).headers_begin_bytes_ = Of(user).holder_->held(Account::kRequests);
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
     Http2Session& self = Of(user);
     // nghttp2 accepts streams until the final GOAWAY has left its queue, and then closes those that it does not cover.
@@ -109,10 +131,17 @@ struct Http2Session::Callbacks {
     return 0;
   }
 
-  static int OnData(nghttp2_session* session, uint8_t, int32_t id, const uint8_t* data, size_t size, void* user) {
-    Of(user).unconsumed_bytes_ += size;
+  static int OnData(nghttp2_session* session, uint8_t, int32_t id, const uint8_t* data, size_t size, void*) {
+    nghttp2_session_consume_connection(session, size);
     if (Http2Call* call = Find(session, id)) call->OnData({reinterpret_cast<const char*>(data), size});
     return 0;
+  }
+
+  // The first probe is the first SETTINGS frame.
+  static bool IsProbeAnswer(const nghttp2_frame& frame, const Http2Session& self) {
+    if ((frame.hd.flags & NGHTTP2_FLAG_ACK) == 0 || !self.probed_micros_.has_value()) return false;
+    if (!self.round_trip_micros_.has_value()) return frame.hd.type == NGHTTP2_SETTINGS;
+    return frame.hd.type == NGHTTP2_PING && std::ranges::equal(frame.ping.opaque_data, kProbePing);
   }
 
   static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
@@ -121,11 +150,19 @@ struct Http2Session::Callbacks {
         Of(user).shutdown_timer_.is_set() && std::ranges::equal(frame->ping.opaque_data, kShutdownPing)) {
       Of(user).NameLastStream();
     }
+    if (IsProbeAnswer(*frame, Of(user))) Of(user).OnProbeAnswered();
+    if (frame->hd.type == NGHTTP2_RST_STREAM) Of(user).seat_.OnLost();
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     Http2Call* call = Find(session, frame->hd.stream_id);
     if (call == nullptr) return 0;
+    if (frame->hd.type == NGHTTP2_DATA && frame->data.padlen > 0) call->OnPadding(frame->data.padlen);
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) call->OnHeaders();
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) call->OnHalfClosed();
+    return 0;
+  }
+
+  static int BeforeFrameSent(nghttp2_session*, const nghttp2_frame* frame, void* user) {
+    Of(user).is_sending_settings_ = frame->hd.type == NGHTTP2_SETTINGS;
     return 0;
   }
 
@@ -188,8 +225,11 @@ struct Http2Session::Callbacks {
       nghttp2_option_set_no_auto_window_update(made, 1);
       nghttp2_option_set_no_closed_streams(made, 1);
       // At its limit on cancellations, nghttp2 queues a GOAWAY and still delivers later streams, which would run and
-      // count as refused. The limit is not needed, because cancelled requests stay charged to the BufferBudget.
+      // count as refused. The limit is not needed, because cancelled requests stay charged to the MemoryBudget.
       nghttp2_option_set_stream_reset_rate_limit(made, UINT32_MAX, UINT32_MAX);
+      // nghttp2 also ends a connection on which data keeps arriving for calls that have ended early.
+      if (nghttp2_option_set_glitch_rate_limit != nullptr)
+        nghttp2_option_set_glitch_rate_limit(made, UINT32_MAX, UINT32_MAX);
       return made;
     }();
     return options;
@@ -203,6 +243,7 @@ struct Http2Session::Callbacks {
       nghttp2_session_callbacks_set_on_header_callback(made, OnHeader);
       nghttp2_session_callbacks_set_on_data_chunk_recv_callback(made, OnData);
       nghttp2_session_callbacks_set_on_frame_recv_callback(made, OnFrame);
+      nghttp2_session_callbacks_set_before_frame_send_callback(made, BeforeFrameSent);
       nghttp2_session_callbacks_set_on_frame_send_callback(made, OnFrameSent);
       nghttp2_session_callbacks_set_on_stream_close_callback(made, OnStreamClosed);
       return made;
@@ -211,16 +252,20 @@ struct Http2Session::Callbacks {
   }
 };
 
-Http2Session::Http2Session(HttpService& service, std::shared_ptr<BufferAccount> account, std::string peer_address,
-                           std::string peer_name, bool encrypted, std::function<void()> wants_send)
+Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
+                           std::string peer_address, std::string peer_name, bool encrypted,
+                           std::function<void()> wants_send)
     : service_(service),
-      number_(++sessions_opened),
-      account_(std::move(account)),
+      holder_(std::move(holder)),
+      turns_(turns),
+      seat_(turns, [this](std::optional<size_t> window) { SetWindow(window); }),
+      stream_window_bytes_(StreamWindowBytes(holder_->budget())),
       peer_address_(std::move(peer_address)),
       peer_name_(std::move(peer_name)),
       encrypted_(encrypted),
       wants_send_(std::move(wants_send)),
-      charge_(account_, [this] { WantSend(); }),
+      charge_(holder_, Account::kRequests),
+      probed_micros_(service.clock.ReadMonotonic().micros),
       deadline_timer_(service.scheduler),
       page_turn_timer_(service.scheduler),
       shutdown_timer_(service.scheduler) {
@@ -249,14 +294,29 @@ Http2Session::~Http2Session() {
 }
 
 absl::Status Http2Session::Receive(std::string_view bytes) {
+  const int64_t begin_micros = service_.clock.ReadMonotonic().micros;
   const ssize_t taken = nghttp2_session_mem_recv(session_, Bytes(bytes), bytes.size());
+  if (const size_t calls = std::exchange(calls_received_, 0); calls > 0) {
+    const int64_t now = service_.clock.ReadMonotonic().micros;
+    turns_.OnReceived(now - begin_micros + static_cast<int64_t>(calls) * service_.options.call_micros);
+    if (now - counted_since_micros_ > kBusyMicros) {
+      counted_since_micros_ = now;
+      counted_calls_ = 0;
+    }
+    const size_t counted_before = std::exchange(counted_calls_, counted_calls_ + calls);
+    if (counted_before < kBusyCalls && counted_calls_ >= kBusyCalls && !probed_micros_.has_value()) {
+      probed_micros_ = now;
+      nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kProbePing.data());
+    }
+  }
+  charge_.Set(GrownBytes());
   WantSend();
   // A call can be refused once its headers are complete. Until then only closing the connection frees their memory.
-  if (within_headers_ && !charge_.TrySet(GrownBytes())) {
+  if (within_headers_ && holder_->held(Account::kRequests) > headers_begin_bytes_ + MemoryBudget::kAllowanceBytes &&
+      !charge_.Admits(0)) {
     nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
     return absl::ResourceExhaustedError(kRequestRefused);
   }
-  charge_.Set(GrownBytes());
   if (taken >= 0) return absl::OkStatus();
   nghttp2_session_terminate_session(session_, NGHTTP2_PROTOCOL_ERROR);
   return absl::InvalidArgumentError(absl::StrCat("HTTP/2: ", nghttp2_strerror(static_cast<int>(taken))));
@@ -264,36 +324,98 @@ absl::Status Http2Session::Receive(std::string_view bytes) {
 
 void Http2Session::Produce(size_t bytes_max, std::string& out) {
   asked_ = false;
-  ReturnConnectionWindow();
+  if (std::exchange(must_tell_window_, false)) {
+    const nghttp2_settings_entry limit{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, service_.options.calls_max};
+    nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &limit, 1);
+  }
   while (out.size() < bytes_max) {
     const uint8_t* data = nullptr;
     const ssize_t size = nghttp2_session_mem_send(session_, &data);
     if (size <= 0) break;
     out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
+    if (std::exchange(is_sending_settings_, false)) TightenSettings(std::span(out).last(static_cast<size_t>(size)));
   }
   charge_.Set(GrownBytes());
   for (const auto& call : std::exchange(progressed_, {})) call->OnProgress();
   for (const auto& call : std::exchange(closed_, {})) call->Release();
 }
 
-void Http2Session::ReturnConnectionWindow() {
-  if (unconsumed_bytes_ == 0 || request_bytes_ >= account_->share_bytes() || !charge_.MayStart()) return;
-  nghttp2_session_consume_connection(session_, std::exchange(unconsumed_bytes_, 0));
+void Http2Session::TightenSettings(std::span<char> frame) const {
+  constexpr size_t kFrameHeaderBytes = 9;
+  constexpr size_t kEntryBytes = 6;
+  for (size_t at = kFrameHeaderBytes; at + kEntryBytes <= frame.size(); at += kEntryBytes) {
+    const std::string_view entry(&frame[at], kEntryBytes);
+    size_t value = LoadBig<uint32_t>(entry.substr(2));
+    const auto id = LoadBig<uint16_t>(entry);
+    if (id == NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) value = static_cast<size_t>(stream_window_bytes_);
+    if (id == NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS) {
+      const size_t calls = std::min(window_.value_or(SIZE_MAX), CallsThatFit(holder_->budget()));
+      value = std::min(value, static_cast<size_t>(lasting_) + calls);
+    }
+    for (size_t i = 0; i < 4; ++i) frame[at + kEntryBytes - 1 - i] = static_cast<char>(value >> (8 * i));
+  }
 }
 
-void Http2Session::ReturnWindow(Http2Call& call, size_t bytes) {
-  if (call.half_closed()) return;
-  nghttp2_session_consume_stream(session_, call.id(), bytes);
+void Http2Session::SetWindow(std::optional<size_t> window) {
+  window_ = window;
+  must_tell_window_ = true;
   WantSend();
 }
 
-bool Http2Session::TakePageTurn() {
-  if (pages_in_turn_ == kPagesPerTurn) return false;
-  if (pages_in_turn_++ == 0) page_turn_timer_.Set(0, [this] { pages_in_turn_ = 0; });
+void Http2Session::CountLasting(int count) {
+  lasting_ += count;
+  const size_t step = CallsThatFit(holder_->budget()) / 2 + 1;
+  if (window_.has_value() || (count > 0 && static_cast<size_t>(lasting_) % step == 0)) SetWindow(window_);
+}
+
+void Http2Session::OnCall(int64_t now_micros, std::optional<int64_t> timeout_micros) {
+  ++calls_received_;
+  int64_t lag = now_micros < lags_until_micros_ ? lag_micros_ : 0;
+  if (probed_micros_.has_value() && round_trip_micros_.has_value()) {
+    lag = std::max(lag, now_micros - *probed_micros_ - *round_trip_micros_);
+  }
+  seat_.OnCall(std::clamp<int64_t>(timeout_micros.value_or(kUsualTimeoutMicros), 1, kUsualTimeoutMicros), lag);
+}
+
+void Http2Session::OnProbeAnswered() {
+  const int64_t now = service_.clock.ReadMonotonic().micros;
+  const int64_t micros = now - *std::exchange(probed_micros_, std::nullopt);
+  round_trip_micros_ = std::min(round_trip_micros_.value_or(micros), micros);
+  seat_.SetRoundTrip(*round_trip_micros_);
+  lag_micros_ = micros - *round_trip_micros_;
+  lags_until_micros_ = now + lag_micros_;
+}
+
+void Http2Session::OpenWindow(Http2Call& call, int64_t bytes) {
+  nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, call.id(), static_cast<int32_t>(bytes));
+  WantSend();
+}
+
+bool Http2Session::TakePageTurn(Http2Call& call) {
+  if (pages_in_turn_ == kPagesPerTurn) {
+    waiting_pages_.push_back(call.id());
+    return false;
+  }
+  if (pages_in_turn_++ == 0) page_turn_timer_.Set(0, [this] { EndPageTurn(); });
   return true;
 }
 
-bool Http2Session::wants_read() const { return nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax; }
+void Http2Session::EndPageTurn() {
+  pages_in_turn_ = 0;
+  while (pages_in_turn_ < kPagesPerTurn && !waiting_pages_.empty()) {
+    const auto call = calls_.find(waiting_pages_.front());
+    waiting_pages_.pop_front();
+    if (call != calls_.end()) call->second->OnRoom();
+  }
+}
+
+// The calls that the services have free their memory without further input, unless that is needed to finish a request
+// or a response.
+bool Http2Session::wants_read() const {
+  const bool is_flooding = delivered_ > 0 && holder_->is_congested(Account::kRequests) && !holder_->is_receiving() &&
+                           !holder_->is_congested(Account::kResponses);
+  return !is_flooding && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
+}
 
 bool Http2Session::done() const {
   return nghttp2_session_want_read(session_) == 0 && nghttp2_session_want_write(session_) == 0;

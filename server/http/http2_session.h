@@ -4,21 +4,25 @@
 // of a turn, so that all that one turn says leaves together. nghttp2 checks the protocol, answers pings and settings
 // and keeps the windows; malformed input ends the session with a GOAWAY that says why.
 //
-// The connection's flow-control window is withheld while its account is congested, or while the services hold as many
-// bytes of its requests as its share of the BufferBudget.
+// The client is told tighter limits than nghttp2 enforces: a stream window that suits the memory budget, and the number
+// of streams that ConnectionTurns allows. Calls that cross such a limit on their way are therefore still served.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP2_SESSION_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP2_SESSION_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "runtime/limits/connection_turns.h"
 #include "server/http/http2_call.h"
 #include "server/http/http_options.h"
 
@@ -29,8 +33,8 @@ namespace lockstep::runtime {
 class Http2Session {
  public:
   // `wants_send` is called when there may be something to Produce, once until it has been asked for.
-  Http2Session(HttpService& service, std::shared_ptr<BufferAccount> account, std::string peer_address,
-               std::string peer_name, bool encrypted, std::function<void()> wants_send);
+  Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> holder, ConnectionTurns& turns,
+               std::string peer_address, std::string peer_name, bool encrypted, std::function<void()> wants_send);
   // Ends the calls.
   ~Http2Session();
   Http2Session(const Http2Session&) = delete;
@@ -41,7 +45,8 @@ class Http2Session {
   absl::Status Receive(std::string_view bytes);
   // Appends what is to be sent to `out`, until that has about `bytes_max` bytes.
   void Produce(size_t bytes_max, std::string& out);
-  // Returns false if more input would only add to the frames that are waiting to be sent.
+  // Returns false if more input would only add to the frames that wait to be sent, or to the calls that wait while
+  // memory is short.
   bool wants_read() const;
   // Whether nothing more is to be read or written.
   bool done() const;
@@ -55,11 +60,12 @@ class Http2Session {
 
   // ---- For its calls.
   HttpService& service() const { return service_; }
-  const std::shared_ptr<BufferAccount>& account() const { return account_; }
+  const std::shared_ptr<MemoryHolder>& holder() const { return holder_; }
+  ConnectionTurns::Seat& seat() { return seat_; }
+  // Returns how much a client may send on a stream before memory is reserved for its request.
+  int32_t stream_window_bytes() const { return stream_window_bytes_; }
   const std::string& peer_address() const { return peer_address_; }
   const std::string& peer_name() const { return peer_name_; }
-  // Returns a number that is higher than those of all earlier sessions of this process.
-  uint64_t number() const { return number_; }
   bool encrypted() const { return encrypted_; }
   void SendHeaders(Http2Call& call);
   void SendStatusOnly(Http2Call& call);
@@ -67,12 +73,16 @@ class Http2Session {
   void Resume(Http2Call& call);
   void WatchDeadline(int64_t micros);
   // Lets the client send `bytes` more on the call's stream.
-  void ReturnWindow(Http2Call& call, size_t bytes);
-  // Track the bytes of the unary requests that the services are working on.
-  void OnRequestStarted(size_t bytes) { request_bytes_ += bytes; }
-  void OnRequestEnded(size_t bytes) { request_bytes_ -= bytes; }
-  // Returns true if another page may be served in this task. Some pages take a millisecond each.
-  bool TakePageTurn();
+  void OpenWindow(Http2Call& call, int64_t bytes);
+  // Records that a unary call has arrived.
+  void OnCall(int64_t now_micros, std::optional<int64_t> timeout_micros);
+  // Adds `count` to the number of long-lived calls, which no limit on streams counts.
+  void CountLasting(int count);
+  // Adds `count` to the number of other unary calls that the services have yet to answer.
+  void CountDelivered(int count) { delivered_ += count; }
+  // Returns true if another page may be served in this task. Some pages take a millisecond each. After false, the call
+  // gets OnRoom.
+  bool TakePageTurn(Http2Call& call);
 
  private:
   struct Callbacks;
@@ -81,24 +91,43 @@ class Http2Session {
   // Sends the final GOAWAY, which promises that no later stream is executed.
   void NameLastStream();
   void CheckDeadlines();
-  void ReturnConnectionWindow();
+  void SetWindow(std::optional<size_t> window);
+  // Replaces the values that nghttp2 enforces in a SETTINGS frame by those that the client should keep to.
+  void TightenSettings(std::span<char> frame) const;
+  void OnProbeAnswered();
+  void EndPageTurn();
   size_t GrownBytes() const { return library_bytes_ > initial_bytes_ ? library_bytes_ - initial_bytes_ : 0; }
 
   HttpService& service_;
-  const uint64_t number_;
-  const std::shared_ptr<BufferAccount> account_;
+  const std::shared_ptr<MemoryHolder> holder_;
+  ConnectionTurns& turns_;
+  ConnectionTurns::Seat seat_;
+  const int32_t stream_window_bytes_;
   const std::string peer_address_;
   const std::string peer_name_;
   const bool encrypted_;
   const std::function<void()> wants_send_;
   nghttp2_session* session_ = nullptr;
-  BufferCharge charge_;          // What nghttp2 holds beyond initial_bytes_.
+  MemoryCharge charge_;          // What nghttp2 holds beyond initial_bytes_.
   size_t library_bytes_ = 0;     // What nghttp2 has allocated for this session.
   size_t initial_bytes_ = 0;     // The same when the session was new.
-  size_t unconsumed_bytes_ = 0;  // Received bytes whose connection window has not been returned.
-  size_t request_bytes_ = 0;
+  std::optional<size_t> window_;  // The client may have this many calls open beside the lasting ones.
+  int lasting_ = 0;
+  int delivered_ = 0;
+  bool must_tell_window_ = false;
+  size_t calls_received_ = 0;  // Counts the unary calls in the bytes that are being received.
+  size_t counted_calls_ = 0;
+  int64_t counted_since_micros_ = 0;
+  // A probe is a frame that the client acknowledges. The calls that arrive before that have waited at least as long.
+  std::optional<int64_t> probed_micros_;
+  std::optional<int64_t> round_trip_micros_;  // This is the shortest time that a probe has taken.
+  int64_t lag_micros_ = 0;                    // The last probe took this much longer.
+  int64_t lags_until_micros_ = 0;
   int pages_in_turn_ = 0;
+  std::deque<int32_t> waiting_pages_;
   bool within_headers_ = false;
+  size_t headers_begin_bytes_ = 0;  // The connection's requests took this much when the last header block began.
+  bool is_sending_settings_ = false;
   bool asked_ = false;  // wants_send_ was called.
   bool is_shutting_down_ = false;
   int32_t last_stream_id_ = INT32_MAX;  // Streams with higher ids are not executed.

@@ -11,8 +11,9 @@ constexpr size_t kPieceBytes = 64 << 10;
 
 }  // namespace
 
-HttpConnection::HttpConnection(HttpService& service, BufferBudget& budget, std::unique_ptr<Connection> connection,
-                               bool encrypted, std::span<char> space, std::function<void()> wants_send,
+HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory,
+                               ConnectionTurns& turns, std::unique_ptr<Connection> connection, bool encrypted,
+                               std::span<char> space, std::function<void()> wants_send,
                                std::function<void(const absl::Status&)> ended)
     : service_(service),
       connection_(std::move(connection)),
@@ -20,8 +21,9 @@ HttpConnection::HttpConnection(HttpService& service, BufferBudget& budget, std::
       space_(space),
       wants_send_(std::move(wants_send)),
       ended_(std::move(ended)),
-      account_(budget.OpenAccount([this] { Evict(); })),
-      charge_(account_),
+      turns_(turns),
+      holder_(std::make_shared<MemoryHolder>(memory, [this] { Evict(); })),
+      charge_(holder_, Account::kResponses),
       heard_micros_(service.clock.ReadMonotonic().micros) {
   ++service_.counters.connections;
   connection_->SetHandler(*this);
@@ -30,7 +32,7 @@ HttpConnection::HttpConnection(HttpService& service, BufferBudget& budget, std::
 HttpConnection::~HttpConnection() {
   // Ending the calls must not schedule a Send or an eviction of this object.
   is_ended_ = true;
-  account_->Close();
+  holder_->Close();
   --service_.counters.connections;
   http2_.reset();
   http1_.reset();
@@ -41,7 +43,7 @@ void HttpConnection::OnBytes(size_t count) {
   heard_micros_ = service_.clock.ReadMonotonic().micros;
   pinged_micros_ = 0;
   if (is_ended_ || !broken_.ok()) return;
-  account_->RecordTransfer(count);
+  holder_->RecordTransfer(count);
   Receive({space_.data(), count});
   UpdateBackpressure();
 }
@@ -52,10 +54,10 @@ void HttpConnection::Receive(std::string_view bytes) {
     const size_t known = std::min(beginning_.size(), kPreface.size());
     if (kPreface.starts_with(std::string_view(beginning_).substr(0, known))) {
       if (known < kPreface.size()) return;
-      http2_ = std::make_unique<Http2Session>(service_, account_, "", connection_->peer_name(), encrypted_,
+      http2_ = std::make_unique<Http2Session>(service_, holder_, turns_, "", connection_->peer_name(), encrypted_,
                                               [this] { WantSend(); });
     } else {
-      http1_ = std::make_unique<Http1Session>(service_, account_, encrypted_, [this] { WantSend(); });
+      http1_ = std::make_unique<Http1Session>(service_, holder_, encrypted_, [this] { WantSend(); });
     }
     const std::string beginning = std::exchange(beginning_, {});
     return Receive(beginning);
@@ -85,7 +87,7 @@ void HttpConnection::Send() {
     }
     if (out.empty()) break;
     service_.counters.sent_bytes += out.size();
-    account_->RecordTransfer(out.size());
+    holder_->RecordTransfer(out.size());
     std::vector<SharedBytes> parts;
     parts.emplace_back(std::move(out));
     connection_->Write(std::move(parts));
@@ -97,12 +99,12 @@ void HttpConnection::Send() {
 
 void HttpConnection::UpdateBackpressure() {
   const size_t unsent = connection_->unsent_bytes();
-  charge_.Set(unsent, unsent);
+  charge_.Set(unsent);
   bool wants_read = http1_ == nullptr || http1_->wants_read();
   if (http2_ != nullptr) {
     // If only HTTP/2 flow control holds responses back, reading must go on: the window updates arrive that way.
     const bool is_blocked = unsent >= service_.options.unsent_bytes_max;
-    wants_read = http2_->wants_read() && !(is_blocked && account_->is_congested());
+    wants_read = http2_->wants_read() && !(is_blocked && holder_->is_congested(Account::kResponses));
   }
   connection_->SetReadPaused(!wants_read);
 }

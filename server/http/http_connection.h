@@ -23,9 +23,9 @@ class HttpConnection final : public ConnectionHandler {
  public:
   // `wants_send`: Send shall be called at the end of the turn. `ended`: there is no more use for this object, which may
   // be ended once that call has returned.
-  HttpConnection(HttpService& service, BufferBudget& budget, std::unique_ptr<Connection> connection, bool encrypted,
-                 std::span<char> space, std::function<void()> wants_send,
-                 std::function<void(const absl::Status&)> ended);
+  HttpConnection(HttpService& service, const std::shared_ptr<MemoryBudget>& memory, ConnectionTurns& turns,
+                 std::unique_ptr<Connection> connection, bool encrypted, std::span<char> space,
+                 std::function<void()> wants_send, std::function<void(const absl::Status&)> ended);
   ~HttpConnection() override;
 
   // Hands what there is to the network.
@@ -68,8 +68,9 @@ class HttpConnection final : public ConnectionHandler {
   const std::span<char> space_;
   const std::function<void()> wants_send_;
   const std::function<void(const absl::Status&)> ended_;
-  const std::shared_ptr<BufferAccount> account_;
-  BufferCharge charge_;    // The bytes that connection_ has not sent.
+  ConnectionTurns& turns_;
+  const std::shared_ptr<MemoryHolder> holder_;
+  MemoryCharge charge_;    // The bytes that connection_ has not sent.
   std::string beginning_;  // Until it is known what is spoken.
   std::unique_ptr<Http2Session> http2_;
   std::unique_ptr<Http1Session> http1_;

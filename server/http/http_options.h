@@ -6,12 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
-#include "runtime/buffer_budget.h"
 #include "runtime/clock.h"
 #include "runtime/durations.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/http/http_pages.h"
 #include "server/rpc/congestion.h"
 #include "server/rpc/rpc.h"
@@ -25,12 +26,16 @@ struct HttpOptions {
   size_t unsent_bytes_max = 256 << 10;
   size_t head_bytes_max = 16 << 10;  // HTTP/1.1: request line and headers.
   size_t body_bytes_max = 4 << 20;   // Of a request for a page.
-  // The limits of the server's BufferBudget, and the number of connections beyond which a new one replaces the one
-  // that has been silent longest, preferably one without a request. The defaults suit a port that serves only pages.
+  // The server charges its buffers to this budget. Without one, it has a budget of its own with the next two limits,
+  // whose defaults suit a port that serves only pages.
+  std::shared_ptr<MemoryBudget> memory;
   size_t buffer_bytes_max = 32 << 20;
   size_t oversize_bytes_max = 16 << 20;
+  // Beyond this number, or that of the budget, a new connection replaces the one that has been silent longest,
+  // preferably one without a request.
   size_t connections_max = 32;
-  IsMemoryShort is_memory_short;  // This lowers the three limits above while it returns true.
+  // Receiving a call counts as taking this much longer. It gives calls a cost on a simulated clock.
+  int64_t call_micros = 0;
   // Who is given pages, and which web pages may read them: see http_access.h.
   std::vector<std::string> hosts;
   std::vector<std::string> origins;
@@ -41,11 +46,10 @@ struct HttpOptions {
   int64_t idle_micros = 120'000'000;
 };
 
-// The errors for a request and for a response that do not fit into the server's BufferBudget.
+// This is the error for a request that neither fits into the budget nor can be left with its client.
 inline constexpr const char* kRequestRefused =
-    "the server's client buffers are full; retry later, or raise --max-client-buffer-bytes";
-inline constexpr const char* kResponseDropped =
-    "the server's client buffers are full, so the response was dropped; the request may have taken effect";
+    "etcdserver: too many requests: the server's client buffers are full, so the request was not executed; retry "
+    "later, add memory, or raise --max-client-buffer-bytes";
 
 struct HttpCounters {
   uint64_t connections = 0;  // Open now.

@@ -11,7 +11,7 @@
 
 namespace lockstep::runtime {
 
-class BufferAccount;
+class MemoryHolder;
 
 struct HttpRequest {
   std::string method;  // GET, HEAD, POST or OPTIONS.
@@ -44,9 +44,10 @@ class HttpReply {
   virtual void Respond(HttpResponse response) = 0;
   // Bytes that the client has not taken yet: of a slow one they grow.
   virtual size_t unsent_bytes() const = 0;
-  // Returns the connection's account, to which a handler charges what it buffers for this request, or null. The handler
-  // must release its charges before it sends the last piece, or when the client goes away.
-  virtual std::shared_ptr<BufferAccount> account() const { return nullptr; }
+  // Returns the connection, to which a handler charges what it buffers for this request, or null. The request's body
+  // stays charged until the first piece of the answer. The handler must release its charges before it sends the last
+  // piece, or when the client goes away.
+  virtual std::shared_ptr<MemoryHolder> holder() const { return nullptr; }
 
   // Completes the handshake of a request with `is_websocket`. Afterwards Respond sends each body that is not empty as
   // one text message, and the last piece closes the WebSocket.

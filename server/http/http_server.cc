@@ -9,13 +9,20 @@ namespace {
 // One read takes at most this much from a client, so that a flooding one soon yields to the others and to Raft.
 constexpr size_t kSpaceBytes = 4 << 10;
 
+std::shared_ptr<MemoryBudget> BudgetOf(const HttpService& service) {
+  const HttpOptions& options = service.options;
+  if (options.memory != nullptr) return options.memory;
+  return std::make_shared<MemoryBudget>(service.scheduler,
+                                        MemoryLimits::ForBuffers(options.buffer_bytes_max, options.oversize_bytes_max));
+}
+
 }  // namespace
 
 HttpServer::HttpServer(HttpService& service, std::function<void(const absl::Status&)> trouble)
     : service_(service),
       trouble_(std::move(trouble)),
-      budget_(service.scheduler, service.options.buffer_bytes_max, service.options.oversize_bytes_max,
-              service.options.is_memory_short),
+      memory_(BudgetOf(service)),
+      turns_(service.clock, service.scheduler),
       space_(kSpaceBytes),
       keepalive_timer_(service.scheduler) {
   KeepAlive();
@@ -36,7 +43,7 @@ void HttpServer::Accept(std::unique_ptr<Connection> connection, bool encrypted) 
   MakeRoomForConnection();
   const uint64_t number = next_number_++;
   connections_[number] = std::make_unique<HttpConnection>(
-      service_, budget_, std::move(connection), encrypted, space_, [this, number] { SendSoon(number); },
+      service_, memory_, turns_, std::move(connection), encrypted, space_, [this, number] { SendSoon(number); },
       [this, number](const absl::Status& why) {
         if (!why.ok() && trouble_) trouble_(why);
         // This is a call of the connection itself: it ends when that has returned.
@@ -45,7 +52,7 @@ void HttpServer::Accept(std::unique_ptr<Connection> connection, bool encrypted) 
 }
 
 void HttpServer::MakeRoomForConnection() {
-  const size_t limit = UsableLimit(service_.options.connections_max, service_.options.is_memory_short);
+  const size_t limit = memory_->has_room_for_connection() ? service_.options.connections_max : 0;
   if (connections_.size() < limit) return;
   std::vector<HttpConnection*> open;
   for (const auto& [number, connection] : connections_) {

@@ -41,18 +41,21 @@ class HttpServer {
   // Takes no more connections or calls, and tells the clients.
   void Shutdown();
   size_t connections() const { return connections_.size(); }
-  BufferStatistics buffer_statistics() const { return budget_.statistics(); }
+  const MemoryBudget& memory() const { return *memory_; }
+  // Returns the number of connections whose calls are held back in their clients.
+  size_t limited_connections() const { return turns_.limited(); }
 
  private:
   void SendSoon(uint64_t number);
   void KeepAlive();
-  // Closes a connection if there are HttpOptions::connections_max of them.
+  // Closes a connection if there is no room for another.
   void MakeRoomForConnection();
 
   HttpService& service_;
   const std::function<void(const absl::Status&)> trouble_;
   Lifetime lifetime_;
-  BufferBudget budget_;
+  const std::shared_ptr<MemoryBudget> memory_;
+  ConnectionTurns turns_;
   std::vector<char> space_;  // Where bytes arrive: they are taken at once, so all connections share it.
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<uint64_t, std::unique_ptr<HttpConnection>> connections_;

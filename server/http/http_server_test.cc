@@ -245,11 +245,12 @@ TEST_F(HttpServerTest, ASlowClientShowsInTheUnsentBytesAndHoldsNobodyElseUp) {
   Run(slow);
   EXPECT_EQ(kept[0]->unsent_bytes(), 0u);
   EXPECT_EQ(slow.result(call).body.size(), 6u + 64 * (5 + (64u << 10)));
-  EXPECT_EQ(log, std::vector<std::string>{"progress"});
+  EXPECT_EQ(log, std::vector<std::string>(2, "progress")) << "below the stream's backlog, and when it has drained";
 }
 
-TEST_F(HttpServerTest, AnEvictionFreesItsMemoryBeforeAnotherResponseTakesIt) {
-  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 1 << 20, .oversize_bytes_max = 1 << 20}, {}};
+TEST_F(HttpServerTest, ResponsesBeyondTheBudgetCloseTheLargestConnectionAndFreeItsMemory) {
+  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 1 << 20, .oversize_bytes_max = kMessageMax},
+                      {}};
   HttpServer small(limited);
   TestClient stalled(small), other(small);
   for (TestClient* client : {&stalled, &other}) {
@@ -259,8 +260,9 @@ TEST_F(HttpServerTest, AnEvictionFreesItsMemoryBeforeAnotherResponseTakesIt) {
   kept[0]->Reply(std::string(kMessageMax, 'a'));
   clock.Advance(2'000'000);
   ASSERT_GT(kept[0]->unsent_bytes(), 0u);
-  kept[1]->Reply(std::string(kMessageMax, 'b'));
-  EXPECT_GT(kept[1]->unsent_bytes(), kMessageMax);
+  kept[1]->Reply(std::string(kMessageMax / 2, 'b'));
+  clock.Advance(0);
+  EXPECT_GT(kept[1]->unsent_bytes(), 0u);
   EXPECT_EQ(kept[0]->unsent_bytes(), 0u);
 }
 
@@ -536,10 +538,10 @@ TEST_F(HttpServerTest, ACancelledCallStaysChargedUntilItsServiceDropsIt) {
   Run(client);
   clock.Advance(1'000'000);
   EXPECT_TRUE(kept.at(0)->ended());
-  EXPECT_GT(server.buffer_statistics().bytes, 400'000u);
+  EXPECT_GT(server.memory().used(Account::kRequests), 400'000u);
   kept.clear();
   clock.Advance(1'000'000);
-  EXPECT_EQ(server.buffer_statistics().bytes, 0u);
+  EXPECT_LT(server.memory().used(Account::kRequests), MemoryBudget::kAllowanceBytes);
 }
 
 TEST_F(HttpServerTest, RequestsWaitForAClientThatDoesNotReadAndAreAllAnsweredOnceItDoes) {
@@ -553,11 +555,11 @@ TEST_F(HttpServerTest, RequestsWaitForAClientThatDoesNotReadAndAreAllAnsweredOnc
   std::vector<int32_t> calls;
   for (int i = 0; i < 300; ++i) calls.push_back(client.Call("/test.Echo/Large", ""));
   Run(client);
-  EXPECT_LT(log.size(), 30u);
+  EXPECT_LT(log.size() * 100'000, service.options.buffer_bytes_max / 3);
   client.pipe().SetTaking(true);
   Run(client);
   for (const int32_t call : calls) ASSERT_EQ(client.result(call).body.size(), 100'005u);
-  EXPECT_EQ(server.buffer_statistics().refusals, 0u);
+  EXPECT_EQ(server.memory().refusals(), 0u);
 }
 
 TEST(HttpAccessTest, PagesAreGivenByKnownNamesAndToKnownPages) {
@@ -731,16 +733,38 @@ TEST_F(HttpServerTest, InputAfterTheLastRequestIsNotReadWithoutLimit) {
   EXPECT_TRUE(pipe.closed());
 }
 
-TEST_F(HttpServerTest, ABodyThatIsRefusedForLackOfMemoryIsStillRead) {
-  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 128 << 10, .oversize_bytes_max = 0}, {}};
+TEST_F(HttpServerTest, ABodyThatDoesNotFitIsLeftWithItsClientUntilItDoes) {
+  HttpService limited{
+      clock, clock, methods, service.pages, {.buffer_bytes_max = 128 << 10, .oversize_bytes_max = 1 << 20}, {}};
   HttpServer small(limited);
-  TestPipe pipe(small);
-  pipe.Write("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
-  for (int i = 0; i < 100; ++i, clock.Advance(1000)) {
-    ASSERT_FALSE(pipe.closed() || pipe.is_read_paused());
-    pipe.Write(std::string(10'000, 'x'));
+  TestPipe first(small), second(small);
+  for (TestPipe* pipe : {&first, &second}) {
+    pipe->Write("POST /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 40000\r\n\r\n" + std::string(12'000, 'x'));
+    clock.Advance(1000);
   }
-  EXPECT_EQ(pipe.Read().find("HTTP/1.1 503"), 0u);
+  EXPECT_FALSE(first.is_read_paused());
+  EXPECT_TRUE(second.is_read_paused());
+  for (TestPipe* pipe : {&first, &second}) {
+    ASSERT_FALSE(pipe->is_read_paused());
+    pipe->Write(std::string(28'000, 'x'));
+    clock.Advance(1000);
+    EXPECT_EQ(pipe->Read().find("HTTP/1.1 200"), 0u);
+  }
+}
+
+TEST_F(HttpServerTest, LargeRequestsOfOneConnectionWaitInTheClientAndAreAllServed) {
+  HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 8 << 20}, {}};
+  HttpServer small(limited);
+  TestClient client(small);
+  Run(client);
+  for (int i = 0; i < 50; ++i) client.Call("/test.Echo/Later", std::string(500'000, 'x'));
+  for (size_t answered = 0; answered < 50; ++answered) {
+    Run(client);
+    ASSERT_GT(kept.size(), answered);
+    EXPECT_LE(small.memory().used(Account::kRequests), 4u << 20);
+    std::exchange(kept[answered], nullptr)->Reply("");
+  }
+  EXPECT_EQ(small.memory().refusals(), 0u);
 }
 
 TEST_F(HttpServerTest, DamagedBytesDoNoHarm) {

@@ -20,7 +20,6 @@ enum class WebSocketCloseCode : uint16_t {
   kNormal = 1000,
   kProtocolError = 1002,
   kMessageTooBig = 1009,
-  kTryAgainLater = 1013,
 };
 
 // Returns the Sec-WebSocket-Accept value for a Sec-WebSocket-Key, or nothing if `key` is not 16 bytes in base64.

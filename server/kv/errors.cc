@@ -27,6 +27,7 @@ bool IsRefusal(const RpcStatus& status) {
                           Error::kDiskFull})) {
     return true;
   }
+  if (IsAnyError(status, {Error::kResponseTooLarge, Error::kResponseOmitted})) return false;
   switch (status.code) {
     case RpcCode::kInvalidArgument:
     case RpcCode::kNotFound:
@@ -62,6 +63,11 @@ RpcStatus ParseCancelReason(std::string_view reason) {
           std::string(reason.empty() ? "the server has cancelled the watch" : reason)};
 }
 
-absl::Status ToStatus(const RpcStatus& status) { return {static_cast<absl::StatusCode>(status.code), status.text}; }
+absl::Status ToStatus(const RpcStatus& status) {
+  // On the wire, these errors have the codes that etcd's clients handle best.
+  const bool is_limit =
+      IsAnyError(status, {Error::kTooManyRequests, Error::kResponseTooLarge, Error::kResponseOmitted});
+  return {is_limit ? absl::StatusCode::kResourceExhausted : static_cast<absl::StatusCode>(status.code), status.text};
+}
 
 }  // namespace lockstep::kv::internal

@@ -63,15 +63,15 @@ constexpr auto kFlags = std::to_array<Flag>({
      "Memory for the disk engine's caches and write buffers, in bytes. The default is lower on small machines."},
     {"max-request-bytes", kNumber, "1572864", "The largest request that a client may send, in bytes."},
     {"max-response-bytes", kNumber, "0",
-     "The largest response to a KV request, in bytes. 0 selects an eighth of the memory that the process may use, at "
+     "The largest response to a KV request, in bytes. 0 selects half of the memory that the data leaves free, at "
      "most 2 GiB."},
     {"max-txn-ops", kNumber, "128", "The maximum number of operations in one transaction."},
     {"max-concurrent-streams", kNumber, "65536", "The maximum number of open calls on one client connection."},
     {"max-client-buffer-bytes", kNumber, "0",
-     "The budget for buffered requests, open calls and unread responses of all clients, in bytes. 0 selects 256 MiB, "
-     "or a quarter of the memory that the process may use if that is less."},
+     "The memory for all clients' requests and responses, half for each, in bytes. 0 selects 7/24 of the memory "
+     "budget."},
     {"max-watch-bytes", kNumber, "0",
-     "The memory that all watches may take, in bytes. 0 selects an eighth of the memory that the process may use."},
+     "The memory that all watches may take, in bytes. 0 selects an eighth of the memory budget."},
     {"grpc-keepalive-interval", kDuration, "2h0m0s", "Ping a client that has been idle for this long."},
     {"grpc-keepalive-timeout", kDuration, "20s",
      "Close the connection if the client does not answer the ping in this time."},

@@ -34,21 +34,4 @@ bool HeapGuard::operator()(int64_t resident_bytes) {
   return is_full_;
 }
 
-bool HeapGauge::operator()() {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < next_measurement_) return is_short_;
-  next_measurement_ = now + std::chrono::milliseconds(1);
-  // The free pages are read first, so that another thread's allocation cannot make the difference negative.
-  const size_t free_bytes = HeapProperty("tcmalloc.slack_bytes");
-  const size_t used_bytes = HeapProperty("generic.heap_size") - free_bytes;
-  is_short_ = used_bytes > bytes_max_;
-  if (is_short_ && now >= next_warning_) {
-    next_warning_ = now + std::chrono::minutes(1);
-    log_.Warn(
-        "memory is short, so the clients' budgets shrink to an eighth until it is freed; add memory if this recurs",
-        {{"heap-bytes", std::to_string(used_bytes)}});
-  }
-  return is_short_;
-}
-
 }  // namespace lockstep::runtime

@@ -2,7 +2,6 @@
 #ifndef LOCKSTEP_SERVER_LOCKSTEPD_HEAP_GUARD_H_
 #define LOCKSTEP_SERVER_LOCKSTEPD_HEAP_GUARD_H_
 
-#include <chrono>
 #include <cstdint>
 
 #include "server/telemetry/log_lines.h"
@@ -26,23 +25,6 @@ class HeapGuard {
   const LogLines& log_;
   int64_t measured_at_bytes_ = 0;
   bool is_full_ = false;
-};
-
-// This class is a function for Settings::is_memory_short. It is not thread-safe.
-class HeapGauge {
- public:
-  // `log` outlives this object.
-  HeapGauge(uint64_t bytes_max, const LogLines& log) : bytes_max_(bytes_max), log_(log) {}
-
-  // Returns true if the heap's pages in use exceeded the limit at most a millisecond ago.
-  bool operator()();
-
- private:
-  const uint64_t bytes_max_;
-  const LogLines& log_;
-  std::chrono::steady_clock::time_point next_measurement_;
-  std::chrono::steady_clock::time_point next_warning_;
-  bool is_short_ = false;
 };
 
 }  // namespace lockstep::runtime

@@ -79,11 +79,9 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
     return 1;
   }
   kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
-  HeapGauge gauge(HeapBytesMax(), log);
-  options.configure = [&settings, &log, &gauge](Settings& defaults) {
+  options.configure = [&settings, &log](Settings& defaults) {
     defaults = settings;
     if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(2 * MemoryForData(), log);
-    defaults.is_memory_short = std::ref(gauge);
   };
   options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.

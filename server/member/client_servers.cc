@@ -15,15 +15,14 @@ constexpr size_t kRequestOverheadBytes = 512 << 10;
 // While accepting new clients is paused, connections that have been idle for this long are closed.
 constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 
-HttpOptions MakeHttpOptions(const Settings& settings) {
+HttpOptions MakeHttpOptions(const Settings& settings, std::shared_ptr<MemoryBudget> memory) {
   HttpOptions options;
   options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
   options.body_bytes_max = 2 * options.message_bytes_max;  // A request is larger as JSON than as protobuf.
   options.calls_max = settings.calls_max;
-  options.buffer_bytes_max = settings.client_buffer_bytes_max;
-  options.oversize_bytes_max = std::max(settings.client_buffer_bytes_max / 2, settings.response_bytes_max);
+  options.memory = std::move(memory);
   options.connections_max = settings.client_connections_max;
-  options.is_memory_short = settings.is_memory_short;
+  options.call_micros = static_cast<int64_t>(settings.threshold_divisor - 1);
   options.hosts = settings.hosts;
   options.origins = settings.origins.empty() ? std::vector<std::string>{"*"} : settings.origins;
   if (settings.keepalive_interval_micros > 0) options.keepalive_interval_micros = settings.keepalive_interval_micros;
@@ -37,7 +36,8 @@ bool IsLoopback(const std::string& address) { return address.starts_with("127.")
 }  // namespace
 
 ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
-                             const RpcMethods& methods, HttpPages pages, HttpService& page_service)
+                             std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
+                             HttpService& page_service)
     : env_(env),
       settings_(settings),
       log_(log),
@@ -46,7 +46,7 @@ ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, c
                       .scheduler = env.scheduler(),
                       .methods = methods,
                       .pages = std::move(pages),
-                      .options = MakeHttpOptions(settings),
+                      .options = MakeHttpOptions(settings, std::move(memory)),
                       .counters = {}},
       page_service_(page_service) {}
 

@@ -29,7 +29,8 @@ class ClientServers {
   // addresses have a separate HTTP server, which passes every request to `page_service`. All references must
   // outlive this object.
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
-                const RpcMethods& methods, HttpPages pages, HttpService& page_service);
+                std::shared_ptr<MemoryBudget> memory, const RpcMethods& methods, HttpPages pages,
+                HttpService& page_service);
 
   // Listens on the client and metrics addresses. Fails if a certificate cannot be loaded or an address cannot be
   // bound.
@@ -52,8 +53,7 @@ class ClientServers {
   }
   // Returns the number of open client connections.
   size_t connections() const { return client_server_->connections(); }
-  // Returns the usage statistics of the client port's BufferBudget.
-  BufferStatistics buffer_statistics() const { return client_server_->buffer_statistics(); }
+  size_t limited_connections() const { return client_server_->limited_connections(); }
   // Returns the client service, with its methods and call counters.
   const HttpService& service() const { return client_service_; }
   const CertificateExpiry& certificate_expiry() const { return networks_.certificate_expiry; }

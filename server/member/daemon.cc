@@ -89,6 +89,9 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(MemberEnvironment& env, co
     if (!why.ok()) log.Warn("other users can reach the data", {{"why", std::string(why.message())}});
   };
   warn(env.MakePrivate(settings.data_dir));
+  if (const std::string why = WhyDataCannotFit(settings); !why.empty()) {
+    log.Warn("the process may run out of memory before the store reaches its quota", {{"why", why}});
+  }
   absl::Status status = daemon->OpenNode();
   if (status.ok()) {
     // What tells the member whose log reaches furthest, when a majority is lost.
@@ -125,8 +128,10 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       book_(env, settings_, machine_, data_->record()),
       service_monitor_(log, book_, stopped_),
       services_(env.clock(), env.scheduler(), machine_,
-                MakeServiceOptions(settings_, book_.record(), env.entropy(), service_monitor_, std::move(resources.jwt),
-                                   Aside(password_worker_), settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
+                MakeServiceOptions(settings_, book_.record(),
+                                   std::make_shared<MemoryBudget>(env.scheduler(), MemoryLimitsOf(settings_)),
+                                   env.entropy(), service_monitor_, std::move(resources.jwt), Aside(password_worker_),
+                                   settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
       founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
       node_watch_(env, log, seldom_, book_, services_, founding_, stopped_),
       gateway_(env.scheduler(), methods_, Aside(worker_)),
@@ -149,7 +154,7 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       page_server_(page_service_),
       refusal_server_(refusal_service_),
       clients_(
-          env, settings_, log, seldom_, methods_,
+          env, settings_, log, seldom_, services_.memory(), methods_,
           [this](const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
             if (!settings_.has_gateway || !gateway_.Serve(request, reply)) parts_->pages.Serve(request, reply);
           },

@@ -3,14 +3,36 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 
 namespace lockstep::runtime {
 
-ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record, Entropy& entropy,
-                                  ServiceObserver& observer, std::shared_ptr<const Jwt> jwt, BackgroundRunner aside,
-                                  BackgroundRunner prefetch) {
+MemoryLimits MemoryLimitsOf(const Settings& settings) {
+  MemoryLimits limits = MemoryLimits::Of(settings.memory_bytes != 0 ? settings.memory_bytes : SIZE_MAX / 2);
+  limits.bytes[Account::kConnections] =
+      std::min<uint64_t>(settings.client_connections_max, INT32_MAX) * MemoryBudget::kConnectionBytes;
+  limits.bytes[Account::kRequests] = limits.bytes[Account::kResponses] = settings.client_buffer_bytes_max / 2;
+  if (settings.memory_bytes == 0) limits.bytes[Account::kWork] = settings.response_bytes_max / 2;
+  limits.bytes[Account::kWatches] = settings.watch_bytes_max;
+  limits.response_bytes_max = settings.response_bytes_max;
+  limits.is_short = settings.is_memory_short;
+  return limits;
+}
+
+std::string WhyDataCannotFit(const Settings& settings) {
+  const uint64_t bytes_max = MemoryLimitsOf(settings).data_bytes_max();
+  const uint64_t bytes = settings.keeps_on_disk ? settings.cache_bytes : static_cast<uint64_t>(settings.quota_bytes);
+  if (settings.memory_bytes == 0 || bytes <= bytes_max) return "";
+  return absl::StrCat(settings.keeps_on_disk ? "--cache-bytes" : "--quota-backend-bytes", " allows more than the ",
+                      bytes_max, " bytes that the memory limit leaves for data: lower it, ",
+                      settings.keeps_on_disk ? "" : "use --storage-engine=disk, ", "or add memory");
+}
+
+ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record,
+                                  std::shared_ptr<MemoryBudget> memory, Entropy& entropy, ServiceObserver& observer,
+                                  std::shared_ptr<const Jwt> jwt, BackgroundRunner aside, BackgroundRunner prefetch) {
   ServiceOptions options;
   options.jwt = std::move(jwt);
   options.entropy = &entropy;
@@ -36,7 +58,8 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.quota_bytes = settings.quota_bytes;
   options.resident_quota_bytes = settings.resident_quota_bytes;
   options.is_heap_full = settings.is_heap_full;
-  options.is_memory_short = settings.is_memory_short;
+  options.memory = std::move(memory);
+  options.cache_bytes = settings.keeps_on_disk ? settings.cache_bytes : 0;
   options.disarms_quota_alarm = settings.manages_quota;
   options.compacts_for_quota = settings.compaction_revisions != 0 || settings.compaction_micros != 0;
   options.backups_are_images = settings.backups_are_images;

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "runtime/entropy.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/options.h"
 #include "server/member/member_file.h"
@@ -20,11 +22,15 @@ inline constexpr int64_t kRequestMicros = 5'000'000;
 // Runs `work` on another thread, and then `done` on the event loop's thread.
 using BackgroundRunner = std::function<void(std::function<void()> work, std::function<void()> done)>;
 
+MemoryLimits MemoryLimitsOf(const Settings& settings);
+// Returns an empty string if the data that the settings allow leaves room for clients.
+std::string WhyDataCannotFit(const Settings& settings);
+
 // `aside` runs password hashing, and `prefetch` runs reads of keys from disk; `prefetch` is null for the memory
 // engine. `entropy` and `observer` must outlive the services.
-ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record, Entropy& entropy,
-                                  ServiceObserver& observer, std::shared_ptr<const Jwt> jwt, BackgroundRunner aside,
-                                  BackgroundRunner prefetch);
+ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record,
+                                  std::shared_ptr<MemoryBudget> memory, Entropy& entropy, ServiceObserver& observer,
+                                  std::shared_ptr<const Jwt> jwt, BackgroundRunner aside, BackgroundRunner prefetch);
 
 }  // namespace lockstep::runtime
 

@@ -101,7 +101,7 @@ struct Settings {
   int64_t quota_bytes = int64_t{2} << 30;
   int64_t resident_quota_bytes = 0;  // If positive, this limits the leases, users and znodes, which stay in memory.
   std::function<bool(int64_t resident_bytes)> is_heap_full;  // This is passed on to ServiceOptions.
-  std::function<bool()> is_memory_short;                     // While this returns true, all clients' budgets shrink.
+  std::function<bool()> is_memory_short;                     // While this returns true, all accounts count as short.
   bool backups_are_images = false;                           // Not in etcd's form.
   bool keeps_on_disk = false;                                // Keys and values: --storage-engine=disk.
   uint64_t cache_bytes = 512 << 20;                          // Then.
@@ -109,6 +109,8 @@ struct Settings {
   uint64_t response_bytes_max = 1 << 30;
   uint32_t transaction_operations_max = 128;
   uint32_t calls_max = 1 << 16;
+  // The data and the clients share this much memory, and the next three limit their accounts. 0 sets no total.
+  uint64_t memory_bytes = 0;
   uint64_t client_buffer_bytes_max = 256 << 20;
   uint64_t client_connections_max = 1 << 16;
   uint64_t watch_bytes_max = 1 << 30;

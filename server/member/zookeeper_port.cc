@@ -26,7 +26,6 @@ int32_t ElectionTimeoutsInMillis(const Settings& settings, int64_t count) {
 zookeeper::Options ServerOptionsOf(const Settings& settings) {
   zookeeper::Options options = settings.zookeeper.options;
   options.lease_millis = std::max(options.lease_millis, ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerLease));
-  options.is_memory_short = settings.is_memory_short;
   options.cut_off_millis = ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerCutOff);
   return options;
 }
@@ -87,7 +86,8 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
     seldom.Warn("closed a ZooKeeper connection", {{"client", host}, {"why", std::string(why.message())}});
   };
   MemberEnvironment& env = member_.env;
-  server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report);
+  server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report,
+                                                member_.services.memory());
   member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
   member_.services.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
   poll_timer_.Set(0, [this] { Poll(); });

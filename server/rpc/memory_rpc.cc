@@ -67,6 +67,7 @@ std::optional<std::vector<std::string>> MemoryRpc::TakePieces() {
   std::vector<std::string> pieces = std::move(received_.front());
   received_.pop_front();
   for (const std::string& piece : pieces) received_bytes_ -= piece.size();
+  if (charge_.has_value()) charge_->Set(unsent_bytes());
   if (before > 0 && unsent_bytes() == 0 && stream_ != nullptr && !ended()) {
     ++in_stream_;
     stream_->OnProgress();
@@ -99,6 +100,11 @@ void MemoryRpc::Finish(RpcStatus status) {
 }
 
 size_t MemoryRpc::unsent_bytes() const { return received_bytes_ > window_bytes ? received_bytes_ - window_bytes : 0; }
+
+void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
+  if (!charge_.has_value()) charge_.emplace(std::make_shared<MemoryHolder>(budget, nullptr), Account::kResponses);
+  charge_->Set(unsent_bytes());
+}
 
 // The stream's object ends once the call has, and nothing of it runs.
 void MemoryRpc::ReleaseStream() {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/limits/memory_budget.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -51,6 +52,7 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   void SendPieces(std::vector<std::string> pieces) override;
   void Finish(RpcStatus status) override;
   size_t unsent_bytes() const override;
+  void ChargeTo(const std::shared_ptr<MemoryBudget>& budget) override;
 
  private:
   explicit MemoryRpc(RpcMetadata metadata) : metadata_(std::move(metadata)) {}
@@ -62,6 +64,7 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   int in_stream_ = 0;  // Calls of stream_ under way.
   std::deque<std::vector<std::string>> received_;
   uint64_t received_bytes_ = 0;
+  std::optional<MemoryCharge> charge_;
   std::optional<RpcStatus> status_;
   std::function<void()> notify_;
 };

@@ -26,6 +26,8 @@ namespace lockstep::runtime {
 
 using lockstep::RpcCode;
 
+class MemoryBudget;
+
 // How a call ended.
 struct RpcStatus {
   RpcCode code = RpcCode::kOk;
@@ -43,7 +45,7 @@ struct RpcMetadata {
   std::string authority;                  // The server as the client named it.
   std::string peer_address;               // Where the client is; empty if that means nothing.
   std::string peer_name;                  // The common name in the client's certificate, if it showed one.
-  uint64_t connection = 0;                // Identifies the gRPC connection. All other calls share the number 0.
+  uint64_t connection = 0;                // Identifies the connection. In-process calls share the number 0.
 };
 
 // RpcControl is the part of RpcCall that cannot send a message.
@@ -59,9 +61,19 @@ class RpcControl {
   virtual void Finish(RpcStatus status) = 0;
   // Bytes sent and not yet taken by the client: of a slow client they grow. RpcStream::OnProgress tells of their fall.
   virtual size_t unsent_bytes() const = 0;
-  // Returns true if the transport would keep a message of `bytes` rather than drop it. Ask before building a large one.
+  // Returns true if the memory budget has room for a message of `bytes`. Ask before building a large one.
   // After false, RpcStream::OnProgress is called when there may be room.
   virtual bool HasRoomFor(size_t /*bytes*/) const { return true; }
+
+  // The next three methods tell the transport why a unary call stays open, so that it can hold back its client's
+  // others. The call waits for admission, from the first until the second.
+  virtual void OnWait() {}
+  virtual void OnWaitEnded(bool /*has_started*/) {}
+  // The call may wait for other clients for any time, as for a lock.
+  virtual void OnLasting() {}
+  // Asks for the request to be delivered again soon. Returns false if that is not possible. Requires: the request has
+  // had no effect.
+  virtual bool Postpone() { return false; }
 };
 
 // The server's side of one call. Services may hold it as long as they like: after the call's end, whoever brought it
@@ -76,6 +88,9 @@ class RpcCall : public RpcControl {
     for (const std::string& piece : pieces) message += piece;
     Send(std::move(message));
   }
+
+  // A transport without a budget of its own charges its unsent bytes to `budget` from now on.
+  virtual void ChargeTo(const std::shared_ptr<MemoryBudget>& /*budget*/) {}
 
   // The whole answer of a unary call.
   void Reply(std::string message) {

@@ -11,6 +11,8 @@
 namespace lockstep::zookeeper {
 namespace {
 
+using runtime::Account;
+
 constexpr size_t kBackedUpBytes = 256 << 10;
 constexpr size_t kShortReadBytes = 2 << 10;
 // Shared events are copied to the connection in pieces of this size, which the budget always has room for.
@@ -20,28 +22,31 @@ constexpr size_t kOutputPieceBytes = (64 << 10) - 1;  // A string allocates one 
 }  // namespace
 
 Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
-                 runtime::BufferBudget& budget, Handler& handler)
+                 const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler)
     : connection_(std::move(connection)),
       read_space_(read_space),
       frame_bytes_max_(options.request_bytes_max),
-      unsent_bytes_max_(kBackedUpBytes + options.response_bytes_max + budget.share_bytes()),
-      budget_(budget),
+      unsent_bytes_max_(kBackedUpBytes + options.response_bytes_max + ShareBytes(options)),
       handler_(handler),
-      account_(budget.OpenAccount([this] {
-        handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
-        // The budget gives this memory to another client at once, but the channel is destroyed only in a later task.
-        output_.Clear();
-        connection_.reset();
-      })),
-      charge_(account_, [this] { handler_.OnTransfer(); }) {
+      holder_(std::make_shared<runtime::MemoryHolder>(
+          memory,
+          [this] {
+            handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+            // The budget gives this memory to another client at once, but the channel is destroyed only in a later
+            // task.
+            output_.Clear();
+            connection_.reset();
+          })),
+      input_charge_(holder_, Account::kRequests, [this] { handler_.OnTransfer(); }),
+      output_charge_(holder_, Account::kResponses, [this] { handler_.OnTransfer(); }) {
   connection_->SetHandler(*this);
 }
 
-Channel::~Channel() { account_->Close(); }
+Channel::~Channel() { holder_->Close(); }
 
 // Small requests take several times their size once they are queued, so few are read at a time if memory is short.
 std::span<char> Channel::SpaceForBytes() {
-  if (!is_memory_short()) return read_space_;
+  if (!is_short(Account::kRequests)) return read_space_;
   const size_t admitted = InputBytes() - partial_frame_.size();
   return read_space_.first(std::min(read_space_.size(), std::max(kShortReadBytes, admitted)));
 }
@@ -53,19 +58,22 @@ size_t Channel::AnnouncedBytes() const {
 
 void Channel::SetReadPaused(bool paused) {
   if (connection_ == nullptr) return;
-  if (!is_frame_admitted_ && !partial_frame_.empty()) {
+  if (paused) input_charge_.StopWaiting();
+  if (!paused && !is_frame_admitted_ && !partial_frame_.empty()) {
     const size_t missing = AnnouncedBytes() - partial_frame_.size();
-    is_frame_admitted_ = partial_frame_.size() >= kLengthBytes &&
-                         (AnnouncedBytes() <= kShortReadBytes || charge_.AwaitRoomForRequest(missing));
+    is_frame_admitted_ =
+        partial_frame_.size() >= kLengthBytes &&
+        (AnnouncedBytes() <= runtime::MemoryBudget::kAllowanceBytes / 2 || input_charge_.Reserve(missing));
     UpdateCharge();
   }
-  connection_->SetReadPaused(paused || awaits_room());
+  // A frame that has its memory is read to its end.
+  connection_->SetReadPaused((paused && !holder_->is_receiving()) || awaits_room());
 }
 
 void Channel::OnBytes(size_t count) {
   if (ignores_input_) return;
   has_received_ = true;
-  account_->RecordTransfer(count);
+  holder_->RecordTransfer(count);
   const std::string_view bytes(read_space_.data(), count);
   if (partial_frame_.empty()) {
     partial_frame_.assign(TakeFrames(bytes));
@@ -94,7 +102,8 @@ std::string_view Channel::TakeFrames(std::string_view input) {
     }
     if (input.size() - kLengthBytes < length) break;
     is_frame_admitted_ = false;
-    charge_.LeaveLine();
+    input_charge_.StopWaiting();
+    input_charge_.OnReceived();
     handler_.OnFrame(input.substr(kLengthBytes, length));
     input.remove_prefix(kLengthBytes + length);
   }
@@ -122,26 +131,15 @@ void Channel::Write(std::string output) {
   flushed_bytes_ = connection_->unsent_bytes();
 }
 
-bool Channel::is_backed_up() const { return unsent_bytes() >= kBackedUpBytes || account_->is_congested(); }
-
-bool Channel::MayProduce(size_t bytes) {
-  if (!charge_.MayProduce()) return false;
-  if (charge_.Admits(bytes)) return true;
-  charge_.Wait();
-  return false;
+bool Channel::is_backed_up() const {
+  return unsent_bytes() >= kBackedUpBytes || holder_->is_congested(Account::kResponses);
 }
-
-// The budget begins to evict connections at twice this size.
-bool Channel::is_memory_short() const { return budget_.statistics().bytes >= 2 * budget_.share_bytes(); }
 
 bool Channel::Charge(size_t request_bytes) {
   request_bytes_ = request_bytes;
   const size_t unsent = unsent_bytes();
-  const size_t charged = ChargedOutputBytes();
   // Input is limited before it is read, so only a client with unread output is closed.
-  const bool fits = charged <= runtime::BufferBudget::kAllowanceBytes / 2 ||
-                    (charged <= std::max(unsent_bytes_max_, charged_output_bytes_) &&
-                     charge_.TrySet(InputBytes() + request_bytes + charged, charged));
+  const bool fits = ChargedOutputBytes() <= std::max(unsent_bytes_max_, output_charge_.bytes());
   // The connection is destroyed in a later task, and others need its memory before that.
   if (!fits) output_.Clear();
   UpdateCharge();
@@ -159,14 +157,13 @@ void Channel::Reapportion() {
 }
 
 void Channel::UpdateCharge() {
-  charged_output_bytes_ = ChargedOutputBytes();
-  charge_.Set(InputBytes() + request_bytes_ + charged_output_bytes_, charged_output_bytes_);
-  charge_.SetPending(request_bytes_ + (awaits_room() ? partial_frame_.size() : 0));
+  input_charge_.Set(InputBytes() + request_bytes_);
+  output_charge_.Set(ChargedOutputBytes());
 }
 
 void Channel::OnProgress() {
   const size_t unsent = connection_->unsent_bytes();
-  if (unsent < flushed_bytes_) account_->RecordTransfer(flushed_bytes_ - unsent);
+  if (unsent < flushed_bytes_) holder_->RecordTransfer(flushed_bytes_ - unsent);
   flushed_bytes_ = unsent;
   handler_.OnTransfer();
 }

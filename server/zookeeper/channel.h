@@ -1,8 +1,9 @@
-// Channel splits the bytes of one connection into frames, buffers its output, and charges both to the server's buffer
+// Channel splits the bytes of one connection into frames, buffers its output, and charges both to the member's memory
 // budget. It knows nothing about the meaning of a frame.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CHANNEL_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CHANNEL_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -12,12 +13,18 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "runtime/buffer_budget.h"
+#include "runtime/half_close.h"
+#include "runtime/limits/memory_budget.h"
 #include "runtime/network.h"
 #include "server/zookeeper/options.h"
 #include "server/zookeeper/output_queue.h"
 
 namespace lockstep::zookeeper {
+
+// Returns how many bytes one connection may buffer while memory is plentiful.
+inline size_t ShareBytes(const Options& options) {
+  return std::clamp<size_t>(options.buffer_bytes_max / 16, 64 << 10, 16 << 20);
+}
 
 class Channel final : public runtime::ConnectionHandler, public runtime::HalfCloseHandler {
  public:
@@ -40,7 +47,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
 
   // All channels of a server can share `read_space`. All references must outlive the channel.
   Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
-          runtime::BufferBudget& budget, Handler& handler);
+          const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler);
   ~Channel() override;
 
   // Returns the buffer to which the owner appends its output. Flush sends it.
@@ -51,22 +58,22 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   size_t unsent_bytes() const { return output_.size() + (connection_ != nullptr ? connection_->unsent_bytes() : 0); }
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;
-  // Returns true if the server's buffers are filling up, so that every connection should hold as little as it can.
-  bool is_memory_short() const;
-  // Returns true if the server has room for a response of `bytes`. Otherwise OnTransfer is called when it may have.
-  bool MayProduce(size_t bytes);
+  // Returns true if every connection should hold as little of `account` as it can.
+  bool is_short(runtime::Account account) const { return holder_->budget().is_short(account); }
+  size_t charged_bytes() const { return input_charge_.bytes() + output_charge_.bytes(); }
+  // Returns true if the server has room for a large response. Otherwise OnTransfer is called when it may have.
+  bool MayProduce() { return output_charge_.MayProduce(); }
   // Returns true if bytes have arrived since the last call.
   bool TakeProgress() { return std::exchange(has_received_, false); }
 
-  // Charges the channel's buffers and the owner's `request_bytes` to the server's buffer budget. It calls OnBroken
-  // and returns false in two cases: the budget is exhausted, or the charge for the output exceeds the maximum response
-  // size plus one connection's share of the budget.
+  // Charges the channel's buffers and the owner's `request_bytes` to the budget. It calls OnBroken and returns false if
+  // the output exceeds the maximum response size plus one connection's share of the buffers.
   bool Charge(size_t request_bytes);
-  // Updates the channel's part of the events that it shares. That takes no memory, so the budget cannot refuse it.
+  // Updates the channel's part of the events that it shares.
   void Reapportion();
   // Reading also pauses while the server has no room for a large frame. OnTransfer is called when it may have.
   void SetReadPaused(bool paused);
-  bool awaits_room() const { return charge_.is_in_line(); }
+  bool awaits_room() const { return input_charge_.is_waiting(); }
   // Discards all further input.
   void IgnoreInput() { ignores_input_ = true; }
 
@@ -92,14 +99,13 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   const std::span<char> read_space_;
   const size_t frame_bytes_max_;
   const size_t unsent_bytes_max_;
-  const runtime::BufferBudget& budget_;
   Handler& handler_;
-  const std::shared_ptr<runtime::BufferAccount> account_;
-  runtime::BufferCharge charge_;
+  const std::shared_ptr<runtime::MemoryHolder> holder_;
+  runtime::MemoryCharge input_charge_;
+  runtime::MemoryCharge output_charge_;
   std::string partial_frame_;
   bool is_frame_admitted_ = false;  // If true, all of the incomplete frame is charged.
   OutputQueue output_;
-  size_t charged_output_bytes_ = 0;
   size_t request_bytes_ = 0;  // Holds the argument of the last Charge.
   // Counts the bytes that were flushed to the connection but not yet sent by it, as of the last call of its
   // unsent_bytes().

@@ -22,8 +22,8 @@ using znodes::OpCode;
 // A client has this long to open a session after it connects. When its connection is being closed, the client has this
 // long to read the remaining responses.
 constexpr int64_t kDeadlineMicros = 10'000'000;
-// The load of all connections (RequestQueue::load) stays near this limit, which bounds the queue in front of the log.
-constexpr size_t kLoadMax = 8 << 20;
+// A request or response of more than this size is large.
+constexpr size_t kLargeBytes = 32 << 10;
 constexpr size_t kBytesAheadOfLargeWriteMax = 512 << 10;
 // A throttled connection still queues this many bytes of requests, so that the server sees its pings.
 constexpr size_t kThrottledQueueBytes = 8 << 10;
@@ -70,13 +70,10 @@ ClientConnection::ClientConnection(Context& context, ConnectionId id, std::uniqu
       address_(connection->peer_address()),
       accepted_wall_millis_(context.clock.ReadWallMillis()),
       credentials_(address_, connection->peer_subject(), context.options),
-      channel_(std::move(connection), context.read_space, context.options, context.buffers, *this),
+      channel_(std::move(connection), context.read_space, context.options, context.memory, *this),
       deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
 
-ClientConnection::~ClientConnection() {
-  context_.watches.RemoveAll(id_);
-  context_.load -= queue_.load();
-}
+ClientConnection::~ClientConnection() { context_.watches.RemoveAll(id_); }
 
 // ---- Opening the session.
 
@@ -199,7 +196,7 @@ void ClientConnection::OnRequest(std::string_view frame) {
     return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
   }
   const znodes::State* const state = context_.replica.state();
-  const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_memory_short();
+  const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_short(runtime::Account::kResponses);
   if (may_wait && queued.refusal == Error::kOk && state != nullptr && !IsInTransaction()) {
     queued.response_bytes = EstimateResponse(*state, request);
     for (const znodes::Operation& step : request.steps) queued.response_bytes += EstimateResponse(*state, step);
@@ -260,38 +257,44 @@ void ClientConnection::Advance() {
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
     Execute(queued, request);
-    PopRequest();
+    queue_.Pop();
   }
   if (stage_ != Stage::kServing) return;
   if (!queue_.empty() && LacksLogin(queue_.front())) return Execute(queue_.front(), {});
   SubmitWrites();
 }
 
-// A connection may take half of the load that the others leave, so busy connections converge on equal shares.
 void ClientConnection::SubmitWrites() {
-  const size_t limit = std::min(kLoadMax, context_.buffers.share_bytes() / 2);
-  // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
-  // lease. So it waits until the server has its lease, and few bytes are ahead of it.
-  const auto admits = [this](const QueuedRequest& write) {
-    const Batcher& batcher = context_.batcher;
-    const size_t bytes_max = std::min(kBytesAheadOfLargeWriteMax, context_.buffers.share_bytes());
-    const bool may_go = write.body.size() <= runtime::BufferBudget::kAllowanceBytes ||
-                        (batcher.has_lease() && batcher.UnappliedBytes() <= bytes_max);
-    if (!may_go) context_.owner.ResumeWithLease(id_);
-    return may_go;
-  };
-  const size_t others = context_.load - queue_.load();
-  queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
-                      {.load_max = (limit - std::min(limit, others)) / 2,
-                       .may_pass_reads = !channel_.is_backed_up(),
-                       .admits = admits});
-  context_.load = others + queue_.load();
+  const auto admit = [this](const QueuedRequest& write, size_t bytes) { return AdmitWrite(write, bytes); };
+  queue_.SubmitWrites(
+      last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
+      {.may_pass_reads = !channel_.is_backed_up() && !channel_.is_short(runtime::Account::kResponses), .admit = admit});
 }
 
-void ClientConnection::PopRequest() {
-  context_.load -= queue_.load();
-  queue_.Pop();
-  context_.load += queue_.load();
+runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
+  // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
+  // lease. So it waits until the server has its lease, and few bytes are ahead of it.
+  const Batcher& batcher = context_.batcher;
+  const size_t bytes_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
+  if (write.body.size() > kLargeBytes && (!batcher.has_lease() || batcher.UnappliedBytes() > bytes_max)) {
+    context_.owner.ResumeWithLease(id_);
+    return nullptr;
+  }
+  if (turn_ != nullptr || awaits_turn_) return std::exchange(turn_, nullptr);
+  const runtime::AdmissionQueue::Request request{.source = static_cast<uint64_t>(id_),
+                                                 .bytes = bytes,
+                                                 .timeout_micros = int64_t{session_.timeout_millis} * 1000,
+                                                 .is_patient = true};
+  if (runtime::AdmissionQueue::Turn turn = context_.writes.TryEnter(request)) return turn;
+  awaits_turn_ = true;
+  context_.writes.Wait(request, [this, is_alive = lifetime_.alive()](const runtime::AdmissionQueue::Turn& turn) {
+    if (!*is_alive || stage_ != Stage::kServing) return false;
+    awaits_turn_ = false;
+    turn_ = turn;
+    SubmitWrites();
+    return std::exchange(turn_, nullptr) != turn;
+  });
+  return nullptr;
 }
 
 bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
@@ -301,8 +304,7 @@ bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
   if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
   if (channel_.is_backed_up()) return false;
-  const bool is_large = request.response_bytes > runtime::BufferBudget::kAllowanceBytes;
-  if (is_large && !channel_.MayProduce(request.response_bytes)) return false;
+  if (request.response_bytes > kLargeBytes && !channel_.MayProduce()) return false;
   if (request.op == OpCode::kPing || !IsInTransaction()) return true;
   context_.owner.ResumeAfterTransaction(id_);
   return false;
@@ -384,7 +386,7 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());
-  PopRequest();
+  queue_.Pop();
   if (write.op == OpCode::kCloseSession) {
     epoch_ = 0;
     return Drain(absl::OkStatus());
@@ -452,7 +454,7 @@ void ClientConnection::Resume() {
   is_resume_scheduled_ = false;
   if (stage_ == Stage::kCommand) {
     if (IsInTransaction()) return context_.owner.ResumeAfterTransaction(id_);
-    if (ListsAll(command_) && !channel_.MayProduce(context_.options.response_bytes_max)) return;
+    if (ListsAll(command_) && !channel_.MayProduce()) return;
     channel_.output() = context_.owner.RunCommand(command_);
     Drain(absl::OkStatus());
   }
@@ -465,9 +467,9 @@ void ClientConnection::Resume() {
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Flush();
   if (stage_ == Stage::kDraining && channel_.unsent_bytes() == 0) return Close(drain_reason_);
-  const bool is_throttled = channel_.is_backed_up() || channel_.is_memory_short();
+  const bool is_throttled = channel_.is_backed_up() || channel_.is_short(runtime::Account::kRequests);
   is_read_paused_ = queue_.size() >= context_.options.requests_in_flight_max ||
-                    queue_.bytes() >= (is_throttled ? kThrottledQueueBytes : context_.buffers.share_bytes() / 4);
+                    queue_.bytes() >= (is_throttled ? kThrottledQueueBytes : ShareBytes(context_.options) / 4);
   channel_.SetReadPaused(is_read_paused_);
 }
 

@@ -75,6 +75,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   const std::string& address() const { return address_; }
   int64_t accepted_wall_millis() const { return accepted_wall_millis_; }
   size_t requests_in_flight() const { return queue_.size(); }
+  size_t buffer_bytes() const { return channel_.charged_bytes(); }
   Traffic& traffic() { return traffic_; }
 
  private:
@@ -98,7 +99,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   // allowed to go to the log.
   void Advance();
   void SubmitWrites();
-  void PopRequest();
+  runtime::AdmissionQueue::Turn AdmitWrite(const QueuedRequest& write, size_t bytes);
   // Returns false if `request`, which is not a write, has to wait. Resume is then called when it may be able to run.
   bool CanExecute(const QueuedRequest& request);
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
@@ -149,6 +150,9 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   bool is_resume_scheduled_ = false;
   bool has_input_ended_ = false;
   bool is_shutting_down_ = false;
+  bool awaits_turn_ = false;
+  runtime::AdmissionQueue::Turn turn_;  // The turn is set while the write that has waited for it is being submitted.
+  runtime::Lifetime lifetime_;
 };
 
 }  // namespace lockstep::zookeeper

@@ -4,14 +4,16 @@
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "runtime/buffer_budget.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
+#include "runtime/limits/admission_queue.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/zookeeper/batcher.h"
 #include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/options.h"
@@ -52,12 +54,12 @@ struct Context {
   const Replica& replica;
   const Options options;
   Batcher batcher;
-  runtime::BufferBudget buffers;
+  const std::shared_ptr<runtime::MemoryBudget> memory;
+  runtime::AdmissionQueue writes;
   WatchTable watches;
   EventBatcher events;
   std::vector<char> read_space;
   Traffic traffic;
-  size_t load = 0;  // Holds the sum of RequestQueue::load over the connections.
 };
 
 }  // namespace lockstep::zookeeper

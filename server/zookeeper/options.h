@@ -34,7 +34,7 @@ struct Options {
   size_t response_bytes_max = 64 << 20;
   // The server stops reading from a connection that has this many unanswered requests.
   size_t requests_in_flight_max = 1'024;
-  // The buffers of all connections together stay within this budget (runtime/buffer_budget.h).
+  // One connection may buffer a sixteenth of this. A server outside a member also takes its budget from it.
   size_t buffer_bytes_max = 256 << 20;
   // A connection is closed if its watches would take more memory than `connection_watch_bytes_max`, or if the
   // watches of all connections would take more than `watch_bytes_max`.
@@ -44,7 +44,7 @@ struct Options {
   // per-address limit of 0 means no limit.
   size_t connections_max = 1 << 16;
   size_t connections_per_address_max = 0;
-  // If set, the totals for buffers, watches and connections shrink while this returns true (runtime/buffer_budget.h).
+  // If set, a server outside a member treats its memory as short while this returns true.
   std::function<bool()> is_memory_short;
 
   // Lists the enabled four-letter words, or "*" for all of them. "srvr" is always enabled.

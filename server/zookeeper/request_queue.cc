@@ -11,9 +11,6 @@ using znodes::OpCode;
 
 size_t QueuedBytes(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
-// The constant stands for the work that even the smallest request causes.
-size_t LoadOf(const QueuedRequest& request) { return 1024 + request.body.size() + request.response_bytes; }
-
 // Returns true if later writes must not be submitted ahead of `request`. That applies to a login, which changes
 // the identities that later writes carry, and to an unimplemented request, which closes the connection. It
 // also applies to a sync request that still waits for this member to catch up: the reads behind it wait too, and
@@ -35,33 +32,35 @@ void RequestQueue::Push(QueuedRequest request) {
 void RequestQueue::Pop() {
   if (submitted_ > 0) {
     --submitted_;
-    load_ -= LoadOf(front());
     if (!front().is_write()) --passed_reads_;
+    passed_bytes_ -= front().is_write() ? 0 : front().response_bytes;
   }
   bytes_ -= QueuedBytes(front());
   requests_.pop_front();
 }
 
 void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit, Window window) {
-  size_t load = load_;
+  size_t passed_bytes = 0;
   for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
     QueuedRequest& request = requests_[next];
-    load += LoadOf(request);
-    if (next > 0 && load > window.load_max) return;
     if (!request.is_write()) {
       // A write may be submitted ahead of a queued read only if an earlier write is in flight. As soon as that earlier
       // write is applied, the connection answers it and runs the reads queued behind it. So the read still runs before
       // the later write is applied.
       const bool is_passable = submitted_ > 0 && window.may_pass_reads && !BlocksLaterWrites(request, last_fresh_sync);
-      if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
+      passed_bytes += request.response_bytes;
+      if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax ||
+          passed_bytes_ + passed_bytes > kPassedBytesMax)
+        return;
       continue;
     }
-    if (!window.admits(request)) return;
+    request.turn = window.admit(request, request.body.size() + passed_bytes);
+    if (request.turn == nullptr) return;
     request.number = ++last_write_number_;
     request.batch = submit(request);
+    passed_bytes_ += std::exchange(passed_bytes, 0);
     passed_reads_ += next - submitted_;
     submitted_ = next + 1;
-    load_ = load;
     is_closing_ = request.op == OpCode::kCloseSession;
   }
 }

@@ -14,6 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "kvsm/znodes/protocol.h"
+#include "runtime/limits/admission_queue.h"
 
 namespace lockstep::zookeeper {
 
@@ -29,6 +30,7 @@ struct QueuedRequest {
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
   bool has_sasl_acl = false;
   size_t response_bytes = 0;  // For a read, this is an estimate from the time of its arrival.
+  runtime::AdmissionQueue::Turn turn;  // A write has its turn from its submission until it is answered.
 
   bool is_write() const;
 };
@@ -36,12 +38,12 @@ struct QueuedRequest {
 class RequestQueue {
  public:
   static constexpr size_t kPassedReadsMax = 32;
+  static constexpr size_t kPassedBytesMax = 256 << 10;
 
-  // The first two fields of a Window limit only the writes that follow one in flight.
   struct Window {
-    size_t load_max;
     bool may_pass_reads;
-    absl::FunctionRef<bool(const QueuedRequest& write)> admits;
+    // Returns null if `write` must wait. `bytes` counts its body, and the responses to the reads that it passes.
+    absl::FunctionRef<runtime::AdmissionQueue::Turn(const QueuedRequest& write, size_t bytes)> admit;
   };
 
   bool empty() const { return requests_.empty(); }
@@ -51,8 +53,6 @@ class RequestQueue {
   const QueuedRequest& front() const { return requests_.front(); }
   // Returns true if the queue contains a write that has been submitted.
   bool has_submitted() const { return submitted_ > 0; }
-  // Returns the cost of the submitted writes and of the reads that they have passed, in bytes.
-  size_t load() const { return load_; }
 
   void Push(QueuedRequest request);
   void Pop();
@@ -68,12 +68,12 @@ class RequestQueue {
  private:
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
-  size_t load_ = 0;
   // A write stays in `requests_` after it is submitted to the Raft log, until it is answered. This counts the
   // entries of `requests_` up to and including the last submitted write.
   size_t submitted_ = 0;
   // Counts the reads and other non-write requests that are still queued in front of the last submitted write.
   size_t passed_reads_ = 0;
+  size_t passed_bytes_ = 0;  // Sums the estimates of their responses.
   int64_t last_write_number_ = 0;
   bool is_closing_ = false;  // If true, a closeSession has been submitted.
 };

@@ -24,35 +24,44 @@ constexpr size_t kReadBytes = 64 << 10;
 constexpr size_t kRemovalsPerTask = 128;
 // A batch waits for the write that is under way and for its own, and the next one is applied a write later.
 constexpr int64_t kLatenciesBehindMax = 3;
+constexpr int64_t kElectionTimeoutsPerCutOff = 4;
+// The window of writes in flight starts with one for this many bytes of a connection's share of the buffers.
+constexpr size_t kShareBytesPerWrite = 16 << 10;
 
 int64_t ToMicros(int32_t millis) { return int64_t{millis} * 1000; }
+
+std::shared_ptr<runtime::MemoryBudget> OwnBudget(runtime::Scheduler& scheduler, const Options& options) {
+  auto limits = runtime::MemoryLimits::ForBuffers(options.buffer_bytes_max, options.response_bytes_max);
+  limits.is_short = options.is_memory_short;
+  return std::make_shared<runtime::MemoryBudget>(scheduler, std::move(limits));
+}
 
 }  // namespace
 
 class Server::Parts final : public znodes::Observer, private ConnectionOwner {
  public:
   Parts(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
-        const Options& options, DropReporter report)
+        const Options& options, DropReporter report, const std::shared_ptr<runtime::MemoryBudget>& memory)
       : replica_(replica),
         report_(std::move(report)),
         started_micros_(clock.ReadMonotonic().micros),
-        context_{
-            .owner = *this,
-            .clock = clock,
-            .entropy = entropy,
-            .replica = replica,
-            .options = options,
-            .batcher = Batcher(clock, scheduler, replica, entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
-                               {.owns = [this](znodes::SessionId id) { return sessions_.Find(id) != nullptr; },
-                                .extended = [this] { OnLeaseExtended(); }},
-                               [this](int64_t sequence) { OnBatchesLost(sequence); }),
-            .buffers = runtime::BufferBudget(scheduler, options.buffer_bytes_max,
-                                             std::max(options.buffer_bytes_max / 4, options.response_bytes_max),
-                                             options.is_memory_short),
-            .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, options.is_memory_short),
-            .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
-            .read_space = std::vector<char>(kReadBytes),
-            .traffic = {}},
+        context_{.owner = *this,
+                 .clock = clock,
+                 .entropy = entropy,
+                 .replica = replica,
+                 .options = options,
+                 .batcher = Batcher(clock, scheduler, replica, entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
+                                    {.owns = [this](znodes::SessionId id) { return sessions_.Find(id) != nullptr; },
+                                     .extended = [this] { OnLeaseExtended(); }},
+                                    [this](int64_t sequence) { OnBatchesLost(sequence); }),
+                 .memory = memory,
+                 .writes = runtime::AdmissionQueue(clock, scheduler,
+                                                   int64_t{options.cut_off_millis} * 1000 / kElectionTimeoutsPerCutOff,
+                                                   static_cast<int64_t>(ShareBytes(options) / kShareBytesPerWrite)),
+                 .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, memory),
+                 .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
+                 .read_space = std::vector<char>(kReadBytes),
+                 .traffic = {}},
         resume_timer_(scheduler),
         fresh_timer_(scheduler),
         removal_timer_(scheduler),
@@ -137,7 +146,7 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection) {
   const std::string address = connection->peer_address();
   const auto host = connections_by_host_.find(HostOf(address));
   const bool is_host_full = host != connections_by_host_.end() && host->second == options.connections_per_address_max;
-  if (is_host_full || connections_.size() >= runtime::UsableLimit(options.connections_max, options.is_memory_short)) {
+  if (is_host_full || connections_.size() >= options.connections_max || !context_.memory->has_room_for_connection()) {
     ++connections_dropped_;
     return report_(
         address,
@@ -417,15 +426,17 @@ std::string Server::Parts::RunCommand(std::string_view word) {
 }
 
 ServerStatistics Server::Parts::statistics() const {
-  ServerStatistics statistics{.connections = static_cast<int64_t>(connections_.size()),
-                              .watches = static_cast<int64_t>(context_.watches.watch_count()),
-                              .buffer_bytes = static_cast<int64_t>(context_.buffers.statistics().bytes),
-                              .packets_received = context_.traffic.packets_received,
-                              .packets_sent = context_.traffic.packets_sent,
-                              .connections_dropped = connections_dropped_,
-                              .sessions_expired = sessions_expired_,
-                              .is_shut_down = is_shut_down_};
+  ServerStatistics statistics{
+      .connections = static_cast<int64_t>(connections_.size()),
+      .watches = static_cast<int64_t>(context_.watches.watch_count()),
+      .writes_admitted = static_cast<int64_t>(context_.writes.waiting() + context_.writes.in_flight()),
+      .packets_received = context_.traffic.packets_received,
+      .packets_sent = context_.traffic.packets_sent,
+      .connections_dropped = connections_dropped_,
+      .sessions_expired = sessions_expired_,
+      .is_shut_down = is_shut_down_};
   for (const auto& [id, connection] : connections_) {
+    statistics.buffer_bytes += static_cast<int64_t>(connection->buffer_bytes());
     statistics.requests_in_flight += static_cast<int64_t>(connection->requests_in_flight());
   }
   return statistics;
@@ -471,8 +482,9 @@ absl::Status CheckOptions(const Options& options) {
 }
 
 Server::Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
-               const Options& options, DropReporter report)
-    : parts_(std::make_unique<Parts>(clock, scheduler, entropy, replica, options, std::move(report))) {}
+               const Options& options, DropReporter report, std::shared_ptr<runtime::MemoryBudget> memory)
+    : parts_(std::make_unique<Parts>(clock, scheduler, entropy, replica, options, std::move(report),
+                                     memory != nullptr ? std::move(memory) : OwnBudget(scheduler, options))) {}
 
 Server::~Server() = default;
 

@@ -13,6 +13,7 @@
 #include "kvsm/znodes/observer.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
+#include "runtime/limits/memory_budget.h"
 #include "runtime/network.h"
 #include "server/zookeeper/options.h"
 #include "server/zookeeper/replica.h"
@@ -24,6 +25,7 @@ struct ServerStatistics {
   int64_t requests_in_flight = 0;
   int64_t watches = 0;
   int64_t buffer_bytes = 0;
+  int64_t writes_admitted = 0;  // Counts the writes that wait for their turn or have it.
   // The remaining fields are totals since the server started.
   int64_t packets_received = 0;
   int64_t packets_sent = 0;
@@ -42,9 +44,10 @@ class Server {
   // This callback receives the reason why the server has closed the connection from `address`.
   using DropReporter = std::function<void(std::string_view address, const absl::Status& why)>;
 
-  // All references must outlive the server. Requires: CheckOptions accepts `options`.
+  // All references must outlive the server. Without `memory`, it has a budget of its own.
+  // Requires: CheckOptions accepts `options`.
   Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
-         const Options& options, DropReporter report);
+         const Options& options, DropReporter report, std::shared_ptr<runtime::MemoryBudget> memory = nullptr);
   // Closes all connections. Their sessions stay alive, so that clients can resume them on another member.
   ~Server();
   Server(const Server&) = delete;

@@ -653,7 +653,8 @@ TEST(ZooKeeperServerTest, WatchersShareTheEventsOfALargeTransaction) {
   expected.emplace_back("2:0");
   for (const auto& watcher : watchers) watcher->Send(Make(OpCode::kExists, "/"));
   test.Run(3000);
-  EXPECT_LT(test.server.statistics().buffer_bytes, 1 << 20);
+  EXPECT_LT(test.server.statistics().buffer_bytes,
+            (1 << 20) + watchers.size() * runtime::MemoryBudget::kAllowanceBytes);
   for (const auto& watcher : watchers) {
     watcher->StartReading();
     EXPECT_TRUE(Received(*watcher) == expected);

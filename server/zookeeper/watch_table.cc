@@ -24,15 +24,17 @@ WatchModes ModesFiredBy(EventType type) {
 
 bool WatchTable::Add(ConnectionId connection, std::string_view path, WatchModes mode) {
   if (!Contains(connection, path, kWatchAny)) {
-    const auto existing = watchers_.find(connection);
-    const size_t own_bytes = existing == watchers_.end() ? 0 : existing->second.bytes;
-    // A refusal closes the connection, so one with few watches is spared while memory is short.
-    const bool has_few = own_bytes < runtime::BufferBudget::kAllowanceBytes;
-    const size_t bytes_max = has_few ? bytes_max_ : runtime::UsableLimit(bytes_max_, is_memory_short_);
-    if (own_bytes + BytesOf(path) > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max) return false;
-    Watcher& watcher = watchers_[connection];
+    const auto [at, is_new] = watchers_.try_emplace(connection);
+    Watcher& watcher = at->second;
+    if (is_new) watcher.charge = runtime::MemoryCharge(memory_, runtime::Account::kWatches);
+    const size_t own_bytes = watcher.charge.bytes() + BytesOf(path);
+    if (own_bytes > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max_ ||
+        !watcher.charge.Admits(BytesOf(path))) {
+      if (is_new) watchers_.erase(at);
+      return false;
+    }
     watcher.paths.insert(paths_.try_emplace(std::string(path)).first->first);
-    watcher.bytes += BytesOf(path);
+    watcher.charge.Set(own_bytes);
     bytes_ += BytesOf(path);
     ++watch_count_;
   }
@@ -64,7 +66,7 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
 
   const auto watcher = watchers_.find(connection);
   watcher->second.paths.erase(path);
-  watcher->second.bytes -= BytesOf(path);
+  watcher->second.charge.Set(watcher->second.charge.bytes() - BytesOf(path));
   if (watcher->second.paths.empty()) watchers_.erase(watcher);
   bytes_ -= BytesOf(path);
   --watch_count_;

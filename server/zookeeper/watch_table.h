@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,7 +16,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "kvsm/znodes/protocol.h"
-#include "runtime/buffer_budget.h"
+#include "runtime/limits/memory_budget.h"
 
 namespace lockstep::zookeeper {
 
@@ -33,10 +34,8 @@ inline constexpr WatchModes kWatchAny = 15;
 class WatchTable {
  public:
   // The arguments limit the estimated memory, in bytes, of one connection's watches and of all watches.
-  WatchTable(size_t connection_bytes_max, size_t bytes_max, runtime::IsMemoryShort is_memory_short = nullptr)
-      : connection_bytes_max_(connection_bytes_max),
-        bytes_max_(bytes_max),
-        is_memory_short_(std::move(is_memory_short)) {}
+  WatchTable(size_t connection_bytes_max, size_t bytes_max, std::shared_ptr<runtime::MemoryBudget> memory)
+      : connection_bytes_max_(connection_bytes_max), bytes_max_(bytes_max), memory_(std::move(memory)) {}
 
   // Returns false, and adds nothing, if the watch would exceed a limit.
   bool Add(ConnectionId connection, std::string_view path, WatchModes mode);
@@ -59,7 +58,7 @@ class WatchTable {
   using Paths = std::map<std::string, std::map<ConnectionId, WatchModes>, std::less<>>;
   struct Watcher {
     std::set<std::string_view> paths;  // The views point into the keys of `paths_`.
-    size_t bytes = 0;
+    runtime::MemoryCharge charge;
   };
 
   // Returns, in order, the connections that have a recursive watch on an ancestor of `path`.
@@ -67,7 +66,7 @@ class WatchTable {
 
   const size_t connection_bytes_max_;
   const size_t bytes_max_;
-  const runtime::IsMemoryShort is_memory_short_;
+  const std::shared_ptr<runtime::MemoryBudget> memory_;
   Paths paths_;
   std::map<ConnectionId, Watcher> watchers_;
   size_t bytes_ = 0;

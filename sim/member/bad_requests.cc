@@ -106,13 +106,13 @@ void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metr
   }
   const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes").value_or(0);
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
-  // The client buffers may hold twice kClientBufferBytes, which is the sum of three parts (runtime/buffer_budget.h):
-  // the budget itself, an extra pool for oversized buffers, and one response by which that pool may overflow. The
-  // last two parts each have the size of the largest response, which is half the budget here.
+  // The accounts for requests and responses may each be exceeded by one message (runtime/limits/memory_budget.h).
   constexpr uint64_t kBytesMax = 2 * kClientBufferBytes;
   if (bytes <= kBytesMax) return;
-  context.world.Fail("BuffersBounded", {host.number(), 0},
-                     absl::StrCat("the client buffers hold ", bytes, " bytes, and their limit is ", kBytesMax));
+  context.world.Fail(
+      "BuffersBounded", {host.number(), 0},
+      absl::StrCat("the client buffers hold ", bytes, " bytes, and their limit is ", kBytesMax, "; responses take ",
+                   ReadMetric(metrics.body, R"(lockstep_memory_bytes{account="responses"})").value_or(0)));
 }
 
 // Makes `call` on several connections at once, holds them open, and checks the member's buffers meanwhile.

@@ -81,6 +81,8 @@ enum class Goal : uint8_t {
   kOlderLogRefused,
   kOlderRosterDeleted,
   kLaggardCompletedMajority,
+  kFloodServed,
+  kFloodHeldBack,
 };
 
 // These are the names of the coverage goals, in the order of the enumeration above.
@@ -153,8 +155,10 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "older log refused under faults",
     "older roster deleted",
     "majority completed by a snapshot",
+    "flood served",
+    "flood held back",
 });
-static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kLaggardCompletedMajority) + 1);
+static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kFloodHeldBack) + 1);
 
 // This lists the names of all coverage goals: those above, followed by those of the ZooKeeper clients.
 inline constexpr auto kGoalNames = [] {

@@ -13,6 +13,7 @@
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
 #include "sim/member/careless_clients.h"
+#include "sim/member/floods.h"
 #include "sim/member/idle_checks.h"
 #include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
@@ -107,7 +108,8 @@ class Simulation {
           deadline = world_.now + world_.scenario.liveness_bound_micros;
       }
       if (!procedure.is_idle() && world_.checks.liveness) {
-        world_.Fail("Liveness", kNoNode, "after the healing, this never happened: " + procedure.Describe());
+        world_.Fail("Liveness", kNoNode,
+                    "after the healing, this never happened: " + procedure.Describe() + DescribeHeld());
       }
       return !world_.failed() && procedure.is_idle();
     };
@@ -137,6 +139,7 @@ class Simulation {
     if (!finish(operators)) return;
     nemesis_.ExtendUnrest();
     PlanLoad();
+    PlanFlood();
     PlanSnapshots();
     if (careless_.is_enabled()) {
       recovery_.Do([this] { careless_.SendLastRequests(); });
@@ -146,6 +149,15 @@ class Simulation {
     PlanComparison();
     PlanReload();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
+  }
+
+  std::string DescribeHeld() {
+    std::string text;
+    for (const Host* host : fleet_.Members()) {
+      const std::string held = host->is_listening() ? FindClientResource(*host) : "";
+      if (!held.empty()) absl::StrAppend(&text, "; on server ", host->number(), ", ", held);
+    }
+    return text;
   }
 
   void PlanUpgrade() {
@@ -226,6 +238,12 @@ class Simulation {
     locks_.PlanAbandonment(recovery_);
     zookeeper_.PlanLoad(recovery_);
     recovery_.Do([this] { context_.Reach(Goal::kServedUnderLoad); });
+  }
+
+  void PlanFlood() {
+    if (world_.scenario.steady_load || world_.choices.Below(6) != 5) return;
+    AwaitCalm();
+    floods_.emplace(context_, *context_.Pick(fleet_.Members())).Plan(recovery_);
   }
 
   // Appends steps that leave the operator with a copy that lacks only the last write, which is the hardest to notice.
@@ -321,6 +339,7 @@ class Simulation {
   Nemesis nemesis_;
   Procedure recovery_;
   std::optional<SteadyLoad> steady_load_;
+  std::optional<Floods> floods_;
 };
 
 }  // namespace

@@ -37,6 +37,12 @@ std::string FindMissingChunk(const Context& context, Host& host) {
   return "";
 }
 
+std::string FindHeldForClients(const Context&, Host& host) {
+  const size_t calls = host.groups()->client_calls();
+  const size_t bytes = host.groups()->client_buffer_bytes();
+  return calls + bytes == 0 ? "" : absl::StrCat("it holds ", calls, " calls and ", bytes, " bytes");
+}
+
 }  // namespace
 
 Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload, Nemesis& nemesis)
@@ -214,6 +220,7 @@ bool Recovery::RefuseNamesake() {
 
 bool Recovery::Settle() {
   Await("all procedures end, and all replicas catch up", [this] { return FindUnsettled(); });
+  AwaitOnAllHosts("frees all that clients have used", FindHeldForClients);
   if (!Finish("Liveness")) return false;
   // A process asks for no leaders while an entry, which may wait for two syncs, takes an election timeout.
   const bool is_fast = 2 * world_.scenario.round_micros() < world_.scenario.election_timeout_micros;

@@ -42,6 +42,9 @@ void Judge::CheckResponseSize(std::string_view method, std::string_view error, s
   const bool is_omitted = error.starts_with(kvsm::InfoOf(Error::kResponseOmitted).text);
   if (is_too_large) Reached(ServiceGoal::kResponseTooLarge);
   if (response_bytes_max_ == 0) {
+    if (quota_bytes_ <= 0 && error.starts_with(kvsm::InfoOf(Error::kTooManyRequests).text)) {
+      Fail("NoNeedlessRefusalProp", "with memory to spare, a call ended: " + std::string(error));
+    }
     if (is_too_large || is_omitted) Fail("ResponseLimitProp", "without a limit, a call ended: " + std::string(error));
     return;
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/limits/memory_budget.h"
 #include "sim/service/service_replica.h"
 
 namespace lockstep::sim {
@@ -13,6 +14,8 @@ constexpr int64_t kClientTimeoutsMax = 17;
 
 // This many checks may find the same work undone although nothing hinders it.
 constexpr int64_t kUnhinderedChecksMax = 3;
+// A lock's waiter notices this soon that its caller has gone.
+constexpr int64_t kHeldMicrosMax = 500'000;
 
 }  // namespace
 
@@ -26,6 +29,44 @@ void ServiceReplica::CheckProgress() {
   const bool awaits_cluster = !services_.is_open() || figures.proposals_open != 0 || figures.reads_waiting != 0;
   for (auto& [name, open] : calls_) CheckCall(open, awaits_cluster);
   CheckLeasesExpire();
+  CheckNothingHeld(awaits_cluster);
+}
+
+std::string ServiceReplica::DescribeHeld() const {
+  const runtime::ServiceFigures figures = services_.figures();
+  const runtime::MemoryBudget& memory = *services_.memory();
+  std::string held;
+  const auto add = [&held](const char* name, size_t count) {
+    if (count != 0) absl::StrAppend(&held, held.empty() ? "" : ", ", count, " ", name);
+  };
+  add("watches", figures.watches);
+  add("waiting calls", figures.calls_waiting);
+  add("admitted calls", figures.calls_admitted);
+  add("pinned revisions", figures.pinned_revisions);
+  add("waits for memory", memory.waiting());
+  add("bytes for watches", memory.used(runtime::Account::kWatches));
+  add("bytes for work", memory.used(runtime::Account::kWork));
+  add("bytes for responses", memory.used(runtime::Account::kResponses));
+  return held;
+}
+
+// What clients have used must be free once they have left. The watches' memory must be free once those have ended.
+void ServiceReplica::CheckNothingHeld(bool awaits_cluster) {
+  std::string held;
+  if (calls_.empty() && !awaits_cluster) {
+    held = DescribeHeld();
+  } else if (const size_t bytes = services_.memory()->used(runtime::Account::kWatches);
+             bytes > 0 && services_.figures().watches == 0) {
+    held = absl::StrCat(bytes, " bytes for watches");
+  }
+  if (held.empty() || held != needless_.text) needless_ = {held};
+  if (held.empty()) return;
+  const int64_t interval = world_.scenario.election_timeout_micros;
+  needless_.micros += interval;
+  if (needless_.micros > kHeldMicrosMax + kUnhinderedChecksMax * interval) {
+    world_.Fail("NothingHeldProp", host_.node, "for clients that have left, it holds " + held);
+  }
+  judge_.ExtendRun(2 * interval);
 }
 
 void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
@@ -44,7 +85,9 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   open.debt.latency_micros = std::max(open.debt.latency_micros, headway().latency_micros);
   if (open.debt.unhindered_checks > kUnhinderedChecksMax ||
       open.debt.micros > kClientTimeoutsMax * (scenario.request_timeout_micros + open.debt.latency_micros)) {
-    world_.Fail("CallsEndProp", host_.node, absl::StrCat("a call of ", open.method, " waits in vain for ", debt));
+    world_.Fail(
+        "CallsEndProp", host_.node,
+        absl::StrCat("a call of ", open.method, " waits in vain for ", debt, "; the member holds ", DescribeHeld()));
   }
   judge_.ExtendRun(2 * scenario.election_timeout_micros);
 }

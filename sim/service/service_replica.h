@@ -115,6 +115,9 @@ class ServiceReplica final : public Replica,
   void CheckProgress();
   void CheckCall(Open& open, bool awaits_cluster);
   void CheckLeasesExpire();
+  void CheckNothingHeld(bool awaits_cluster);
+  // Lists the accounts, queues and pins that are not at zero.
+  std::string DescribeHeld() const;
 
   World& world_;
   Connections& connections_;
@@ -139,6 +142,10 @@ class ServiceReplica final : public Replica,
   runtime::Timer check_timer_{host_.scheduler};
   bool awaits_command_ = false;
   std::map<CallName, Open> calls_;
+  struct {
+    std::string text;
+    int64_t micros = 0;
+  } needless_;                     // The member has held this for so long, although no client needs it.
   std::vector<CallName> touched_;  // Something is to be said on them, perhaps.
   const uint64_t turn_max_;        // Of kvsm::Work's units: more must not be done in one turn.
   uint64_t done_ = 0;              // Up to the end of the last turn.

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/buffer_budget.h"
+#include "runtime/half_close.h"
 #include "runtime/memory/memory_network.h"
 #include "sim/zookeeper/context.h"
 

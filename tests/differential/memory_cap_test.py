@@ -21,11 +21,11 @@ import skips  # noqa: E402
 from servers import DEADLINE_SECONDS, Addresses, Cluster, Json, Server, encode  # noqa: E402
 
 CAP_BYTES = 640 << 20
-LIMIT_BYTES = CAP_BYTES // 8  # This is the default of --max-response-bytes.
+LIMIT_BYTES = (CAP_BYTES - (96 << 20)) // 2  # A response may take this much, less half of the data.
 SLACK_BYTES = 40 << 20  # Caches and buffers may add this much to a member's peak memory.
 KEYS = 200
 VALUE_BYTES = 100_000
-RESOURCE_EXHAUSTED = 8
+OUT_OF_RANGE = 11
 DATA = {"key": encode(b"k"), "range_end": encode(b"l")}
 PUT = {"request_put": {"key": encode(b"a")}}
 READ = {"request_range": DATA}
@@ -53,7 +53,7 @@ class MemoryCapTest(unittest.TestCase):
             self.assertIn("header", self.leader.call_until_answered("kv/put", put))
 
     def assert_refused(self, response: Json, text: str) -> None:
-        self.assertEqual(response.get("code"), RESOURCE_EXHAUSTED, str(response)[:300])
+        self.assertEqual(response.get("code"), OUT_OF_RANGE, str(response)[:300])
         self.assertIn(text, response["message"])
 
     def assert_applied(self, member: Server, path: str, request: Json, effect: str) -> None:
@@ -78,7 +78,7 @@ class MemoryCapTest(unittest.TestCase):
             self.assert_applied(member, "kv/txn", {"success": [PUT, *cases[2]]}, "ran its success operations")
             self.assertLess(member.peak_memory_bytes() - peak, LIMIT_BYTES + SLACK_BYTES, f"{member} exceeds the limit")
         for member in self.cluster.members:
-            self.assert_refused(member.call("kv/txn", {"success": [READ] * 128}), f"more than {LIMIT_BYTES} bytes")
+            self.assert_refused(member.call("kv/txn", {"success": [READ] * 128}), "response is too large")
         revision = self.leader.revision()
         self.cluster.kill_all()
         self.cluster.start_all()

@@ -86,7 +86,7 @@ Outcome Serve(std::string_view bytes, size_t piece_bytes) {
   // Closing the connection must free all of its buffers and calls.
   pipe.Close();
   clock.Advance(200'000);
-  LOCKSTEP_CHECK(server.connections() == 0 && server.buffer_statistics().bytes == 0);
+  LOCKSTEP_CHECK(server.connections() == 0 && server.memory().free_bytes() == server.memory().limits().total_bytes);
   for (const std::weak_ptr<RpcCall>& call : calls) LOCKSTEP_CHECK(call.expired());
   return outcome;
 }

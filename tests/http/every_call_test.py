@@ -348,7 +348,9 @@ class EveryCallTest(unittest.TestCase):
         call(5, '/etcdserverpb.KV/Txn', to_protobuf(REQUESTS['Txn']))
         call(CLIENTS, '/etcdserverpb.KV/Range', to_protobuf({'key 1': b'k0'}))
         wait_for(self.member.is_idle, 'the member has done what it can')
-        self.assertIn('memory is short', self.member.log())
+        used = re.findall(rb'lockstep_memory_bytes{account="\w+"} (\S+)', self.member.fetch('/metrics')[1])
+        self.assertEqual(len(used), 6)
+        self.assertLessEqual(sum(map(float, used)), CAP[resource.RLIMIT_DATA] - (96 << 20))
         self.member.call('kv/range', key=b64('small'))
         for client in clients:
             client.close()

@@ -149,18 +149,24 @@ compare() {
   done
 }
 
-# WHAT: offers multiples of each system's own peak rate to a fresh cluster, beside a quiet client and a lease of 5 s.
+# WHAT: offers 3 and 10 times each system's own peak, beside a quiet client and a lease. The members share one core, and
+# the clients another. Puts and ranges come from the lean generator, and lists from etcd's Go client.
 compare_overload() {
-  local what="$1" system times peak line term lease keeper quiet
+  local what="$1" system times peak line term lease keeper quiet number rate cpus keys=10000 bytes="${VALUE_BYTES:-256}"
+  [[ $what != list ]] || keys=100000 bytes=16
   local -x ETCDCTL_API=3
-  for system in other ours; do
-    for times in 0 3 10; do
+  mapfile -t cpus < <(python3 -c 'import os; print(*sorted(os.sched_getaffinity(0)), sep="\n")')
+  for system in ${SYSTEMS:-other ours}; do
+    for times in 0 ${TIMES:-3 10}; do
       "begin_$system" "$system" --quota-backend-bytes=8589934592
-      [[ $what == put ]] || "$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64 >/dev/null
-      local calls=("$LEAN" -endpoints "$ENDPOINTS" -do "$what" -keys 10000 -bytes "${VALUE_BYTES:-256}" -seconds "$seconds")
-      local ctl=(etcdctl "--endpoints=$ENDPOINTS" --command-timeout=60s)
+      [[ $what == put ]] || "$load" -endpoints "$ENDPOINTS" -do fill -keys "$keys" -bytes "$bytes" -clients 64 >/dev/null
+      for number in 1 2 3; do taskset -a -cp "${cpus[0]}" "${member_pid[$number]}" >/dev/null; done
+      local flags=(-endpoints "$ENDPOINTS" -keys "$keys" -bytes "$bytes" -seconds "$seconds")
+      local flood=(taskset -c "${cpus[-1]}" "$LEAN" "${flags[@]}" -do "$what")
+      [[ $what != list ]] || flood=(taskset -c "${cpus[-1]}" "$load" "${flags[@]}" -do list)
+      local ctl=(taskset -c "${cpus[-1]}" etcdctl "--endpoints=$ENDPOINTS" --command-timeout=60s)
       if ((times == 0)); then
-        peak="$("${calls[@]}" -clients 1000 | field rate)"
+        peak="$("${flood[@]}" -clients "$([[ $what == list ]] && echo 30 || echo 1000)" | field rate)"
         stop_cluster
         continue
       fi
@@ -168,13 +174,14 @@ compare_overload() {
       lease="$("${ctl[@]}" lease grant 5 | awk '{ print $2 }')"
       "${ctl[@]}" lease keep-alive "$lease" >"$work/lease" 2>&1 &
       keeper=$!
-      "${calls[@]}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
+      taskset -c "${cpus[-1]}" "$LEAN" "${flags[@]}" -do "${what/list/range}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
       quiet=$!
-      line="$("${calls[@]}" -rate $((times * peak)) -clients $((2 * peak)) -connections 30 2>/dev/null)"
+      rate=$((times * peak))
+      line="$("${flood[@]}" -rate "$rate" -clients $((rate < 1000000 ? rate : 1000000)) -connections "${CONNECTIONS:-100}" 2>/dev/null)"
       wait "$quiet"
-      printf '%-5s %-9s %2s x %6s/s | goodput / peak %s, failed %s, unsent %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
+      printf '%-5s %-9s %2s x %6s/s | goodput / peak %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
         "$what" "$([[ $system == ours ]] && echo lockstepd || echo "$label")" "$times" "$peak" "$(ratio "$(field rate <<<"$line")" "$peak")" \
-        "$(field failed <<<"$line")" "$(field unsent <<<"$line")" "$(field p99_ms <"$work/quiet")" "$(field failed <"$work/quiet")" \
+        "$(field p99_ms <"$work/quiet")" "$(field failed <"$work/quiet")" \
         "$(kill "$keeper" 2>/dev/null && echo kept || echo lost)" \
         "$("${ctl[@]}" get key -w fields | awk -v before="$term" '/RaftTerm/ { print $3 - before }')"
       stop_cluster
@@ -355,7 +362,7 @@ check_perf() {
 
 [[ $only == *put* ]] && for clients in ${CLIENTS:-1 64 512 1000}; do compare put "$clients"; done
 [[ $only == *range* ]] && for clients in ${CLIENTS:-1 64 512}; do compare range "$clients"; done
-[[ $only == *overload* ]] && for what in ${OPERATIONS:-put range}; do compare_overload "$what"; done
+[[ $only == *overload* ]] && for what in ${OPERATIONS:-put range list}; do compare_overload "$what"; done
 [[ $only == *memory* ]] && compare_memory
 # The shell has something to say of each member that is killed.
 [[ $only == *failover* ]] && compare_failover 2>/dev/null

@@ -1,7 +1,7 @@
 // Load is many clients at once, on etcd's client library: how many operations a second a cluster does, and how long each
 // takes. One line of key=value pairs comes out.
 //
-//	load -endpoints A,B,C -do put|range|fill -clients N -connections N -seconds N [-keys N] [-bytes N]
+//	load -endpoints A,B,C -do put|range|list|fill -clients N -connections N -seconds N [-keys N] [-bytes N] [-rate N]
 package main
 
 import (
@@ -20,15 +20,22 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "where the cluster is, by commas")
-	do          = flag.String("do", "put", "put: puts; range: linearizable gets; fill: -keys keys, each once, a hundred in a transaction; gap: puts until -seconds are over, and the longest time without one")
+	do          = flag.String("do", "put", "put: puts; range: linearizable gets; list: scans of -keys keys that return none; fill: -keys keys, each once, a hundred in a transaction; gap: puts until -seconds are over, and the longest time without one")
 	clients     = flag.Int("clients", 64, "how many wait for an answer at a time")
 	connections = flag.Int("connections", 0, "how many connections they share; 0: a tenth of the clients, at least one for each endpoint")
 	seconds     = flag.Float64("seconds", 5, "how long")
 	keys        = flag.Int("keys", 100000, "among how many keys")
+	rate        = flag.Int("rate", 0, "if not 0, so many lists a second are begun whatever the answers do, with deadlines of 1 s")
 	size        = flag.Int("bytes", 256, "of a value")
 )
 
 func key(number int) string { return fmt.Sprintf("key%013d", number) }
+
+// list makes the server read every key and return none, so that it costs the server much more than the client.
+func list(limited context.Context, client *clientv3.Client) error {
+	_, err := client.Get(limited, key(0), clientv3.WithRange(key(*keys)), clientv3.WithMinModRev(1<<62))
+	return err
+}
 
 func main() {
 	flag.Parse()
@@ -50,7 +57,7 @@ func main() {
 			fmt.Fprintln(os.Stderr, "load:", err)
 			os.Exit(1)
 		}
-		if *do == "put" || *do == "range" {
+		if *do == "put" || *do == "range" || *do == "list" {
 			// Connecting is not measured. If this fails, so will what is.
 			limited, stop := context.WithTimeout(context.Background(), time.Second)
 			client.Get(limited, key(0), clientv3.WithSerializable())
@@ -83,7 +90,25 @@ func main() {
 	done := make([][]time.Time, *clients)
 	begun := time.Now()
 	end := begun.Add(time.Duration(*seconds * float64(time.Second)))
-	for i := 0; i < *clients; i++ {
+	for offered := 0; *rate != 0 && time.Now().Before(end); offered++ {
+		due := begun.Add(time.Duration(offered) * time.Second / time.Duration(*rate))
+		time.Sleep(time.Until(due))
+		wait.Add(1)
+		go func(client *clientv3.Client) {
+			defer wait.Done()
+			limited, stop := context.WithDeadline(context.Background(), due.Add(time.Second))
+			defer stop()
+			err := list(limited, client)
+			mutex.Lock()
+			defer mutex.Unlock()
+			if err != nil {
+				failures[0]++
+			} else {
+				latencies[0] = append(latencies[0], time.Since(due))
+			}
+		}(pool[offered%len(pool)])
+	}
+	for i := 0; i < *clients && *rate == 0; i++ {
 		wait.Add(1)
 		go func(i int) {
 			defer wait.Done()
@@ -106,6 +131,8 @@ func main() {
 					_, err = client.Txn(context.Background()).Then(puts...).Commit()
 				} else if *do == "range" {
 					_, err = client.Get(context.Background(), key(number))
+				} else if *do == "list" {
+					err = list(context.Background(), client)
 				} else if *do == "gap" {
 					limited, stop := context.WithTimeout(context.Background(), 500*time.Millisecond)
 					_, err = client.Put(limited, key(number), value(random))

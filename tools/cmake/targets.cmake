@@ -27,7 +27,7 @@ lockstep_library(lockstep.runtime.crc32c
   SOURCES_other crc32c_any.cc)
 lockstep_library(lockstep.runtime.runtime
   DIRECTORY runtime
-  SOURCES buffer_budget.cc files.cc link_progress.cc prometheus_text.cc
+  SOURCES files.cc link_progress.cc prometheus_text.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c)
 lockstep_library(lockstep.runtime.machine.machine
@@ -36,9 +36,6 @@ lockstep_library(lockstep.runtime.machine.machine
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime)
-lockstep_library(lockstep.runtime.admission_queue
-  DIRECTORY runtime
-  SOURCES admission_queue.cc)
 lockstep_library(lockstep.runtime.protos.protos
   DIRECTORY runtime/protos
   SOURCES descriptors.cc
@@ -83,16 +80,16 @@ lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.peers.peers lockstep.runtime.runtime)
-lockstep_library(lockstep.runtime.admission_gate
-  DIRECTORY runtime
-  SOURCES admission_gate.cc
-  LINKS lockstep.runtime.admission_queue lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.limits.limits
+  DIRECTORY runtime/limits
+  SOURCES admission_queue.cc connection_turns.cc memory_budget.cc
+  LINKS lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.group.clients.clients
   DIRECTORY runtime/group/clients
   SOURCES call_admission.cc client_addresses.cc client_port.cc client_protocol.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.admission_gate
-    lockstep.runtime.codec.codec lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.peers.peers
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.limits.limits lockstep.runtime.peers.peers
     lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.storage.segments.segments
   DIRECTORY runtime/storage/segments
@@ -176,9 +173,9 @@ lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
   SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc request_queue.cc
   PARTS 1
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.admission_queue
-    lockstep.runtime.codec.codec lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
-    lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.machine.machine
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
+    lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.clients.clients
+    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.machine.machine
     lockstep.runtime.peers.peers lockstep.runtime.posix.posix lockstep.runtime.posix.threads
     lockstep.runtime.recording.recording lockstep.runtime.runtime)
 lockstep_component(node
@@ -291,15 +288,15 @@ lockstep_library(lockstep.server.rpc.rpc
   DIRECTORY server/rpc
   SOURCES memory_rpc.cc rpc.cc
   PARTS 1
-  LINKS lockstep.core.core)
+  LINKS lockstep.core.core lockstep.runtime.limits.limits)
 lockstep_library(lockstep.server.http.http
   DIRECTORY server/http
   SOURCES grpc_format.cc http1_parser.cc http1_request.cc http1_session.cc http2_call.cc http2_client.cc
     http2_session.cc http_access.cc http_connection.cc http_get.cc http_server.cc send_queue.cc shared_port.cc
     websocket.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.runtime lockstep.server.rpc.rpc
-    pkg:libcrypto pkg:libnghttp2)
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.limits.limits
+    lockstep.runtime.runtime lockstep.server.rpc.rpc pkg:libcrypto pkg:libnghttp2)
 lockstep_library(lockstep.server.kv.kv
   DIRECTORY server/kv
   SOURCES administration.cc backup_stream.cc caller.cc contender.cc endpoints.cc errors.cc lease_keeper.cc
@@ -362,8 +359,8 @@ lockstep_library(lockstep.server.etcd.gateway.json_gateway
   SOURCES gateway_call.cc json_gateway.cc json_messages.cc json_reader.cc json_writer.cc paths.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
-    lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http lockstep.server.rpc.rpc
-    pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http
+    lockstep.server.rpc.rpc pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.etcd.history.history
   DIRECTORY server/etcd/history
   SOURCES response_recorder.cc response_summary.cc
@@ -388,11 +385,11 @@ lockstep_library(lockstep.server.etcd.service.service
     services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.admission_gate
-    lockstep.runtime.admission_queue lockstep.runtime.driver.driver lockstep.runtime.group.group
-    lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.common.common
-    lockstep.server.common.peer_request_proto lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
-    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
+    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
+    lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
+    lockstep.server.etcd.files.files lockstep.server.etcd.service.keys lockstep.server.rpc.rpc pkg:libcrypt
+    pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -420,7 +417,8 @@ lockstep_library(lockstep.server.zookeeper.server
     server.cc watch_table.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
-    lockstep.kvsm.znodes.znodes lockstep.runtime.runtime lockstep.server.zookeeper.hashes pkg:libcrypto)
+    lockstep.kvsm.znodes.znodes lockstep.runtime.limits.limits lockstep.runtime.runtime
+    lockstep.server.zookeeper.hashes pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.files.files
   DIRECTORY server/zookeeper/files
   SOURCES compatibility.cc conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc
@@ -441,13 +439,13 @@ lockstep_library(lockstep.server.member.member
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
-    lockstep.runtime.protos.protos lockstep.runtime.recording.recording lockstep.runtime.runtime
-    lockstep.server.etcd.files.files lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway
-    lockstep.server.etcd.history.history lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys
-    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.member.settings
-    lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server
-    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.recording.recording
+    lockstep.runtime.runtime lockstep.server.etcd.files.files lockstep.server.etcd.files.imports
+    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
+    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
+    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
+    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
@@ -456,11 +454,11 @@ lockstep_library(lockstep.server.member.posix.posix
   DIRECTORY server/member/posix
   SOURCES backup_path.cc certificates.cc memory_limit.cc posix_environment.cc recording_page.cc tcp_networks.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.node.node lockstep.runtime.posix.posix
-    lockstep.runtime.runtime lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore
-    lockstep.server.http.http lockstep.server.member.member lockstep.server.member.settings
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto
-    pkg:libssl)
+  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.limits.limits lockstep.runtime.node.node
+    lockstep.runtime.posix.posix lockstep.runtime.runtime lockstep.server.etcd.files.imports
+    lockstep.server.etcd.restore.restore lockstep.server.http.http lockstep.server.member.member
+    lockstep.server.member.settings lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files
+    lockstep.traces.traces pkg:libcrypto pkg:libssl)
 lockstep_library(lockstep.server.embed.server_loop
   DIRECTORY server/embed
   SOURCES server_loop.cc server_options.cc
@@ -532,6 +530,11 @@ lockstep_library(lockstep.cli.console
   SOURCES cgroups.cc escape.cc memory.cc safe_output.cc terminal.cc
   PARTS 1
   LINKS absl::strings pkg:CLI11 pkg:nlohmann_json)
+lockstep_library(lockstep.runtime.memory.memory
+  DIRECTORY runtime/memory
+  SOURCES memory_clock.cc memory_files.cc memory_log.cc memory_network.cc memory_snapshots.cc
+  PARTS 1
+  LINKS absl::cleanup absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.spec.properties.properties
   DIRECTORY spec/properties
   SOURCES cluster_facts.cc determinism.cc disk_model.cc durability.cc followed_node.cc history.cc late_laws.cc
@@ -555,19 +558,14 @@ lockstep_library(lockstep.sim.sim
     membership.cc nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc
     swarm.cc world.cc
   PARTS 1
-  LINKS absl::status lockstep.core.core lockstep.runtime.admission_queue lockstep.runtime.machine.machine
-    lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
+  LINKS absl::status lockstep.core.core lockstep.runtime.limits.limits lockstep.runtime.machine.machine
+    lockstep.runtime.memory.memory lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
     lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.core.core
   DIRECTORY sim/core
   SOURCES core_cluster.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc store.cc
   PARTS 1
   LINKS absl::inlined_vector lockstep.core.core lockstep.sim.sim)
-lockstep_library(lockstep.runtime.memory.memory
-  DIRECTORY runtime/memory
-  SOURCES memory_clock.cc memory_files.cc memory_log.cc memory_network.cc memory_snapshots.cc
-  PARTS 1
-  LINKS absl::cleanup absl::strings lockstep.core.core lockstep.runtime.runtime)
 lockstep_library(lockstep.sim.full.wires
   DIRECTORY sim/full
   SOURCES wires.cc
@@ -668,13 +666,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
     kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
     kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
-    kvsm/znodes/model/rules.h runtime/admission_gate.cc runtime/admission_gate.h runtime/admission_queue.cc
-    runtime/admission_queue.h runtime/buffer_budget.cc runtime/buffer_budget.h runtime/bytes.h runtime/checkpoint.h
-    runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc
-    runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h
-    runtime/lifetime.h runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
+    kvsm/znodes/model/rules.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
+    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
+    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h
+    runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
     runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc
     runtime/prometheus_text.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
+    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
+    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
     runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
     runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
     runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc
@@ -833,20 +832,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
     server/etcd/service/submitter.cc server/etcd/service/submitter.h server/etcd/service/watch_hub.cc
     server/etcd/service/watch_hub.h server/etcd/service/watch_service.cc server/etcd/service/watch_service.h
-    server/http/grpc_format.cc server/http/grpc_format.h server/http/http1_parser.cc server/http/http1_parser.h
-    server/http/http1_request.cc server/http/http1_request.h server/http/http1_session.cc server/http/http1_session.h
-    server/http/http2_call.cc server/http/http2_call.h server/http/http2_client.cc server/http/http2_client.h
-    server/http/http2_session.cc server/http/http2_session.h server/http/http_access.cc server/http/http_access.h
-    server/http/http_connection.cc server/http/http_connection.h server/http/http_get.cc server/http/http_get.h
-    server/http/http_options.h server/http/http_pages.h server/http/http_server.cc server/http/http_server.h
-    server/http/send_queue.cc server/http/send_queue.h server/http/shared_port.cc server/http/shared_port.h
-    server/http/websocket.cc server/http/websocket.h server/kv/administration.cc server/kv/administration.h
-    server/kv/backup_stream.cc server/kv/backup_stream.h server/kv/caller.cc server/kv/caller.h
-    server/kv/client_core.h server/kv/contender.cc server/kv/contender.h server/kv/endpoints.cc server/kv/endpoints.h
-    server/kv/errors.cc server/kv/errors.h server/kv/invoke.h server/kv/lease_keeper.cc server/kv/lease_keeper.h
-    server/kv/local_client.cc server/kv/local_client.h server/kv/local_reads.cc server/kv/local_reads.h
-    server/kv/messages.cc server/kv/messages.h server/kv/operations.cc server/kv/operations.h server/kv/result.h
-    server/kv/types.cc server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h
+    server/http/body_reservation.h server/http/grpc_format.cc server/http/grpc_format.h server/http/http1_parser.cc
+    server/http/http1_parser.h server/http/http1_request.cc server/http/http1_request.h server/http/http1_session.cc
+    server/http/http1_session.h server/http/http2_call.cc server/http/http2_call.h server/http/http2_client.cc
+    server/http/http2_client.h server/http/http2_session.cc server/http/http2_session.h server/http/http_access.cc
+    server/http/http_access.h server/http/http_connection.cc server/http/http_connection.h server/http/http_get.cc
+    server/http/http_get.h server/http/http_options.h server/http/http_pages.h server/http/http_server.cc
+    server/http/http_server.h server/http/send_queue.cc server/http/send_queue.h server/http/shared_port.cc
+    server/http/shared_port.h server/http/websocket.cc server/http/websocket.h server/kv/administration.cc
+    server/kv/administration.h server/kv/backup_stream.cc server/kv/backup_stream.h server/kv/caller.cc
+    server/kv/caller.h server/kv/client_core.h server/kv/contender.cc server/kv/contender.h server/kv/endpoints.cc
+    server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h server/kv/invoke.h server/kv/lease_keeper.cc
+    server/kv/lease_keeper.h server/kv/local_client.cc server/kv/local_client.h server/kv/local_reads.cc
+    server/kv/local_reads.h server/kv/messages.cc server/kv/messages.h server/kv/operations.cc server/kv/operations.h
+    server/kv/result.h server/kv/types.cc server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h
     server/member/auth_token.cc server/member/auth_token.h server/member/auto_compaction.cc
     server/member/auto_compaction.h server/member/client_servers.cc server/member/client_servers.h
     server/member/corrupt_leader.cc server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h
@@ -939,49 +938,50 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
     sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
     sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/file_mistakes.cc sim/member/file_mistakes.h
-    sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc
-    sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/idle_checks.cc
-    sim/member/idle_checks.h sim/member/lock_clients.cc sim/member/lock_clients.h sim/member/monitor.cc
-    sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/older_log.cc sim/member/older_log.h
-    sim/member/operator.cc sim/member/operator.h sim/member/outages.cc sim/member/outages.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/restore_command.cc
-    sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/steady_load.cc
-    sim/member/steady_load.h sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc
-    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
-    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
-    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
-    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
-    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
-    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
-    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
-    sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc
-    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
-    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
-    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
-    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
-    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
-    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
-    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
-    sim/process/field_count.h sim/process/moments.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
-    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
-    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
-    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
-    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
-    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
-    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
-    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
-    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
-    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc
-    sim/service/call_audit.h sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/member/fleet.h sim/member/floods.cc sim/member/floods.h sim/member/goals.h sim/member/host.cc
+    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
+    sim/member/http_exchange.h sim/member/idle_checks.cc sim/member/idle_checks.h sim/member/lock_clients.cc
+    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/older_log.cc sim/member/older_log.h sim/member/operator.cc sim/member/operator.h sim/member/outages.cc
+    sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
+    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
+    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
+    sim/member/steady_load.cc sim/member/steady_load.h sim/member/typed_backlog.cc sim/member/typed_backlog.h
+    sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc
+    sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc
+    sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc
+    sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc
+    sim/member/watcher.h sim/member/workload.cc sim/member/workload.h sim/member/zookeeper_clients.cc
+    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
+    sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
+    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
+    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
+    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
+    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h
+    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
+    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
+    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
+    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
+    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
+    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
+    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
+    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
+    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
+    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
+    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
+    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
+    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
+    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
+    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
+    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
     sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
@@ -1382,7 +1382,7 @@ lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc
     host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc idle_checks.cc lock_clients.cc monitor.cc nemesis.cc
-    older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc
+    older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc floods.cc
     stalled_client.cc steady_load.cc typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc
     typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc
     zookeeper_import.cc

@@ -10,8 +10,6 @@ constexpr uint64_t kDefaultTimeoutMicros = 10'000'000;
 constexpr uint64_t kTimeoutMicrosMax = 3'600'000'000;
 // A waiting call takes about this much memory in addition to its bytes.
 constexpr size_t kWaiterBytes = 512;
-// The gate of a stalled group also counts the calls that have timed out as waiting.
-constexpr size_t kWaitingMax = 1 << 17;
 
 Answer Overloaded() {
   return {.status = absl::ResourceExhaustedError("this node is overloaded, and has not executed the call")};
@@ -20,12 +18,9 @@ Answer Overloaded() {
 }  // namespace
 
 struct CallAdmission::Waiter {
-  Waiter(Scheduler& scheduler, std::shared_ptr<BufferAccount> account) : charge(std::move(account)), timer(scheduler) {}
-
   ClientCall call;
   AnswerDone done;
-  BufferCharge charge;
-  Timer timer;
+  MemoryCharge charge;
 };
 
 CallAdmission::CallAdmission(const Clock& clock, Scheduler& scheduler, int64_t election_timeout_micros, Start start)
@@ -36,40 +31,34 @@ CallAdmission::CallAdmission(const Clock& clock, Scheduler& scheduler, int64_t e
 
 CallAdmission::~CallAdmission() = default;
 
-void CallAdmission::Submit(uint64_t client, const std::shared_ptr<BufferAccount>& account, const ClientCall& call,
+void CallAdmission::Submit(uint64_t client, const std::shared_ptr<MemoryHolder>& holder, const ClientCall& call,
                            AnswerDone done) {
-  AdmissionGate& gate =
-      gates_.try_emplace({call.group, call.kind}, clock_, scheduler_, election_timeout_micros_).first->second;
+  AdmissionQueue& queue =
+      queues_.try_emplace({call.group, call.kind}, clock_, scheduler_, election_timeout_micros_).first->second;
   const auto timeout_micros = static_cast<int64_t>(
       call.timeout_micros != 0 ? std::min(call.timeout_micros, kTimeoutMicrosMax) : kDefaultTimeoutMicros);
-  const AdmissionGate::Ticket ticket = gate.MakeTicket(client, call.bytes.size(), timeout_micros);
-  if (const AdmissionGate::Turn turn = gate.TryEnter(ticket)) return StartAdmitted(turn, call, std::move(done));
+  const AdmissionQueue::Request request{
+      .source = client, .bytes = call.bytes.size(), .timeout_micros = timeout_micros, .is_ordered = true};
+  if (const AdmissionQueue::Turn turn = queue.TryEnter(request)) return StartAdmitted(turn, call, std::move(done));
 
-  auto waiter = std::make_unique<Waiter>(scheduler_, account);
-  const size_t bytes = kWaiterBytes + call.bytes.size();
-  if (gate.waiting() >= kWaitingMax || !gate.MayWait(ticket) || !waiter->charge.AdmitsRequest(bytes)) {
-    return done(Overloaded());
-  }
+  // The port stops reading from a client whose waiting calls take too much.
+  auto waiter = std::make_unique<Waiter>(Waiter{call, std::move(done), {holder, Account::kRequests}});
+  waiter->charge.Set(kWaiterBytes + call.bytes.size());
   const WaiterId id(client, ++last_waiter_);
-  waiter->call = call;
-  waiter->done = std::move(done);
-  waiter->charge.Set(bytes);
-  waiter->charge.SetPending(bytes);
-  // The caller learns in time that its call had no effect, even if the group makes no progress.
-  waiter->timer.Set(timeout_micros / 2, [this, id] { Resume(id, nullptr); });
   waiters_.emplace(id, std::move(waiter));
-  gate.Wait(ticket, [this, id](const AdmissionGate::Turn& turn) { return Resume(id, turn); });
+  queue.Wait(request, [this, id](const AdmissionQueue::Turn& turn) { return Resume(id, turn); });
 }
 
-bool CallAdmission::Resume(WaiterId id, const AdmissionGate::Turn& turn) {
+bool CallAdmission::Resume(WaiterId id, const AdmissionQueue::Turn& turn) {
   const auto node = waiters_.extract(id);
   if (node.empty()) return false;
   Waiter& waiter = *node.mapped();
+  waiter.charge.Release();
   turn != nullptr ? StartAdmitted(turn, waiter.call, std::move(waiter.done)) : waiter.done(Overloaded());
   return turn != nullptr;
 }
 
-void CallAdmission::StartAdmitted(const AdmissionGate::Turn& turn, const ClientCall& call, AnswerDone done) {
+void CallAdmission::StartAdmitted(const AdmissionQueue::Turn& turn, const ClientCall& call, AnswerDone done) {
   const AnswerDone finish = [turn, done = std::move(done)](Answer answer) {
     // An error with an index is the state machine's own answer.
     turn->Finish(/*is_delivered=*/answer.ok() || answer.index != 0);
@@ -82,9 +71,15 @@ void CallAdmission::DropCalls(uint64_t client) {
   waiters_.erase(waiters_.lower_bound({client, 0}), waiters_.lower_bound({client + 1, 0}));
 }
 
+size_t CallAdmission::calls() const {
+  size_t count = 0;
+  for (const auto& [key, queue] : queues_) count += queue.waiting() + queue.in_flight();
+  return count;
+}
+
 void CallAdmission::ForgetGroup(uint64_t group) {
-  for (auto at = gates_.lower_bound({group, {}}); at != gates_.end() && at->first.first == group;) {
-    at = at->second.is_idle() ? gates_.erase(at) : std::next(at);
+  for (auto at = queues_.lower_bound({group, {}}); at != queues_.end() && at->first.first == group;) {
+    at = at->second.is_idle() ? queues_.erase(at) : std::next(at);
   }
 }
 

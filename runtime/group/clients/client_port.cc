@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/buffer_budget.h"
 #include "runtime/group/clients/call_admission.h"
+#include "runtime/limits/memory_budget.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -48,6 +48,12 @@ ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
   return is_machines && !answer.status.ok() ? ClientVerdict::kRefused : VerdictOn(answer.status);
 }
 
+MemoryLimits LimitsOf(const ClientPortOptions& options) {
+  MemoryLimits limits = MemoryLimits::ForBuffers(options.buffer_bytes_max, options.unsent_bytes_max);
+  limits.bytes[Account::kWatches] = options.buffer_bytes_max / 4;
+  return limits;
+}
+
 ReadLevel LevelOf(ClientCallKind kind) {
   if (kind == ClientCallKind::kReadLease) return ReadLevel::kLease;
   return kind == ClientCallKind::kReadStale ? ReadLevel::kStale : ReadLevel::kLinearizable;
@@ -63,20 +69,20 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
         number_(number),
         connection_(std::move(connection)),
         reader_(kHelloFrameLimits),
-        account_(port.budget_->OpenAccount([this] { Retire(0); })),
-        frame_charge_(account_, [this] { ChargeFrame(); }),
-        unsent_charge_(account_),
-        watch_charge_(account_),
+        holder_(std::make_shared<MemoryHolder>(port.budget_, [this] { Retire(0); })),
+        frame_charge_(holder_, Account::kRequests, [this] { ChargeFrame(); }),
+        unsent_charge_(holder_, Account::kResponses),
+        watch_charge_(holder_, Account::kWatches),
         timer_(port.scheduler_) {
     connection_->SetHandler(*this);
     timer_.Set(port_.options_.hello_timeout_micros, [this] { port_.Retire(*this); });
   }
 
-  ~ClientConnection() override { account_->Close(); }
+  ~ClientConnection() override { holder_->Close(); }
 
   uint64_t number() const { return number_; }
   const std::string& name() const { return name_; }
-  const std::shared_ptr<BufferAccount>& account() const { return account_; }
+  const std::shared_ptr<MemoryHolder>& holder() const { return holder_; }
   bool is_welcome() const { return is_welcome_ && !is_retired_; }
   void Welcome() {
     is_welcome_ = true;
@@ -93,7 +99,8 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     } else {
       watched_.erase(watch.group);
     }
-    return watch_charge_.TrySet(watched_.size() * kWatchBytes);
+    watch_charge_.Set(watched_.size() * kWatchBytes);
+    return watch_charge_.Admits(0);
   }
   // Stops reading, and closes the connection after `delay_micros`. Queued messages can still be sent until then.
   void Retire(int64_t delay_micros = kLingerMicros) {
@@ -110,14 +117,15 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   void OnProgress() override { UpdateUnsent(); }
   void OnClosed(const absl::Status&) override { port_.Retire(*this); }
   void OnBytes(size_t count) override {
-    account_->RecordTransfer(count);
+    holder_->RecordTransfer(count);
     ReportProgressSoon();
     reader_.Filled(count);
     while (!is_retired_) {
       const auto frame = reader_.Next();
       if (frame.ok() && frame->has_value()) {
-        charged_frame_bytes_ = 0;
-        frame_charge_.LeaveLine();
+        frame_charge_.StopWaiting();
+        frame_charge_.OnReceived();
+        frame_charge_.Set(0);
         HandleCall(**frame);
       } else if (frame.ok()) {
         return ChargeFrame();
@@ -137,28 +145,22 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     has_sent_ = false;
     timer_.Set(std::min(kProgressMicrosMax, port_.options_.election_timeout_micros), [this] {
       if (!has_sent_ && unsent_bytes_ == 0) Write(port_.CurrentStatus());
-      if (frame_charge_.is_in_line()) ReportProgressSoon();
+      if (awaits_room()) ReportProgressSoon();
     });
   }
 
   // Reserves memory for the incomplete frame. A large one is not read before that has succeeded.
   void ChargeFrame() {
     const size_t bytes = reader_.needed_bytes();
-    if (bytes != charged_frame_bytes_ || frame_charge_.is_in_line()) {
-      frame_charge_.Set(0);
-      const bool fits = bytes <= BufferBudget::kAllowanceBytes || frame_charge_.AwaitRoomForRequest(bytes);
-      charged_frame_bytes_ = fits ? bytes : 0;
-      frame_charge_.Set(charged_frame_bytes_);
-    }
-    connection_->SetReadPaused(is_backed_up_ || frame_charge_.is_in_line());
+    if (bytes > MemoryBudget::kAllowanceBytes && frame_charge_.bytes() == 0) frame_charge_.Reserve(bytes);
+    UpdatePause();
   }
 
   void Send(std::vector<SharedBytes> parts) {
     if (is_retired_) return;
     size_t bytes = 0;
     for (const SharedBytes& part : parts) bytes += part.size();
-    if (connection_->unsent_bytes() > port_.options_.unsent_bytes_max || !unsent_charge_.Admits(bytes))
-      return Retire(0);
+    if (connection_->unsent_bytes() > port_.options_.unsent_bytes_max) return Retire(0);
     unsent_bytes_ += bytes;
     ++unsent_messages_;
     has_sent_ = true;
@@ -169,15 +171,23 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   void UpdateUnsent() {
     const size_t unsent = connection_->unsent_bytes();
     if (unsent < unsent_bytes_) {
-      account_->RecordTransfer(unsent_bytes_ - unsent);
+      holder_->RecordTransfer(unsent_bytes_ - unsent);
       // Estimate the number of unsent messages from the unsent bytes, since the connection counts only bytes.
       unsent_messages_ = unsent_messages_ * unsent / unsent_bytes_;
     }
     unsent_bytes_ = unsent;
     const size_t held = unsent + unsent_messages_ * kMessageOverheadBytes;
     unsent_charge_.Set(held);
-    is_backed_up_ = held >= kPauseBytes;
-    connection_->SetReadPaused(is_backed_up_ || frame_charge_.is_in_line());
+    UpdatePause();
+  }
+
+  // Returns true if the port reads no more calls until some of those that wait have been answered.
+  bool awaits_room() const {
+    return frame_charge_.is_waiting() || (holder_->is_congested(Account::kRequests) && !holder_->is_receiving());
+  }
+  void UpdatePause() {
+    const bool is_backed_up = unsent_charge_.bytes() >= kPauseBytes || holder_->is_congested(Account::kResponses);
+    connection_->SetReadPaused(is_backed_up || awaits_room());
   }
 
   void HandleCall(const Frame& frame) {
@@ -201,17 +211,15 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   const uint64_t number_;
   const std::unique_ptr<Connection> connection_;
   FrameReader reader_;
-  const std::shared_ptr<BufferAccount> account_;
-  BufferCharge frame_charge_;   // Accounts for the incomplete frame in `reader_`.
-  BufferCharge unsent_charge_;  // Accounts for the messages that `connection_` has not sent.
-  BufferCharge watch_charge_;
+  const std::shared_ptr<MemoryHolder> holder_;
+  MemoryCharge frame_charge_;   // Accounts for the incomplete frame in `reader_`, if that is large.
+  MemoryCharge unsent_charge_;  // Accounts for the messages that `connection_` has not sent.
+  MemoryCharge watch_charge_;
   std::set<uint64_t> watched_;
   std::string name_;
-  size_t charged_frame_bytes_ = 0;
   size_t unsent_bytes_ = 0;
   size_t unsent_messages_ = 0;
   bool has_sent_ = false;  // A message has been sent since the progress timer was set.
-  bool is_backed_up_ = false;
   bool is_welcome_ = false;
   bool is_retired_ = false;
   Timer timer_;
@@ -222,7 +230,7 @@ ClientPort::ClientPort(Scheduler& scheduler, Network& network, Member member, Cl
       network_(network),
       member_(std::move(member)),
       options_(std::move(options)),
-      budget_(std::make_unique<BufferBudget>(scheduler, options_.buffer_bytes_max, options_.unsent_bytes_max)),
+      budget_(std::make_shared<MemoryBudget>(scheduler, LimitsOf(options_))),
       announce_timer_(scheduler) {
   if (options_.clock == nullptr) return;
   admission_ = std::make_unique<CallAdmission>(
@@ -243,6 +251,12 @@ absl::Status ClientPort::Listen() {
   if (!listener.ok()) return listener.status();
   listener_ = *std::move(listener);
   return absl::OkStatus();
+}
+
+size_t ClientPort::open_calls() const { return admission_ != nullptr ? admission_->calls() : 0; }
+
+size_t ClientPort::buffer_bytes() const {
+  return budget_->used(Account::kRequests) + budget_->used(Account::kResponses);
 }
 
 void ClientPort::Accept(std::unique_ptr<Connection> connection) {
@@ -291,7 +305,7 @@ void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
   }
   // A group that this process does not serve gets no queue, because clients choose the ids.
   if (admission_ != nullptr && (!serves_many() || find_group_(call.group).ok())) {
-    return admission_->Submit(client.number(), client.account(), call, std::move(done));
+    return admission_->Submit(client.number(), client.holder(), call, std::move(done));
   }
   const auto asked = Submit(call, std::move(done));
   if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}, call.group});

@@ -4,7 +4,7 @@
 //            <-- replies, and who leads --'
 //
 // The port forwards each call to the node, and returns the node's answer with a verdict on whether a retry can succeed.
-// A client that violates the protocol is disconnected. Buffered calls and replies count against a BufferBudget: the
+// A client that violates the protocol is disconnected. Buffered calls and replies count against a MemoryBudget: the
 // port stops reading from a client that does not read its replies or whose next call does not fit, and disconnects a
 // client whose next reply does not fit. Under overload, calls wait for their turn or are refused (call_admission.h).
 //
@@ -33,8 +33,8 @@
 
 namespace lockstep::runtime {
 
-class BufferBudget;
 class CallAdmission;
+class MemoryBudget;
 
 struct ClientPortOptions {
   ClusterId cluster = 0;
@@ -44,7 +44,7 @@ struct ClientPortOptions {
   FrameLimits frames;
   uint64_t unsent_bytes_max = 256 << 20;  // One client may leave at most this many bytes of replies unread.
   int64_t hello_timeout_micros = 2'000'000;
-  uint64_t buffer_bytes_max = 256 << 20;  // All clients share a BufferBudget of this size.
+  uint64_t buffer_bytes_max = 256 << 20;  // All clients share a MemoryBudget of this size.
   // The port measures queueing delays on this clock, which must outlive it. Without one, every call starts at once.
   const Clock* clock = nullptr;
   int64_t election_timeout_micros = 250'000;  // The port's target latency follows from this.
@@ -90,6 +90,9 @@ class ClientPort {
   // groups, those of all known processes.
   void SetMembers(std::vector<std::string> members);
   const std::vector<std::string>& members() const { return members_; }
+  // These return the number of unanswered calls, and the bytes of calls and replies that the port buffers.
+  size_t open_calls() const;
+  size_t buffer_bytes() const;
 
  private:
   class ClientConnection;
@@ -116,7 +119,7 @@ class ClientPort {
   Access access_;
   const ClientPortOptions options_;
   Lifetime lifetime_;
-  const std::unique_ptr<BufferBudget> budget_;
+  const std::shared_ptr<MemoryBudget> budget_;
   std::unique_ptr<CallAdmission> admission_;  // It is null without a clock.
   std::vector<std::string> members_;
   ClientMemberStatus announced_;

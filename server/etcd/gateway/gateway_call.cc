@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/http/http_options.h"
+#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -33,7 +33,10 @@ GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const 
       aside_(aside),
       method_(method),
       reply_(std::move(reply)),
-      charge_(reply_->account(), [this] { AdvanceSoon(); }) {}
+      input_(reply_->holder(), Account::kRequests),
+      output_(reply_->holder(), Account::kResponses, [this] { AdvanceSoon(); }) {
+  if (const auto holder = reply_->holder()) metadata_.connection = holder->number();
+}
 
 void GatewayCall::Begin(const HttpRequest& request) {
   // As in etcd, the JSON gateway does not take the user from a client certificate. A browser would present the
@@ -50,14 +53,11 @@ void GatewayCall::Begin(const HttpRequest& request) {
   Advance();
 }
 
-size_t GatewayCall::HeldBytes() const {
-  return sizeof(GatewayCall) + kServiceBytes + metadata_.token.size() + requests_.capacity() + request_bytes_ +
-         responses_.capacity() + response_sizes_.size() * kResponseOverheadBytes;
-}
-
 void GatewayCall::UpdateCharge() {
-  charge_.Set(HeldBytes(), responses_.size());
-  charge_.SetPending(ended() ? 0 : request_bytes_);
+  const bool is_body_charged = !is_websocket_ && !has_written_ && !is_closed_;
+  input_.Set(sizeof(GatewayCall) + kServiceBytes + metadata_.token.size() +
+             (is_body_charged ? 0 : requests_.capacity() + request_bytes_));
+  output_.Set(responses_.capacity() + response_sizes_.size() * kResponseOverheadBytes);
 }
 
 void GatewayCall::AdvanceSoon() {
@@ -81,7 +81,6 @@ void GatewayCall::Advance() {
 // ---- Requests.
 
 void GatewayCall::ParseRequests(std::string text) {
-  if (!charge_.Admits(text.size())) return Abort({RpcCode::kResourceExhausted, kRequestRefused});
   if (text.size() <= kShortBytes || aside_ == nullptr) return OnParsed(RequestsFromJson(method_, text));
   is_parsing_ = true;
   request_bytes_ = text.size();
@@ -90,7 +89,7 @@ void GatewayCall::ParseRequests(std::string text) {
   aside_([&method = method_, text = std::move(text),
           parsed]() mutable { *parsed = RequestsFromJson(method, std::exchange(text, {})); },
          [self = shared_from_this(), parsed] {
-           if (self->is_closed_) return;
+           if (self->is_closed_) return self->input_.Release();
            self->OnParsed(std::move(*parsed));
            self->Advance();
          });
@@ -116,7 +115,7 @@ void GatewayCall::DeliverRequests() {
       break;
     }
     if (!requests_.empty()) {
-      if (!charge_.MayStart()) break;
+      if (!output_.MayStart()) break;
       Deliver(requests_.Pop());
       if (requests_.empty()) std::exchange(requests_, {});
     } else if (expects_input_) {
@@ -159,18 +158,6 @@ void GatewayCall::Send(std::string message) {
 void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   if (ended()) return;
   const size_t bytes = SizeOf(pieces);
-  // A short response is sent even if the buffers are full. Dropping it would free almost no memory, and the client
-  // would not learn the outcome of its write.
-  const bool is_short = responses_.empty() && bytes <= kServiceBytes;
-  if (!is_short && !charge_.Admits(bytes)) {
-    // Notify the service in a later task that the call has ended, because the service's code is still on the call
-    // stack.
-    scheduler_.RunAfter(0, [self = shared_from_this()] {
-      if (self->stream_ != nullptr) self->stream_->OnEnded();
-      self->stream_.reset();
-    });
-    return Finish({RpcCode::kUnavailable, kResponseDropped});
-  }
   for (std::string& piece : pieces) responses_.Adopt(std::move(piece));
   response_sizes_.push_back(bytes);
   owes_progress_ = true;
@@ -187,13 +174,13 @@ void GatewayCall::Finish(RpcStatus status) {
 size_t GatewayCall::unsent_bytes() const {
   const size_t bytes = responses_.size() + reply_->unsent_bytes();
   // A unary call sees backpressure only from its own connection, so that other clients cannot delay small reads.
-  if (ended() || (method_.server_streaming() ? charge_.MayProduce() : charge_.MayStart())) return bytes;
+  if (ended() || (method_.server_streaming() ? output_.MayProduce() : output_.MayStart())) return bytes;
   owes_progress_ = true;
   return bytes + kCongestedBytes;
 }
 
 bool GatewayCall::HasRoomFor(size_t bytes) const {
-  if (ended() || charge_.AwaitRoomForResponse(bytes)) return true;
+  if (ended() || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce())) return true;
   owes_progress_ = true;
   return false;
 }
@@ -214,11 +201,8 @@ void GatewayCall::Close() {
   response_sizes_.clear();
   // The service or the JSON conversion thread may still hold a request. In that case, the memory stays charged to the
   // connection until this object is destroyed.
-  if (is_aborted_) {
-    UpdateCharge();
-    charge_.ReleaseWith(weak_from_this());
-  }
-  charge_.Release();
+  is_aborted_ ? UpdateCharge() : input_.Release();
+  output_.Release();
 }
 
 // ---- Responses.

@@ -2,7 +2,7 @@
 // the HttpReply to the client.
 //
 // Its requests come from the HTTP body, or from the messages of a WebSocket. Everything that it buffers is charged to
-// the connection's BufferAccount. While that account is congested, the call delivers no requests to its service, and
+// the connection's MemoryHolder. While that is congested, the call delivers no requests to its service, and
 // the service sends no responses.
 #ifndef LOCKSTEP_SERVER_ETCD_GATEWAY_GATEWAY_CALL_H_
 #define LOCKSTEP_SERVER_ETCD_GATEWAY_GATEWAY_CALL_H_
@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/buffer_budget.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/etcd/gateway/json_gateway.h"
 #include "server/etcd/gateway/json_messages.h"
 #include "server/etcd/gateway/json_writer.h"
@@ -61,7 +61,6 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void Close();
 
   bool has_response() const { return writer_.has_value() || !response_sizes_.empty(); }
-  size_t HeldBytes() const;
   void UpdateCharge();
 
   Scheduler& scheduler_;
@@ -69,7 +68,8 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   const JsonGateway::Aside& aside_;
   const google::protobuf::MethodDescriptor& method_;
   const std::shared_ptr<HttpReply> reply_;
-  mutable BufferCharge charge_;
+  MemoryCharge input_;
+  mutable MemoryCharge output_;
   RpcMetadata metadata_;
   bool is_websocket_ = false;
 

@@ -42,7 +42,7 @@ constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
 // message counts as its size plus kHeldMessageOverheadBytes.
 constexpr size_t kHeldBytesMax = 16 << 20;
 constexpr size_t kHeldMessageOverheadBytes = 64;
-const RpcStatus kTooMuchHeld = {RpcCode::kResourceExhausted,
+const RpcStatus kTooMuchHeld = {RpcCode::kUnavailable,
                                 "lockstep: too many requests wait for this member to catch up; try another member"};
 
 // An auth token is stored with its time to live (TTL) plus a margin of TTL/20. Using a token extends its lifetime with

@@ -1,30 +1,45 @@
-// This file passes a client's call through an AdmissionGate.
+// This file passes a client's call through an AdmissionQueue.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ADMIT_CALL_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ADMIT_CALL_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <utility>
 
-#include "runtime/admission_gate.h"
+#include "runtime/limits/admission_queue.h"
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/options.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
 
-// Starts `call`, whose request has `bytes`, now or later, unless it is refused or ends first. `make_start` returns the
-// function that starts it with its turn. It runs within this call, but not for a call that is refused at once.
-template <typename MakeStart>
-void AdmitCall(AdmissionGate& gate, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
-               size_t bytes, MakeStart make_start) {
+inline AdmissionQueue MakeAdmissionQueue(const Clock& clock, Scheduler& scheduler, const ServiceOptions& options) {
+  return {clock, scheduler, options.election_timeout_micros,
+          static_cast<int64_t>(options.Threshold(AdmissionQueue::kUsualWindow))};
+}
+
+// Calls `start` with the turn of `call`, whose request has `bytes`, now or later. If the call ends or expires first,
+// `start` is destroyed instead.
+template <typename Start>
+void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
+               size_t bytes, Start start) {
   const RpcMetadata& metadata = call->metadata();
-  const AdmissionGate::Ticket ticket =
-      gate.MakeTicket(metadata.connection, bytes, metadata.timeout_micros.value_or(2 * options.request_timeout_micros));
-  if (const AdmissionGate::Turn turn = gate.TryEnter(ticket)) return make_start()(turn);
-  if (!gate.MayWait(ticket)) return call->Finish(StatusOf(kvsm::Error::kTooManyRequests));
-  gate.Wait(ticket, [call, start = make_start()](const AdmissionGate::Turn& turn) mutable {
-    if (turn == nullptr) call->Finish(StatusOf(kvsm::Error::kTooManyRequests));
-    if (turn == nullptr || call->ended()) return false;
+  const AdmissionQueue::Request request{
+      .source = metadata.connection,
+      .bytes = bytes,
+      .timeout_micros = metadata.timeout_micros.value_or(2 * options.request_timeout_micros),
+      .is_patient = !metadata.timeout_micros.has_value()};
+  if (const AdmissionQueue::Turn turn = queue.TryEnter(request)) return start(turn);
+  call->OnWait();
+  queue.Wait(request, [call, start = std::move(start)](const AdmissionQueue::Turn& turn) mutable {
+    if (turn == nullptr) {
+      call->Finish(call->metadata().timeout_micros.has_value()
+                       ? RpcStatus{RpcCode::kDeadlineExceeded, "context deadline exceeded"}
+                       : StatusOf(kvsm::Error::kTimeout));
+    }
+    if (call->ended()) return false;
+    call->OnWaitEnded(/*has_started=*/true);
     start(turn);
     return true;
   });

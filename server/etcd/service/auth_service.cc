@@ -17,8 +17,6 @@ using kvsm::CommandKind;
 using kvsm::Error;
 using kvsm::proto::ChangeAuth;
 
-// At the default cost this is about five seconds of hashing, after which most clients have given up.
-constexpr size_t kPasswordJobsMax = 100;
 // No password matches this hash. An empty hash would turn the user into one that can never have a password.
 constexpr char kLockedHash[] = "!";
 constexpr size_t kNameBytesMax = 1000;    // A command carries its user's name.
@@ -129,10 +127,11 @@ void AuthService::QueuePasswordJob(const Call& call, std::function<void()> work,
     context_.scheduler.RunAfter(0, std::move(done));
     return;
   }
-  std::erase_if(password_jobs_, [](const PasswordJob& job) { return job.call->ended(); });
-  if (password_jobs_.size() >= kPasswordJobsMax) return Refuse(*call, Error::kTooManyRequests);
-  password_jobs_.push_back({call, std::move(work), std::move(done)});
-  StartPasswordJob();
+  AdmitCall(password_queue_, context_.options, call, /*bytes=*/0,
+            [this, call, work = std::move(work), done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
+              password_jobs_.push_back({call, std::move(work), std::move(done), turn});
+              StartPasswordJob();
+            });
 }
 
 void AuthService::StartPasswordJob() {
@@ -141,8 +140,9 @@ void AuthService::StartPasswordJob() {
     password_jobs_.pop_front();
     if (job.call->ended()) continue;
     is_hashing_ = true;
-    context_.options.aside(std::move(job.work), [this, call = job.call, done = std::move(job.done)] {
+    context_.options.aside(std::move(job.work), [this, call = job.call, done = std::move(job.done), turn = job.turn] {
       is_hashing_ = false;
+      turn->Finish(/*is_delivered=*/!call->ended());
       if (!call->ended()) done();
       StartPasswordJob();
     });

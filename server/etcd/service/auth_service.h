@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "kvsm/command.pb.h"
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/cluster_versions.h"
 #include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/context.h"
@@ -23,6 +24,7 @@ class AuthService {
   AuthService(ServiceContext& context, ClusterVersions& versions)
       : context_(context), versions_(versions), revoke_(context.scheduler) {}
   void Register(ServiceMethods& methods);
+  const AdmissionQueue& admission() const { return password_queue_; }
 
   // Called when users, roles or the leader may have changed. The leader then revokes permissions of an unknown type,
   // which an older release or etcd may have stored: in etcd they grant nothing, but the machine has always read them
@@ -36,6 +38,7 @@ class AuthService {
     Call call;
     std::function<void()> work;
     std::function<void()> done;
+    AdmissionQueue::Turn turn;
   };
 
   void Authenticate(std::string_view bytes, Call call);
@@ -53,8 +56,7 @@ class AuthService {
   // Calls `then` with the hash to store: that of `password`, or `encoded_hash` decoded if only that is given.
   void Hash(const std::string& password, const std::string& encoded_hash, const Call& call,
             std::function<void(const std::string& hash)> then);
-  // Queues `work` for the password thread, and then runs `done`. Neither runs if the call ends while it is queued. A
-  // full queue refuses the call.
+  // Queues `work` for the password thread, and then runs `done`. Neither runs if the call ends while it is queued.
   void QueuePasswordJob(const Call& call, std::function<void()> work, std::function<void()> done);
   void StartPasswordJob();
   // Answers from a fresh state. `answer` may run twice, as for ReplyWith.
@@ -62,6 +64,8 @@ class AuthService {
 
   ServiceContext& context_;
   ClusterVersions& versions_;
+  AdmissionQueue password_queue_{context_.clock, context_.scheduler, context_.options.election_timeout_micros,
+                                 /*usual_window=*/1, /*is_fixed=*/true};
   std::deque<PasswordJob> password_jobs_;
   bool is_hashing_ = false;  // The password thread runs one job at a time.
   Timer revoke_;

@@ -443,7 +443,7 @@ TEST_F(AuthServiceTest, AbandonedLoginsAreNotHashed) {
   }
   cluster.clock().Advance(1'000'000);
   for (size_t i = 0; i + 1 < calls.size(); ++i) calls[i]->Cancel();
-  for (size_t i = 0; i < jobs.size(); ++i) std::exchange(jobs[i], nullptr)();
+  for (size_t i = 0; i < jobs.size(); ++i, cluster.clock().Advance(0)) std::exchange(jobs[i], nullptr)();
   EXPECT_EQ(jobs.size(), 2u);
   etcdserverpb::AuthenticateResponse response;
   EXPECT_EQ(cluster.Await(*calls.back(), &response).text, kOk);
@@ -479,7 +479,7 @@ TEST_F(AuthServiceTest, StreamsThatWaitForAdmissionAreBounded) {
   const auto watch = cluster.Begin(1, "/etcdserverpb.Watch/Watch");
   for (int i = 0; i < 17 && !watch->status().has_value(); ++i) watch->Write(std::string(1 << 20, 'x'));
   ASSERT_TRUE(watch->status().has_value());
-  EXPECT_EQ(watch->status()->code, RpcCode::kResourceExhausted);
+  EXPECT_EQ(watch->status()->code, RpcCode::kUnavailable);
 }
 
 }  // namespace

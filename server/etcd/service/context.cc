@@ -26,6 +26,15 @@ void AppendField(std::string& to, char tag, uint64_t number) {
   kvsm::AppendVarint(to, number);
 }
 
+ServiceOptions WithBudget(ServiceOptions options, Scheduler& scheduler) {
+  if (options.memory != nullptr) return options;
+  MemoryLimits limits = MemoryLimits::ForBuffers(2 * options.response_bytes_max, options.response_bytes_max);
+  limits.bytes[Account::kWork] = options.response_bytes_max;
+  limits.bytes[Account::kWatches] = options.watch_bytes_max;
+  options.memory = std::make_shared<MemoryBudget>(scheduler, std::move(limits));
+  return options;
+}
+
 }  // namespace
 
 ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMachine& the_machine,
@@ -33,7 +42,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
     : clock(the_clock),
       scheduler(the_scheduler),
       machine(the_machine),
-      options(the_options),
+      options(WithBudget(the_options, the_scheduler)),
       log_clock(clock, nullptr),
       turns(scheduler, machine),
       responses(clock, scheduler, turns, options),
@@ -86,7 +95,7 @@ std::string ServiceContext::Header(int64_t revision, size_t other_bytes) const {
 void ServiceContext::ReplyWithResult(ServiceCall& call, int64_t revision, std::string_view fields) {
   Draft draft = responses.DraftResult();
   draft.Append(fields);
-  if (!draft.fits()) return Refuse(call, kvsm::Error::kResponseOmitted);
+  if (!draft.fits()) return call.Finish(Explained(kvsm::Error::kResponseOmitted, "do not repeat it"));
   call.Reply(revision, std::move(draft));
 }
 

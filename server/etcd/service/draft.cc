@@ -12,21 +12,20 @@ constexpr size_t kFieldHeadBytesMax = 6;
 }  // namespace
 
 Draft::Draft(Draft&& other) noexcept
-    : total_bytes_(other.total_bytes_),
+    : charge_(std::move(other.charge_)),
       room_bytes_(other.room_bytes_),
-      stored_bytes_(std::exchange(other.stored_bytes_, 0)),
       held_bytes_(std::exchange(other.held_bytes_, 0)),
       dropped_bytes_(std::exchange(other.dropped_bytes_, 0)),
       body_(other.body_.Release()) {}
 
 template <typename AppendToBody>
 void Draft::Grow(size_t bytes, AppendToBody append) {
-  if (!fits() || stored_bytes_ + bytes > room_bytes_) {
+  if (!fits() || body_.size() + bytes > room_bytes_) {
     dropped_bytes_ += bytes;
     return;
   }
   append();
-  *total_bytes_ += body_.size() - std::exchange(stored_bytes_, body_.size());
+  charge_.Set(body_.size() + held_bytes_);
 }
 
 void Draft::Append(std::string_view fields) {

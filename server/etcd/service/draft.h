@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "kvsm/encoded.h"
+#include "runtime/limits/memory_budget.h"
 
 namespace lockstep::runtime {
 
@@ -20,7 +21,6 @@ class Draft {
   // This leaves `other` empty.
   Draft(Draft&& other) noexcept;
   Draft& operator=(Draft&&) = delete;
-  ~Draft() { *total_bytes_ -= charged_bytes(); }
 
   // These append fields that are encoded already, or all fields of a message.
   void Append(std::string_view fields);
@@ -30,7 +30,7 @@ class Draft {
   void AppendField(int number, std::string_view value);
   void AppendField(int number, const google::protobuf::MessageLite& value);
   // Records that a reader holds `bytes` of memory for fields that it will append later.
-  void Hold(size_t bytes) { *total_bytes_ += bytes - std::exchange(held_bytes_, bytes); }
+  void Hold(size_t bytes) { charge_.Set(charge_.bytes() + bytes - std::exchange(held_bytes_, bytes)); }
 
   // Returns the size of the fields, including those that did not fit.
   size_t bytes() const { return body_.size() + dropped_bytes_; }
@@ -40,16 +40,15 @@ class Draft {
   friend class ResponseBudget;
   friend class ServiceCall;
 
-  Draft(std::shared_ptr<size_t> total_bytes, size_t room_bytes)
-      : total_bytes_(std::move(total_bytes)), room_bytes_(room_bytes) {}
-  size_t charged_bytes() const { return stored_bytes_ + held_bytes_; }
+  Draft(std::shared_ptr<MemoryBudget> memory, size_t room_bytes)
+      : charge_(std::move(memory), Account::kResponses), room_bytes_(room_bytes) {}
+  size_t charged_bytes() const { return charge_.bytes(); }
   // Calls `append`, which adds at most `bytes` to the body, if they fit.
   template <typename AppendToBody>
   void Grow(size_t bytes, AppendToBody append);
 
-  const std::shared_ptr<size_t> total_bytes_;
+  MemoryCharge charge_;
   const size_t room_bytes_;
-  size_t stored_bytes_ = 0;
   size_t held_bytes_ = 0;
   size_t dropped_bytes_ = 0;
   kvsm::Encoded body_;

@@ -19,6 +19,10 @@ RpcStatus Explained(Error error, std::string_view explanation) {
   return status;
 }
 
+RpcStatus Overloaded(std::string_view explanation) {
+  return {RpcCode::kUnavailable, Explained(Error::kTooManyRequests, explanation).text};
+}
+
 RpcStatus NestedTooDeeply() {
   return Explained(Error::kRequestTooLarge,
                    "transactions may be nested at most " + std::to_string(kvsm::kTxnDepthMax) + " deep");
@@ -44,7 +48,7 @@ RpcStatus EtcdStatusOf(RequestError error) {
       // etcd's clients recognise this status and retry.
       return {RpcCode::kDeadlineExceeded, "context deadline exceeded"};
     case RequestError::kTooManyRequests:
-      return StatusOf(Error::kTooManyRequests);
+      return Overloaded("the leader cannot take more commands");
     case RequestError::kTooLarge:
       return StatusOf(Error::kRequestTooLarge);
     case RequestError::kStopped:

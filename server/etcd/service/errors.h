@@ -16,6 +16,10 @@ namespace lockstep::runtime {
 RpcStatus StatusOf(kvsm::Error error);
 // Returns StatusOf(error), with `explanation` after its text.
 RpcStatus Explained(kvsm::Error error, std::string_view explanation);
+// Returns the error for a request that was not executed, and that may succeed later or at another member. Clients
+// resume streams and repeat reads after its code, UNAVAILABLE. They would map etcd's exact text back to
+// RESOURCE_EXHAUSTED.
+RpcStatus Overloaded(std::string_view explanation);
 // Returns the status for a transaction that exceeds kvsm::kTxnDepthMax.
 RpcStatus NestedTooDeeply();
 // Returns StatusOf(error) as text, in the format of Go's gRPC library. etcd sends this text as the reason for

@@ -6,7 +6,6 @@
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/parse.h"
 #include "kvsm/txn.h"
-#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/long_writes.h"
 #include "server/etcd/service/range_stream.h"
 #include "server/etcd/service/request_checks.h"
@@ -27,6 +26,15 @@ bool IsSerializable(const TxnRequest& request) {
   const auto is = [](const RequestOp& operation) { return operation.request_range().serializable(); };
   return std::all_of(request.success().begin(), request.success().end(), is) &&
          std::all_of(request.failure().begin(), request.failure().end(), is);
+}
+
+bool ReadsSingleKeys(const RangeRequest& request) { return request.range_end().empty(); }
+
+bool ReadsSingleKeys(const TxnRequest& request) {
+  const auto is = [](const RequestOp& operation) {
+    return operation.has_request_range() && ReadsSingleKeys(operation.request_range());
+  };
+  return std::ranges::all_of(request.success(), is) && std::ranges::all_of(request.failure(), is);
 }
 
 // Returns how many transactions are nested in `txn`, along its longest path.
@@ -90,7 +98,7 @@ void KvService::Range(std::string_view bytes, Call call) {
 template <typename Request>
 void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call) {
   const bool is_local = is_serializable && context_.reads.caught_up();
-  auto start = [this, request = std::move(request), is_local, call](const AdmissionGate::Turn& turn) {
+  auto start = [this, request = std::move(request), is_local, call](const AdmissionQueue::Turn& turn) {
     const kvsm::Asker asker = context_.access.Of(*call);
     if (is_local) return Read(request, asker, call, turn);
     context_.reads.Await([this, request, asker, call, turn](const RpcStatus& status) {
@@ -98,49 +106,71 @@ void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool
       Read(request, asker, call, turn);
     });
   };
-  AdmitCall(is_local ? local_reads_ : fresh_reads_, context_.options, call, bytes, [&] { return std::move(start); });
+  AdmissionQueue& queue = is_local ? local_reads_ : fresh_reads_;
+  if (queue.lacks_idle_latency() && context_.consensus != nullptr)
+    queue.SetIdleLatency(context_.consensus->headway().latency_micros);
+  AdmitCall(queue, context_.options, call, bytes, std::move(start));
 }
 
 template <typename Request>
 void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-                     const AdmissionGate::Turn& turn) {
-  if (call->ended()) return;
+                     const AdmissionQueue::Turn& turn) {
+  if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   const auto answer = [this, request, asked, call, turn] { Answer(request, asked, call, turn); };
   if (!context_.prefetcher.Await(*request, answer)) answer();
 }
 
 template <typename Request>
 void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-                       const AdmissionGate::Turn& turn) {
-  if (call->ended()) return;
+                       const AdmissionQueue::Turn& turn) {
+  if (call->ended()) return turn->Finish(/*is_delivered=*/false);
   // Whoever was nobody to an older state may be known by now.
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call) : asked;
   const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
   ResponseBudget& budget = context_.responses;
-  if (const kvsm::Slice& now = context_.turns.Now(); !now.is_over() && call->unsent_bytes() == 0) {
+  // Trying a read that may be long would only add to the load of a connection whose long reads wait already.
+  if (call->unsent_bytes() > 0 ||
+      (budget.admission().has_waiting(call->metadata().connection) && !ReadsSingleKeys(*request))) {
+    return AnswerAtLength(request, asker, call);
+  }
+  if (const kvsm::Slice& now = context_.turns.Now(); !now.is_over()) {
     keys->work().Spend(kUnitsOfAnswer);
     kvsm::Query query(keys, *request, asker, /*holds=*/false, budget.limit());
-    bool is_complete = false;
-    const auto step = [&](const kvsm::Slice& slice, Draft& draft) {
-      return Step(query, is_complete, slice, draft, call);
-    };
-    if (!budget.StepAtOnce(now, step)) return;
+    // A single value can make a response large within one step.
+    if (!query.Step(budget.FirstSlice(now)) && budget.MayAnswerAtOnce(query.bytes())) {
+      return Reply(query, budget.DraftStep(), call);
+    }
   }
-  const auto held = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
-  const auto step = [this, request, call, held, is_complete = false](const kvsm::Slice& slice, Draft& draft) mutable {
-    return Step(*held, is_complete, slice, draft, call);
-  };
-  budget.Build({.keys = keys, .call = call, .step = step, .turn = turn});
+  // The iteration's slice may have been too short even for a short read.
+  const auto query = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
+  context_.turns.Later([=, this, &budget, keys = keys, units = budget.small_units()](const kvsm::Slice& slice) mutable {
+    if (call->ended()) {
+      turn->Finish(/*is_delivered=*/false);
+      return false;
+    }
+    const uint64_t before = keys->work().done();
+    const bool has_more = query->Step(slice.Part(units));
+    units -= std::min(units, keys->work().done() - before);
+    if (has_more && units > 0) return true;
+    const bool may_answer = !has_more && budget.MayAnswerAtOnce(query->bytes()) && call->unsent_bytes() == 0;
+    may_answer ? Reply(*query, budget.DraftStep(), call) : AnswerAtLength(request, asker, call);
+    return false;
+  });
 }
 
-bool KvService::Step(kvsm::Query& query, bool& is_complete, const kvsm::Slice& slice, Draft& draft, const Call& call) {
-  is_complete = is_complete || !query.Step(slice);
-  draft.Hold(query.bytes());
-  if (!is_complete) return true;
-  // A single value can make a response large within one step.
-  if (query.bytes() > context_.responses.small_bytes() && !call->HasRoomFor(query.bytes())) return true;
-  Reply(query, std::move(draft), call);
-  return false;
+template <typename Request>
+void KvService::AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
+                               const Call& call) {
+  const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
+  ResponseBudget& budget = context_.responses;
+  const auto held = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
+  const auto step = [this, request, call, held](const kvsm::Slice& part, Draft& draft) {
+    const bool has_more = held->Step(part);
+    draft.Hold(held->bytes());
+    if (!has_more) Reply(*held, std::move(draft), call);
+    return has_more;
+  };
+  budget.Build({.keys = keys, .call = call, .step = step});
 }
 
 void KvService::Reply(kvsm::Query& query, Draft draft, const Call& call) {

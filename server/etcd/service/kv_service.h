@@ -6,12 +6,13 @@
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KV_SERVICE_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KV_SERVICE_H_
 
+#include <array>
 #include <memory>
 #include <string_view>
 
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/query.h"
-#include "runtime/admission_gate.h"
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/cluster_versions.h"
 #include "server/etcd/service/context.h"
 
@@ -21,6 +22,7 @@ class KvService {
  public:
   KvService(ServiceContext& context, ClusterVersions& versions) : context_(context), versions_(versions) {}
   void Register(ServiceMethods& methods);
+  std::array<const AdmissionQueue*, 2> queues() const { return {&local_reads_, &fresh_reads_}; }
 
  private:
   using Call = std::shared_ptr<ServiceCall>;
@@ -31,33 +33,30 @@ class KvService {
   void Txn(std::string_view bytes, Call call);
   void Compact(std::string_view bytes, Call call);
 
-  AdmissionGate MakeGate() const {
-    const ServiceOptions& options = context_.options;
-    return {context_.clock, context_.scheduler, options.election_timeout_micros, options.threshold_divisor};
-  }
   // Answers a read when its turn has come and, unless it is serializable, the state is fresh. `bytes` is its size.
   template <typename Request>
   void Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call);
   // From the state as it is now. `request`: a RangeRequest, or a TxnRequest that only reads.
   template <typename Request>
   void Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-            const AdmissionGate::Turn& turn);
+            const AdmissionQueue::Turn& turn);
   // The same, once what it looks up is at hand.
   template <typename Request>
   void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
-              const AdmissionGate::Turn& turn);
-  // Continues `query` until `is_complete`, and answers `call` once it has room. Returns true if work remains.
-  bool Step(kvsm::Query& query, bool& is_complete, const kvsm::Slice& slice, Draft& draft, const Call& call);
+              const AdmissionQueue::Turn& turn);
+  // Begins a read again that has turned out to be long or large.
+  template <typename Request>
+  void AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
   void Reply(kvsm::Query& query, Draft draft, const Call& call);
   void WriteTxn(const std::shared_ptr<const etcdserverpb::TxnRequest>& request, std::string_view bytes, Call call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes = 0);
 
   ServiceContext& context_;
   ClusterVersions& versions_;
-  // A read keeps its turn while it waits for a ReadIndex round or for the thread, but not for its client or for memory.
-  // Serializable reads have their own gate, so that they are served without a leader.
-  AdmissionGate local_reads_ = MakeGate();
-  AdmissionGate fresh_reads_ = MakeGate();
+  // A read keeps its turn while it waits for a ReadIndex round or for the thread, until it turns out to be long.
+  // Serializable reads have their own queue, so that they are served without a leader.
+  AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
+  AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 

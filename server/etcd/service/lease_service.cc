@@ -166,7 +166,8 @@ void LeaseService::KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keepe
   const kvsm::Asker asker = context_.access.Of(*keeper->call);
   const kvsm::Error denied = kvsm::PermitRevoke(context_.keys().auth(), context_.keys().leases(), asker, lease);
   if (denied != kvsm::Error::kNone) return Refuse(*keeper->call, denied);
-  if (keeper->open >= kUnansweredMax) return Refuse(*keeper->call, kvsm::Error::kTooManyRequests);
+  if (keeper->open >= kUnansweredMax)
+    return keeper->call->Finish(Overloaded("too many renewals of this stream are unanswered"));
   ++keeper->open;
   Enqueue({lease, keeper});
 }

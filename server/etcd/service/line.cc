@@ -19,6 +19,12 @@ using kvsm::Error;
 constexpr int64_t kLookMicros = 200'000;
 constexpr uint64_t kLooksAtOnce = 1000;
 constexpr int64_t kOwnLeaseSeconds = 60;
+constexpr int kRetriesMax = 3;
+
+bool IsTransient(const RpcStatus& status) {
+  return (status.code == RpcCode::kUnavailable && status != StatusOf(Error::kStopped)) ||
+         status.code == RpcCode::kDeadlineExceeded;
+}
 
 Compare CreatedAt(const std::string& key, kvsm::Revision revision) {
   Compare compare;
@@ -104,6 +110,9 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   void EndWatch();
   void GiveUp();
   bool PassClaimOn();
+  // Repeats `step` if `status` is transient and a quorum answers. Ending the call while the outcome of its write is
+  // unknown could leave a claim that blocks the line.
+  void Retry(const RpcStatus& status, void (Waiter::*step)());
   void End(const RpcStatus& status);
 
   Line& line_;
@@ -117,6 +126,7 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   kvsm::Revision claim_ = 0;  // Holds the revision of this call's claim, or 0 while it has none.
   bool is_pinned_ = false;
   std::vector<Watch*> watches_;
+  int retries_ = 0;
   bool checks_ = false;
   bool ended_ = false;
 };
@@ -126,6 +136,7 @@ void Line::Enter(const std::string& name, const std::string& value, int64_t leas
   // The waiter and its transaction hold further copies.
   const int64_t bytes = kvsm::BytesOf({name, value});
   if (!context_.quota.Admits(call, bytes, /*copied_bytes=*/3 * bytes)) return;
+  call->OnLasting();
   const uint64_t number = ++last_waiter_;
   auto waiter = std::make_shared<Waiter>(*this, number, PrefixOf(name), value, std::move(call), std::move(done));
   waiters_[number] = waiter;
@@ -189,7 +200,7 @@ void Line::Waiter::Take() {
   first.set_keys_only(true);
   context().submitter.SubmitFor(call_, asker_, CommandKind::kTxn, txn.SerializeAsString(),
                                 [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply& reply) {
-                                  if (!status.ok()) return self->End(status);
+                                  if (!status.ok()) return self->Retry(status, &Waiter::Take);
                                   self->OnTaken(reply);
                                 });
 }
@@ -208,12 +219,13 @@ void Line::Waiter::OnTaken(const kvsm::Reply& reply) {
 
 // Claims the key again, now that it is first in line. If the key has been deleted meanwhile, CheckTurn notices.
 void Line::Waiter::Pin() {
+  if (ended_) return;
   TxnRequest txn;
   *txn.add_compare() = CreatedAt(place_.key, place_.created);
   AddClaim(*txn.add_success());
   context().submitter.Submit(asker_, CommandKind::kTxn, txn.SerializeAsString(),
                              [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply&) {
-                               if (!status.ok()) return self->End(status);
+                               if (!status.ok()) return self->Retry(status, &Waiter::Pin);
                                self->is_pinned_ = true;
                                self->AwaitTurn();
                              });
@@ -322,7 +334,17 @@ void Line::Waiter::GiveUp() {
   txn.add_success()->mutable_request_delete_range()->set_key(place_.key);
   // Also if the client may not write there any more.
   context().submitter.Submit(context().access.Own(), CommandKind::kTxn, txn.SerializeAsString(),
-                             [](const RpcStatus&, const kvsm::Reply&) {});
+                             [self = shared_from_this()](const RpcStatus& status, const kvsm::Reply&) {
+                               if (!IsTransient(status)) return;
+                               self->context().scheduler.RunAfter(kLookMicros, [self] { self->GiveUp(); });
+                             });
+}
+
+void Line::Waiter::Retry(const RpcStatus& status, void (Waiter::*step)()) {
+  if (!IsTransient(status) || call_->ended() || ++retries_ > kRetriesMax) return End(status);
+  context().reads.Await([self = shared_from_this(), status, step](const RpcStatus& read) {
+    read.ok() ? (*self.*step)() : self->End(status);
+  });
 }
 
 void Line::Waiter::End(const RpcStatus& status) {

@@ -24,7 +24,7 @@ using kvsm::Error;
 constexpr int64_t kDefragmentMicros = 10'000;  // Between two looks.
 constexpr uint64_t kBackupBlockBytes = 512;    // etcd's clients want whole ones before the digest.
 constexpr size_t kBlobBytes = 32 << 10;
-constexpr size_t kIndexBytesMin = 16 << 20;
+constexpr size_t kIndexBytesMin = 1 << 20;
 constexpr size_t kUnsentBytesMax = 1 << 20;
 
 constexpr std::string_view kNoQuorumForSnapshot =
@@ -164,16 +164,15 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     context_.reads.Await(lifetime_.Guard([this](const RpcStatus& status) {
       if (ended_) return;
       if (!status.ok()) return Refuse(status);
-      context_.WhenWhole(lifetime_.Guard([this] {
-        if (!ended_) Begin();
-      }));
+      BeginWhenWhole();
     }));
   }
   void OnHalfClosed() override {}
   void OnProgress() override { Pump(); }
   void OnEnded() override {
     source_ = nullptr;
-    reservation_ = reader_ = nullptr;
+    reservation_.Release();
+    reader_ = nullptr;
     ended_ = true;
   }
 
@@ -184,13 +183,20 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     if (context_.has_leader()) return call_->Finish(status);
     call_->Finish({RpcCode::kFailedPrecondition, std::string(kNoQuorumForSnapshot)});
   }
+  void BeginWhenWhole() {
+    context_.WhenWhole(lifetime_.Guard([this] {
+      if (!ended_) Begin();
+    }));
+  }
   void Begin() {
     // The state that is sent decides who may have it.
     const Error denied = context_.keys().auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
-    const size_t index_bytes = std::clamp(context_.responses.limit(), kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
-    reservation_ = context_.responses.Reserve(std::min(index_bytes, static_cast<size_t>(context_.quota.UsedBytes())));
-    if (reservation_ == nullptr) return Refuse(StatusOf(Error::kTooManyRequests));
+    // A backup may take hours, so it leaves most of its account, and all reservations, to the parsing of requests.
+    const size_t share = context_.options.memory->limits().bytes[Account::kWork] / 4;
+    const size_t index_bytes = std::clamp(share, kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
+    if (!reservation_.MayProduce()) return;
+    reservation_.Set(std::min({share, index_bytes, static_cast<size_t>(context_.quota.UsedBytes())}));
     reader_ = context_.quota.AddReader([this](const RpcStatus& why) { Refuse(why); });
     keys_ = context_.machine.state();
     revision_ = context_.keys().revision();
@@ -263,7 +269,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   std::unique_ptr<EVP_MD_CTX, EndDigest> digest_;
   std::shared_ptr<kvsm::Machine> keys_;  // That are sent.
   std::unique_ptr<SnapshotSource> source_;
-  std::shared_ptr<void> reservation_;
+  MemoryCharge reservation_{context_.options.memory, Account::kWork, [this] { BeginWhenWhole(); }};
   std::shared_ptr<void> reader_;
   kvsm::Revision revision_ = 0;
   uint64_t remaining_ = 0;
@@ -289,7 +295,7 @@ void MaintenanceService::MoveLeader(std::string_view bytes, Call call) {
     const bool bad = answer.reason == effect::Reason::kInvalidTarget;
     Refuse(*call, bad ? Error::kBadLeaderTransferee : Error::kTimeout);
   });
-  if (!asked.ok()) Refuse(*call, Error::kTooManyRequests);
+  if (!asked.ok()) call->Finish(Overloaded("the leader cannot take more requests"));
 }
 
 void MaintenanceService::Register(ServiceMethods& methods) {

@@ -17,6 +17,7 @@
 namespace lockstep::runtime {
 
 class Jwt;
+class MemoryBudget;
 
 struct ServiceOptions {
   uint64_t cluster_id = 0;
@@ -43,10 +44,12 @@ struct ServiceOptions {
   int64_t resident_quota_bytes = 0;
   // If set, the quota also counts as exceeded while this returns true. It is given the size of the data in memory.
   std::function<bool(int64_t resident_bytes)> is_heap_full;
-  // The largest response to a KV request, and the unit of the budget for all of them (response_budget.h).
+  // This limits the response to a KV request, and so does the budget (response_budget.h).
   uint64_t response_bytes_max = 1 << 30;
-  // If set, the budgets for responses and watches shrink while this returns true (runtime/buffer_budget.h).
-  std::function<bool()> is_memory_short;
+  // The services share this budget with their transports. Without one, they have their own, which follows from
+  // `response_bytes_max` and `watch_bytes_max`.
+  std::shared_ptr<MemoryBudget> memory;
+  uint64_t cache_bytes = 0;  // The storage engine takes this much memory beside what the quota counts.
 
   int64_t lease_ttl_min_seconds = 2;  // Not less than one and a half election timeouts.
   // Users. Without `entropy`, for passwords' salts and for tokens, there are none.
@@ -71,8 +74,6 @@ struct ServiceOptions {
   uint64_t watch_unsent_bytes_max = 4 << 20;  // A client that has so much before it gets no more until it takes some.
   uint64_t watch_slice_bytes_max = 1 << 20;   // Of the past, read at a time for those that are behind.
   uint64_t watch_bytes_max = uint64_t{1} << 30;  // All watches of this member may take this much memory.
-  // Returns the size limit of the events that one watch receives together.
-  uint64_t watch_response_bytes_max() const { return std::max(watch_bytes_max, response_bytes_max); }
 
   // Tests and the simulator divide every threshold by this, so that small data takes the paths for large data.
   uint64_t threshold_divisor = 1;

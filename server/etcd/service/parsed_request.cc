@@ -1,5 +1,6 @@
 #include "server/etcd/service/parsed_request.h"
 
+#include <algorithm>
 #include <cstddef>
 
 #include "absl/strings/str_cat.h"
@@ -16,6 +17,8 @@ using google::protobuf::Descriptor;
 constexpr size_t kParsedFieldBytes = 80;
 // A request may grow by this much without a reservation.
 constexpr size_t kUnreservedBytes = 4 << 10;
+// One request may take this much however small the account is.
+constexpr size_t kParsedBytesMin = 16 << 20;
 
 // Adds an upper bound on the number of fields in `message`, including those of nested messages, to `count`. Returns
 // false if the messages are nested too deeply.
@@ -35,21 +38,17 @@ bool CountFields(const Descriptor& type, std::string_view message, int depth, si
 
 }  // namespace
 
-RpcStatus ReserveForParsing(const Descriptor& type, std::string_view request, ResponseBudget& budget,
-                            std::shared_ptr<void>& reservation) {
-  reservation = nullptr;
+RpcStatus EstimateParsedBytes(const Descriptor& type, std::string_view request, const MemoryBudget& memory,
+                              size_t& bytes) {
+  bytes = 0;
   if (request.size() / 2 * kParsedFieldBytes <= kUnreservedBytes) return {};
   size_t fields = 0;
   if (!CountFields(type, request, 0, fields)) return NestedTooDeeply();
-  const size_t bytes = fields * kParsedFieldBytes;
-  if (bytes <= kUnreservedBytes) return {};
-  if (bytes > budget.parsed_bytes_max()) {
-    return Explained(kvsm::Error::kRequestTooLarge,
-                     absl::StrCat("it has more than ", budget.parsed_bytes_max() / kParsedFieldBytes,
-                                  " fields; split it, or raise --max-response-bytes"));
-  }
-  reservation = budget.Reserve(bytes);
-  return reservation != nullptr ? RpcStatus() : StatusOf(kvsm::Error::kTooManyRequests);
+  if (fields * kParsedFieldBytes > kUnreservedBytes) bytes = fields * kParsedFieldBytes;
+  const size_t bytes_max = std::max(memory.limits().bytes[Account::kWork], kParsedBytesMin);
+  if (bytes <= bytes_max) return {};
+  return Explained(kvsm::Error::kRequestTooLarge, absl::StrCat("it has more than ", bytes_max / kParsedFieldBytes,
+                                                               " fields; split it, or give the member more memory"));
 }
 
 }  // namespace lockstep::runtime

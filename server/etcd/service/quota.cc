@@ -23,7 +23,15 @@ int64_t ZnodeBytes(const kvsm::Machine& keys) {
   return keys.znodes() == nullptr ? 0 : keys.znodes()->statistics().bytes;
 }
 
+// Lets a write wait until the store's size is known. Returns false.
+bool Postpone(RpcControl& call) {
+  if (!call.Postpone()) call.Finish(Overloaded("the store is close to its quota, and other writes are under way"));
+  return false;
+}
+
 }  // namespace
+
+Quota::Quota(ServiceContext& context) : context_(context), data_(context.options.memory, Account::kData) {}
 
 int64_t Quota::MetadataBytes() const {
   const kvsm::Machine& keys = context_.keys();
@@ -55,14 +63,10 @@ bool Quota::Admits(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64
   const int64_t room = std::min(options.quota_bytes, INT64_MAX - kOverdraftBytes) - UsedBytes();
   if (bytes <= room && bytes + copied_bytes <= room + kOverdraftBytes) {
     if (Reserve(call, bytes + copied_bytes, room + kOverdraftBytes)) return true;
-    Refuse(*call, kvsm::Error::kTooManyRequests);
-    return false;
+    return Postpone(*call);
   }
   // The store's size means nothing while a command, such as a compaction, is partly applied.
-  if (context_.keys().is_applying()) {
-    Refuse(*call, kvsm::Error::kTooManyRequests);
-    return false;
-  }
+  if (context_.keys().is_applying()) return Postpone(*call);
   Refuse(*call, kvsm::Error::kNoSpace);
   // The QuotaKeeper answers an alarm by compacting all history, which cannot help a write that exceeds the whole quota.
   if (options.disarms_quota_alarm && bytes > options.quota_bytes) return false;
@@ -114,7 +118,14 @@ void Quota::AbortReaders() {
   readers_.erase(readers_.begin(), kept);
 }
 
+void Quota::ChargeData() {
+  const kvsm::Machine& keys = context_.keys();
+  const auto bytes = static_cast<size_t>(MetadataBytes() + (keys.is_in_memory() ? keys.bytes() : ZnodeBytes(keys)));
+  data_.Set(std::min(bytes + context_.options.cache_bytes, context_.options.memory->limits().data_bytes_max()));
+}
+
 void Quota::OnApplied() {
+  ChargeData();
   if (context_.options.quota_bytes <= 0) return;
   const kvsm::Machine& keys = context_.keys();
   const int64_t bytes = keys.bytes();

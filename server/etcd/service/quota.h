@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/limits/memory_budget.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -21,12 +22,12 @@ struct ServiceContext;
 
 class Quota {
  public:
-  explicit Quota(ServiceContext& context) : context_(context) {}
+  explicit Quota(ServiceContext& context);
 
   // Returns the number of bytes that count against ServiceOptions::quota_bytes.
   int64_t UsedBytes() const;
   // Returns true if `call` may store `bytes` of its own, and `copied_bytes` that it copies in memory.
-  // Otherwise it ends the call.
+  // Otherwise it ends or postpones the call.
   bool Admits(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64_t copied_bytes = 0);
   // Does the same for a request of `request_bytes` that adds metadata.
   bool AdmitsMetadata(const std::shared_ptr<RpcControl>& call, size_t request_bytes);
@@ -50,10 +51,12 @@ class Quota {
   int64_t MetadataBytes() const;
   // Counts a write until its call ends. Returns false instead if all such writes would exceed `room`.
   bool Reserve(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64_t room);
+  void ChargeData();
   void AbortReaders();
   void RaiseAlarm();
 
   ServiceContext& context_;
+  MemoryCharge data_;
   std::vector<Write> writes_;
   int64_t write_bytes_ = 0;
   size_t open_writes_ = 0;  // This many writes remained when the ended ones were last removed.

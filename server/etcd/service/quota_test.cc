@@ -37,7 +37,7 @@ class QuotaTest : public testing::Test {
   etcdserverpb::PutRequest put_;
 };
 
-TEST_F(QuotaTest, RaisesNoAlarmWhileACompactionMakesRoom) {
+TEST_F(QuotaTest, AWriteWaitsWhileACompactionMakesRoom) {
   cluster_.options.slice = 4;
   cluster_.options.threshold_divisor = 64;
   Start(2 * kMebibyte);
@@ -50,9 +50,8 @@ TEST_F(QuotaTest, RaisesNoAlarmWhileACompactionMakesRoom) {
   call->Write(compaction.SerializeAsString());
   ASSERT_TRUE(cluster_.clock().RunUntil([&] { return cluster_.keys(1).is_applying() || call->ended(); }));
   ASSERT_FALSE(call->ended());
-  EXPECT_FALSE(Succeeds("/etcdserverpb.KV/Put", put_));
-  EXPECT_FALSE(IsFull());
   EXPECT_TRUE(Succeeds("/etcdserverpb.KV/Put", put_));
+  EXPECT_FALSE(IsFull());
 }
 
 TEST_F(QuotaTest, GarbageIsFreedAsFastAsWritesTakeItsSpace) {

@@ -1,14 +1,15 @@
 #include "server/etcd/service/response_budget.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/fields.h"
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/errors.h"
-#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -18,29 +19,14 @@ using kvsm::Error;
 
 // A response of up to this many bytes is built immediately, even if the memory budget for responses is exhausted.
 constexpr size_t kSmallBytes = 64 << 10;
-// ResponseBudget polls each call's count of unsent bytes at this interval, because the transports do not report when a
-// response has been sent.
+// Paused responses are checked at this interval, because the oldest may go on although the account stays short.
 constexpr int64_t kPollMicros = 5000;
-// This many long reads run at a time. As many again may run if each is the only one of its connection.
-constexpr size_t kRunningMax = 16;
-// While reads wait in the line, a new one may do this much work at once. That is enough for a few keys.
-constexpr uint64_t kOvertakingUnits = 16;
+// This many long reads run at a time.
+constexpr uint64_t kLongReads = 16;
 // A step adds about this much to a response at most: a slice, and one value.
 constexpr size_t kStepBytes = 4 << 20;
 // No member accepts a larger request, so no stored pair is larger.
 constexpr size_t kPairBytesMax = 128 << 20;
-// Partial responses, and the working memory of calls, may each take this much however low the limit is.
-constexpr size_t kTotalBytesMin = 32 << 20;
-
-// Returns the cost of copying `bytes` bytes in work units (kvsm::Work), which measure time slices. One unit is about a
-// kilobyte.
-uint64_t UnitsOf(size_t bytes) { return std::max<uint64_t>(1, bytes >> 10); }
-
-// Returns the unsent bytes of `call`, without the transport's signal of congestion.
-size_t BacklogOf(const RpcControl& call) {
-  const size_t bytes = call.unsent_bytes();
-  return call.ended() || bytes < kCongestedBytes ? bytes : bytes - kCongestedBytes;
-}
 
 }  // namespace
 
@@ -48,104 +34,85 @@ ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceSchedule
                                const ServiceOptions& options)
     : clock_(clock),
       slices_(slices),
-      limit_(options.response_bytes_max),
-      small_bytes_(std::min<size_t>(limit_, options.Threshold(kSmallBytes))),
-      echo_bytes_max_(2 * options.request_bytes_max),
-      streamed_bytes_max_(std::max<size_t>(options.watch_response_bytes_max(), 2 * kPairBytesMax) + kStepBytes),
-      is_memory_short_(options.is_memory_short),
-      timeout_micros_(options.request_timeout_micros),
-      running_max_(options.Threshold(kRunningMax)),
+      options_(options),
+      memory_(options.memory),
+      small_bytes_(std::min<size_t>(options.response_bytes_max, options.Threshold(kSmallBytes))),
+      admission_(clock, scheduler, options.election_timeout_micros, static_cast<int64_t>(options.Threshold(kLongReads)),
+                 /*is_fixed=*/true),
+      demand_(memory_, Account::kResponses, [this] { Poll(); }),
       poll_(scheduler) {}
 
+// Whatever was written can be read.
+size_t ResponseBudget::limit() const {
+  return std::min<size_t>(options_.response_bytes_max, std::max(memory_->response_bytes_max(), echo_bytes_max()));
+}
+
+Draft ResponseBudget::DraftStreamed() { return {memory_, std::max(events_limit(), 2 * kPairBytesMax) + kStepBytes}; }
+
+// A reply exists twice while it is copied. It must not overdraw the budget, which would close a connection.
 size_t ResponseBudget::WriteRoom() const {
-  // A reply exists twice while it is copied.
-  const size_t total = total_limit() / 2 * 5;
-  return std::clamp((total - std::min(total, used())) / 2, small_bytes_, limit_);
+  const size_t largest = limit();
+  const auto left_of = [this](size_t extra_bytes) {
+    const size_t total = memory_->limits().bytes[Account::kResponses] + extra_bytes;
+    return total - std::min(total, memory_->used(Account::kResponses));
+  };
+  const size_t left = std::min({left_of(2 * largest) / 2, memory_->free_bytes() / 2,
+                                left_of(std::max(largest, memory_->limits().response_bytes_max))});
+  return std::clamp(left, std::min(small_bytes_, largest), largest);
 }
 
 kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
-  if (!line_.empty()) return slice.Part(kOvertakingUnits);
-  return used() < total_limit() ? slice : slice.Part(UnitsOf(small_bytes_));
+  return admission_.is_idle() && !memory_->is_short(Account::kResponses) ? slice : slice.Part(small_units());
 }
 
 // ---- Responses that are being built.
 
 void ResponseBudget::Build(Response response) {
-  building_.emplace_hint(
-      building_.end(), ++last_id_,
-      Building{std::move(response), Draft(building_bytes_, step_room_bytes()), clock_.ReadMonotonic().micros});
+  if (response.omit != nullptr) return Begin(std::move(response), nullptr);
+  const std::shared_ptr<RpcControl> call = response.call;
+  AdmitCall(admission_, options_, call, /*bytes=*/0,
+            [this, response = std::move(response)](const AdmissionQueue::Turn& turn) mutable {
+              Begin(std::move(response), turn);
+            });
+}
+
+void ResponseBudget::Begin(Response response, AdmissionQueue::Turn turn) {
+  building_.emplace_hint(building_.end(), ++last_id_,
+                         Building{std::move(response), DraftStep(), std::move(turn), clock_.ReadMonotonic().micros});
   Resume(last_id_);
 }
 
 bool ResponseBudget::MayGrow(uint64_t id) const {
-  // The others leave room for the oldest response to reach the limit.
-  return used() < total_limit() / 2 || ((queue_.empty() || id <= *queue_.begin()) && unsent_bytes_ < total_limit());
+  if (!memory_->is_short(Account::kResponses)) return true;
+  return (queue_.empty() || id <= *queue_.begin()) && memory_->free_bytes() > 0 &&
+         memory_->held(Account::kResponses) < memory_->limits().bytes[Account::kResponses] / 2;
 }
 
 bool ResponseBudget::WaitsForConnection(const Building& building) const {
-  return building.bytes < small_bytes_ && building.response.call->unsent_bytes() > 0;
+  return building.draft.charged_bytes() < small_bytes_ && building.response.call->unsent_bytes() > 0;
 }
 
 bool ResponseBudget::WaitsForBudget(uint64_t id, const Building& building) const {
-  if (building.bytes < small_bytes_ && !building.response.is_large) return false;
-  return !MayGrow(id) || !building.response.call->HasRoomFor(building.bytes + kStepBytes);
-}
-
-bool ResponseBudget::IsLate(const Building& building, int64_t since_micros, int64_t eighths) const {
-  const std::optional<int64_t>& timeout = building.response.call->metadata().timeout_micros;
-  return timeout.has_value() && clock_.ReadMonotonic().micros - since_micros > *timeout / 8 * eighths;
+  const size_t passing_bytes = std::max(small_bytes_, memory_->passing_bytes(Account::kResponses));
+  return (building.draft.charged_bytes() >= passing_bytes || building.response.is_large) && !MayGrow(id);
 }
 
 bool ResponseBudget::GivesWay(uint64_t id, const Building& building) const {
-  const auto is_late = [this](const Building& any) { return IsLate(any, any.since_micros, 2); };
-  return building.is_admitted && building.response.omit == nullptr && is_late(building) &&
+  const auto is_late = [now = clock_.ReadMonotonic().micros](const Building& any) {
+    const std::optional<int64_t>& timeout = any.response.call->metadata().timeout_micros;
+    return timeout.has_value() && now - any.since_micros > *timeout / 4;
+  };
+  return building.response.omit == nullptr && is_late(building) &&
          std::any_of(running_.begin(), running_.lower_bound(id),
-                     [&](const auto& older) { return is_late(building_.at(older.first)); });
-}
-
-bool ResponseBudget::Admit(uint64_t id) {
-  Building& building = building_.at(id);
-  building.response.turn = nullptr;
-  const uint64_t connection = building.response.call->metadata().connection;
-  const auto is_own = [connection](const auto& running) { return running.second == connection; };
-  building.is_admitted = building.response.omit != nullptr || running_.size() < running_max_ ||
-                         (running_.size() < 2 * running_max_ && std::ranges::none_of(running_, is_own));
-  if (building.is_admitted) {
-    running_.emplace(id, connection);
-  } else if (!line_.empty() && IsLate(building, building_.at(line_.front()).since_micros, 2)) {
-    Refuse(id);
-    return false;
-  } else {
-    queue_.erase(id);
-    line_.push_back(id);
-  }
-  return building.is_admitted;
-}
-
-void ResponseBudget::AdmitWaiters() {
-  while (!line_.empty() && running_.size() < running_max_) {
-    const uint64_t id = line_.front();
-    line_.pop_front();
-    Building& building = building_.at(id);
-    building.is_admitted = true;
-    building.response.call->ended() || IsLate(building, building.since_micros, 4) ? Refuse(id) : Resume(id);
-  }
-}
-
-void ResponseBudget::Refuse(uint64_t id) {
-  const Response& response = building_.at(id).response;
-  response.omit != nullptr ? response.omit() : response.call->Finish(StatusOf(Error::kTooManyRequests));
-  End(id);
+                     [&](uint64_t older) { return is_late(building_.at(older)); });
 }
 
 void ResponseBudget::Resume(uint64_t id) {
-  const Building& building = building_.at(id);
   queue_.insert(id);
-  if (building.is_admitted) running_.emplace(id, building.response.call->metadata().connection);
-  slices_.Later(building.response.keys, [this, id](const kvsm::Slice& slice) {
+  running_.insert(id);
+  slices_.Later(building_.at(id).response.keys, [this, id](const kvsm::Slice& slice) {
     if (Continue(id, slice)) return true;
     running_.erase(id);
-    AdmitWaiters();
     return false;
   });
 }
@@ -153,117 +120,75 @@ void ResponseBudget::Resume(uint64_t id) {
 bool ResponseBudget::Continue(uint64_t id, const kvsm::Slice& slice) {
   Building& building = building_.at(id);
   const Response& response = building.response;
-  const bool ended = response.call->ended();
-  if (!ended && (WaitsForConnection(building) || WaitsForBudget(id, building))) {
-    if (WaitsForConnection(building)) queue_.erase(id);
+  if (response.call->ended()) {
+    if (building.turn != nullptr) building.turn->Finish(/*is_delivered=*/false);
+  } else if (const bool is_congested = WaitsForConnection(building); is_congested || WaitsForBudget(id, building)) {
+    // A read that waits for the budget keeps its turn, because the next one would take memory only to wait too.
+    if (is_congested) {
+      queue_.erase(id);
+      building.turn = nullptr;
+    }
+    if (paused_.empty()) polled_bytes_ = SIZE_MAX;
     paused_.push_back(id);
-    building.response.turn = nullptr;
     if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
     return false;
-  }
-  if (!ended && !building.is_admitted && building.units >= UnitsOf(small_bytes_) && !Admit(id)) return false;
-  if (!ended && GivesWay(id, building)) {
-    if (!IsLate(building, building.since_micros, 7)) return true;
-    Refuse(id);
+  } else if (GivesWay(id, building)) {
+    return true;
+  } else if (response.step(MayGrow(id) ? slice : slice.Part(small_units()), building.draft)) {
+    if (building.draft.fits()) return true;
+    End(id, TooLarge());
     return false;
   }
-  const uint64_t units_before = response.keys->work().done();
-  const bool may_use_slice = building.is_admitted && MayGrow(id);
-  if (ended || !response.step(may_use_slice ? slice : slice.Part(UnitsOf(small_bytes_)), building.draft)) {
-    if (building.bytes >= small_bytes_ && !paused_.empty()) poll_.Set(0, [this] { Poll(); });
-    End(id);
-    return false;
-  }
-  building.units += response.keys->work().done() - units_before;
-  building.bytes = building.draft.charged_bytes();
-  if (!building.draft.fits()) {
-    response.omit != nullptr ? response.omit() : response.call->Finish(TooLarge());
-    End(id);
-    return false;
-  }
-  // Each response that waits holds its first keys, and thousands may wait.
-  const size_t younger_bytes = *building_bytes_ - building_.at(*queue_.begin()).bytes;
-  if (!building.is_admitted && building.units >= UnitsOf(small_bytes_) &&
-      younger_bytes > UsableLimit(std::max(limit_, kTotalBytesMin), is_memory_short_)) {
-    Refuse(id);
-    return false;
-  }
-  return true;
+  End(id);
+  return false;
 }
 
-void ResponseBudget::End(uint64_t id) {
+void ResponseBudget::End(uint64_t id, const RpcStatus& why) {
   queue_.erase(id);
-  // The response is destroyed once it has left the map, because its turn may start another one.
   const auto ended = building_.extract(id);
+  const Response& response = ended.mapped().response;
+  if (!why.ok()) response.omit != nullptr ? response.omit() : response.call->Finish(why);
+  if (!paused_.empty()) poll_.Set(0, [this] { Poll(); });
 }
 
 void ResponseBudget::Poll() {
-  unsent_bytes_ = 0;
-  for (Unsent& unsent : unsent_) {
-    const std::shared_ptr<RpcControl> call = unsent.call.lock();
-    unsent.bytes = call == nullptr ? 0 : BacklogOf(*call);
-    unsent_bytes_ += unsent.bytes;
-  }
-  std::erase_if(unsent_, [](const Unsent& unsent) { return unsent.bytes == 0; });
-
   const int64_t now = clock_.ReadMonotonic().micros;
-  stalled_since_micros_ =
-      unsent_bytes_ < total_limit() ? std::nullopt : std::optional(stalled_since_micros_.value_or(now));
-  const bool gives_up = now - stalled_since_micros_.value_or(now) >= timeout_micros_;
+  const size_t bytes = memory_->used(Account::kResponses);
+  if (std::exchange(polled_bytes_, bytes) > bytes || !running_.empty()) polled_micros_ = now;
+  const bool gives_up = now - polled_micros_ >= options_.request_timeout_micros;
   for (const uint64_t id : std::exchange(paused_, {})) {
     const Building& building = building_.at(id);
-    if (building.response.call->ended() || !(WaitsForConnection(building) || WaitsForBudget(id, building))) {
+    const bool waits_for_budget = WaitsForBudget(id, building);
+    if (building.response.call->ended() || !(waits_for_budget || WaitsForConnection(building))) {
       Resume(id);
-    } else if ((gives_up || IsLate(building, building.since_micros, 4)) && WaitsForBudget(id, building)) {
-      building.response.omit != nullptr ? building.response.omit() : building.response.call->Finish(Exhausted());
-      End(id);
+    } else if (waits_for_budget && gives_up) {
+      End(id, Overloaded(absl::StrCat("clients have yet to receive ", memory_->held(Account::kResponses),
+                                      " bytes of responses; try again later, or read the keys in pages")));
     } else {
       paused_.push_back(id);
+      if (waits_for_budget) demand_.MayProduce();
     }
   }
-  if (!paused_.empty() || !unsent_.empty()) poll_.Set(kPollMicros, [this] { Poll(); });
+  if (paused_.empty()) return demand_.StopWaiting();
+  poll_.Set(kPollMicros, [this] { Poll(); });
 }
 
 // ---- Responses that are complete.
 
-void ResponseBudget::CountUnsent(const std::shared_ptr<RpcControl>& call) {
-  const size_t bytes = BacklogOf(*call);
-  if (bytes <= small_bytes_) return;
-  const auto known = std::ranges::find(unsent_, call, [](const Unsent& unsent) { return unsent.call.lock(); });
-  Unsent& unsent = known != unsent_.end() ? *known : unsent_.emplace_back(Unsent{call});
-  unsent_bytes_ += bytes - std::exchange(unsent.bytes, bytes);
-  if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
-}
-
 SharedBytes ResponseBudget::Count(SharedBytes reply) {
   if (reply.size() <= small_bytes_) return reply;
-  *reply_bytes_ += reply.size();
-  const std::shared_ptr<const char> owner(reply.data(),
-                                          [reply, counter = reply_bytes_](const char*) { *counter -= reply.size(); });
-  return {owner, reply.data(), reply.size()};
+  const auto counted =
+      std::make_shared<std::pair<SharedBytes, MemoryCharge>>(reply, MemoryCharge(memory_, Account::kResponses));
+  counted->second.Set(reply.size());
+  return {std::shared_ptr<const char>(counted, reply.data()), reply.data(), reply.size()};
 }
-
-std::shared_ptr<void> ResponseBudget::Reserve(size_t bytes) {
-  if (*reserved_bytes_ + bytes > UsableLimit(std::max(2 * limit_, kTotalBytesMin), is_memory_short_)) return nullptr;
-  *reserved_bytes_ += bytes;
-  return {reserved_bytes_.get(), [bytes, counter = reserved_bytes_](void*) { *counter -= bytes; }};
-}
-
-// A write is parsed again when it is applied.
-size_t ResponseBudget::parsed_bytes_max() const { return std::max(limit_, kTotalBytesMin) / 2; }
 
 // ---- Errors.
 
 RpcStatus ResponseBudget::TooLarge() const {
   return Explained(Error::kResponseTooLarge,
-                   absl::StrCat("it needs more than ", limit_,
+                   absl::StrCat("it needs more than ", limit(),
                                 " bytes (--max-response-bytes); read the keys in pages, by setting a limit"));
-}
-
-RpcStatus ResponseBudget::Exhausted() const {
-  return Explained(Error::kTooManyRequests,
-                   absl::StrCat("clients have yet to receive ", unsent_bytes_, " bytes of responses and the limit is ",
-                                total_limit(), " (--max-response-bytes); try again later, or read the keys in pages"));
 }
 
 RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, size_t limit) {

@@ -90,13 +90,14 @@ class ResponseBudgetTest : public testing::Test {
       if (tick < 1000) continue;
       calls.front()->Take();
       const RpcCode code = calls.front()->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code;
-      EXPECT_TRUE(code == RpcCode::kOk || calls.front()->metadata().connection == 1);
+      EXPECT_TRUE(code == RpcCode::kOk || calls.front()->metadata().connection == 1)
+          << "tick " << tick - 1000 << ": " << static_cast<int>(code);
       ++codes[code];
       calls.pop_front();
     }
-    EXPECT_EQ(codes[RpcCode::kDeadlineExceeded], 0);
     EXPECT_GT(codes[RpcCode::kOk], 50);
-    EXPECT_GT(codes[RpcCode::kResourceExhausted], 50);
+    EXPECT_GT(codes[RpcCode::kDeadlineExceeded], 50);
+    EXPECT_EQ(codes.size(), 2U);
   }
 
   ServiceCluster cluster{3};
@@ -114,7 +115,7 @@ TEST_F(ResponseBudgetTest, AWriteIsAppliedEverywhereAndItsErrorSaysSo) {
     EXPECT_TRUE(cluster.Call(node, kTxn, PutAndRead(1), &txn_response).ok());
     const RpcStatus status = cluster.Call(node, kTxn, PutAndRead(2), &txn_response);
     revision += 2;
-    EXPECT_EQ(status.code, RpcCode::kResourceExhausted);
+    EXPECT_EQ(status.code, RpcCode::kOutOfRange);
     EXPECT_THAT(status.text, StartsWith("etcdserver: request was applied, but its response is too large: the "
                                         "transaction ran its success operations and left the store at revision " +
                                         std::to_string(revision)));
@@ -174,7 +175,7 @@ TEST_F(ResponseBudgetTest, AReadPastTheLimitFailsButAStreamDoesNot) {
   cluster.options.response_bytes_max = 500'000;
   Start();
   const RpcStatus status = cluster.Call(follower, kRange, all, &range_response);
-  EXPECT_EQ(status.code, RpcCode::kResourceExhausted);
+  EXPECT_EQ(status.code, RpcCode::kOutOfRange);
   EXPECT_THAT(status.text, StartsWith("etcdserver: response is too large: it needs more than 500000 bytes"));
 
   const auto stream = cluster.Begin(follower, "/etcdserverpb.KV/RangeStream");
@@ -216,7 +217,7 @@ TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   EXPECT_TRUE(cluster.Call(leader, kRange, all, &range_response).ok());
 }
 
-TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrRefusedAndAQuietConnectionIsServed) {
+TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrExpiresAndAQuietConnectionIsServed) {
   cluster.options.slice = 10;
   ExpectFloodServed(/*ranges=*/20, /*micros_per_task=*/2);
 }
@@ -228,7 +229,7 @@ TEST_F(ResponseBudgetTest, SoIsAFloodOfShortReads) {
   ExpectFloodServed(/*ranges=*/1, /*micros_per_task=*/50);
 }
 
-TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndTheOthersAreRefused) {
+TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndNoneIsRefused) {
   Start();
   // A hash needs about 15 tasks, so the timeout is enough for about ten.
   constexpr int64_t kTimeoutMicros = 100'000;
@@ -245,7 +246,7 @@ TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndTheOthersAr
     ++codes[call->status().value_or(RpcStatus{RpcCode::kDeadlineExceeded, ""}).code];
   }
   EXPECT_GE(codes[RpcCode::kOk], 4);
-  EXPECT_LE(codes[RpcCode::kDeadlineExceeded], 1);
+  EXPECT_EQ(codes[RpcCode::kOk] + codes[RpcCode::kDeadlineExceeded], 30);
 }
 
 TEST_F(ResponseBudgetTest, WritesThatReturnMuchAreAdmittedAFewAtATime) {
@@ -303,7 +304,7 @@ TEST_F(ResponseBudgetTest, DeepTransactionsWaitUntilEveryMemberCanParseThem) {
 }
 
 static_assert(!std::is_convertible_v<ServiceCall*, RpcCall*> &&
-                  !std::is_constructible_v<Draft, std::shared_ptr<size_t>, size_t>,
+                  !std::is_constructible_v<Draft, std::shared_ptr<MemoryBudget>, size_t>,
               "a service must not be able to send a message without the budget");
 
 TEST_F(ResponseBudgetTest, AServiceCannotSendMoreThanTheBudgetHasGivenIt) {
@@ -324,24 +325,24 @@ TEST_F(ResponseBudgetTest, AServiceCannotSendMoreThanTheBudgetHasGivenIt) {
     call.Reply(1, std::move(draft));
   };
   ResponseBudget& budget = context.responses;
-  EXPECT_EQ(code_of([&](ServiceCall& call) { call.Reply(1, large); }), RpcCode::kResourceExhausted);
-  EXPECT_EQ(code_of([&](ServiceCall& call) { reply_in(budget.DraftSmall(), call); }), RpcCode::kResourceExhausted);
+  EXPECT_EQ(code_of([&](ServiceCall& call) { call.Reply(1, large); }), RpcCode::kOutOfRange);
+  EXPECT_EQ(code_of([&](ServiceCall& call) { reply_in(budget.DraftSmall(), call); }), RpcCode::kOutOfRange);
   EXPECT_EQ(code_of([&](ServiceCall& call) { reply_in(budget.DraftResult(), call); }), RpcCode::kOk);
   Draft other = budget.DraftStreamed();
-  other.Append(large);
-  EXPECT_EQ(code_of([&](ServiceCall& call) { reply_in(budget.DraftResult(), call); }), RpcCode::kResourceExhausted);
+  other.Append(large + large);
+  EXPECT_EQ(code_of([&](ServiceCall& call) { reply_in(budget.DraftResult(), call); }), RpcCode::kOutOfRange);
 }
 
-TEST_F(ResponseBudgetTest, TheTotalsShrinkWhileMemoryIsShort) {
-  KvMachine machine;
-  bool is_short = false;
-  cluster.options.is_memory_short = [&is_short] { return is_short; };
-  ServiceContext context(cluster.clock(), cluster.clock(), machine, cluster.options);
-  for (const bool value : {false, true, false}) {
-    is_short = value;
-    EXPECT_EQ(context.responses.WriteRoom() < kLimit / 4, is_short);
-    EXPECT_EQ(context.responses.Reserve(8 << 20) == nullptr, is_short);
-  }
+TEST_F(ResponseBudgetTest, AListMayTakeHalfOfTheMemoryThatTheDataLeaves) {
+  cluster.options.request_bytes_max = 1'100'000;
+  cluster.options.response_bytes_max = 1 << 30;
+  cluster.options.memory = std::make_shared<MemoryBudget>(cluster.clock(), MemoryLimits::Of(12'000'000));
+  Start();
+  TxnRequest txn;
+  for (int i = 0; i < 4; ++i) *txn.add_success()->mutable_request_range() = all;
+  EXPECT_EQ(cluster.Call(leader, kTxn, txn, &txn_response).text, "");
+  *txn.add_success()->mutable_request_range() = all;
+  EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("response is too large"));
 }
 
 TEST_F(ResponseBudgetTest, RequestsReserveTheMemoryThatTheyTakeWhenParsed) {
@@ -354,10 +355,10 @@ TEST_F(ResponseBudgetTest, RequestsReserveTheMemoryThatTheyTakeWhenParsed) {
   grow(50'000);
   std::vector<std::shared_ptr<MemoryRpc>> calls;
   for (int i = 0; i < 3; ++i) calls.emplace_back(cluster.Begin(leader, kTxn))->Write(txn.SerializeAsString());
-  EXPECT_TRUE(cluster.Await(*calls[0], &txn_response).ok());
-  EXPECT_TRUE(cluster.Await(*calls[1], &txn_response).ok());
-  EXPECT_EQ(cluster.Await(*calls[2], &txn_response).text, "etcdserver: too many requests");
-  EXPECT_TRUE(cluster.Call(leader, kTxn, txn, &txn_response).ok());
+  const MemoryBudget& memory = *cluster.services(leader).memory();
+  EXPECT_EQ(memory.used(Account::kWork), 50'000U * 3 * 80) << "the other two wait";
+  for (const auto& call : calls) EXPECT_TRUE(cluster.Await(*call, &txn_response).ok());
+  EXPECT_EQ(memory.used(Account::kWork), 0U);
   grow(100'000);
   EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("more than 209715 fields"));
 }

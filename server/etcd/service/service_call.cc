@@ -1,6 +1,7 @@
 #include "server/etcd/service/service_call.h"
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include "core/check.h"
@@ -11,8 +12,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The transport's flow control accounts for a stream's messages up to this size.
-constexpr size_t kFlowControlledBytes = 4 << 20;
+constexpr int64_t kPostponeMicros = 10'000;
 constexpr size_t kShortBytes = 64 << 10;
 
 const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
@@ -23,16 +23,33 @@ const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
   return *method->input_type();
 }
 
+// Overtakers lets one call of each connection take memory for parsing out of turn, so that a flood delays no quiet
+// client.
+class Overtakers {
+ public:
+  // Returns a charge of `bytes`, or an empty one if `call` has to wait.
+  MemoryCharge Charge(const std::shared_ptr<MemoryBudget>& memory, const std::shared_ptr<ServiceCall>& call,
+                      size_t bytes) {
+    MemoryCharge charge(memory, Account::kWork);
+    if (charge.Reserve(bytes) || 2 * bytes > memory->room(Account::kWork)) return charge;
+    const uint64_t connection = call->metadata().connection;
+    if (const auto at = calls_.find(connection); at != calls_.end() && !at->second.expired()) return charge;
+    std::erase_if(calls_, [](const auto& entry) { return entry.second.expired(); });
+    calls_[connection] = call;
+    charge.Set(bytes);
+    return charge;
+  }
+
+ private:
+  std::map<uint64_t, std::weak_ptr<ServiceCall>> calls_;
+};
+
 }  // namespace
 
 // ---- ServiceCall.
 
-ServiceCall::ServiceCall(ServiceContext& context, std::shared_ptr<RpcCall> call, size_t uncounted_bytes,
-                         size_t request_bytes)
-    : context_(context),
-      call_(std::move(call)),
-      uncounted_bytes_(uncounted_bytes),
-      short_bytes_max_(kShortBytes + 2 * request_bytes) {}
+ServiceCall::ServiceCall(ServiceContext& context, std::shared_ptr<RpcCall> call, size_t request_bytes)
+    : context_(context), call_(std::move(call)), short_bytes_max_(kShortBytes + 2 * request_bytes) {}
 
 bool ServiceCall::RequireShort(size_t bytes) {
   if (bytes > short_bytes_max_) Finish(context_.responses.TooLarge());
@@ -68,22 +85,21 @@ void ServiceCall::Send(int64_t revision, const google::protobuf::MessageLite& fi
 }
 
 void ServiceCall::Transmit(std::string message) {
-  const size_t bytes = message.size();
   call_->Send(std::move(message));
-  if (bytes > uncounted_bytes_) context_.responses.CountUnsent(call_);
+  call_->ChargeTo(context_.options.memory);
 }
 
 void ServiceCall::Transmit(std::string head, Draft rest) {
   if (!rest.fits()) return Finish(context_.responses.TooLarge());
-  const size_t bytes = head.size() + rest.bytes();
   if (rest.bytes() <= rest.body_.piece_bytes()) {
     rest.body_.AppendTo(head);
     return Transmit(std::move(head));
   }
   std::vector<std::string> pieces = rest.body_.Take();
   if (!head.empty()) pieces.insert(pieces.begin(), std::move(head));
+  rest.charge_.Release();
   call_->SendPieces(std::move(pieces));
-  if (bytes > uncounted_bytes_) context_.responses.CountUnsent(call_);
+  call_->ChargeTo(context_.options.memory);
 }
 
 // ---- ServiceMethods.
@@ -97,7 +113,13 @@ class ServiceMethods::Stream final : public RpcStream {
     // The transport may destroy this object when the call is refused.
     const std::shared_ptr<ServiceCall> call = call_;
     const std::shared_ptr<RpcStream> stream = stream_;
-    Admit(type_, message, *call) ? stream->OnMessage(message) : stream->OnEnded();
+    const std::shared_ptr<MemoryBudget>& memory = call->context_.options.memory;
+    // The parsed message is freed within this call, so it takes nothing from the other requests.
+    size_t parsed_bytes = 0;
+    RpcStatus status = EstimateParsedBytes(type_, message, *memory, parsed_bytes);
+    if (status.ok()) return stream->OnMessage(message);
+    call->Finish(std::move(status));
+    stream->OnEnded();
   }
   void OnHalfClosed() override { stream_->OnHalfClosed(); }
   void OnProgress() override { stream_->OnProgress(); }
@@ -109,26 +131,42 @@ class ServiceMethods::Stream final : public RpcStream {
   const std::shared_ptr<RpcStream> stream_;
 };
 
-bool ServiceMethods::Admit(const google::protobuf::Descriptor& type, std::string_view request, ServiceCall& call) {
-  RpcStatus status = ReserveForParsing(type, request, call.context_.responses, call.parsed_);
-  if (status.ok()) return true;
-  call.Finish(std::move(status));
-  return false;
+bool ServiceMethods::TryDeliver(const ServiceUnary& method, std::string_view request, size_t parsed_bytes,
+                                const std::shared_ptr<ServiceCall>& call) {
+  if (parsed_bytes > call->parsed_.bytes() && !call->parsed_.Reserve(parsed_bytes)) return false;
+  call->may_postpone_ = true;
+  method(request, call);
+  return std::exchange(call->may_postpone_, false);
+}
+
+void ServiceMethods::DeliverLater(const ServiceUnary& method, std::string request, size_t parsed_bytes,
+                                  std::shared_ptr<ServiceCall> call) {
+  Scheduler& scheduler = call->context_.scheduler;
+  scheduler.RunAfter(kPostponeMicros,
+                     [method, request = std::move(request), parsed_bytes, call = std::move(call)]() mutable {
+                       if (call->ended() || TryDeliver(method, request, parsed_bytes, call)) return;
+                       DeliverLater(method, std::move(request), parsed_bytes, std::move(call));
+                     });
 }
 
 void ServiceMethods::Add(const std::string& name, ServiceUnary method) {
-  methods_.Add(name, RpcUnary([method = std::move(method), &context = context_, &type = RequestTypeOf(name)](
-                                  std::string_view request, std::shared_ptr<RpcCall> call) {
-                 auto own = std::make_shared<ServiceCall>(context, std::move(call), context.responses.small_bytes(),
-                                                          request.size());
-                 if (Admit(type, request, *own)) method(request, std::move(own));
+  methods_.Add(name, RpcUnary([method = std::move(method), &context = context_, &type = RequestTypeOf(name),
+                               overtakers = std::make_shared<Overtakers>()](std::string_view request,
+                                                                            std::shared_ptr<RpcCall> call) {
+                 size_t parsed_bytes = 0;
+                 RpcStatus status = EstimateParsedBytes(type, request, *context.options.memory, parsed_bytes);
+                 if (!status.ok()) return call->Finish(std::move(status));
+                 auto own = std::make_shared<ServiceCall>(context, std::move(call), request.size());
+                 if (parsed_bytes > 0) own->parsed_ = overtakers->Charge(context.options.memory, own, parsed_bytes);
+                 if (TryDeliver(method, request, parsed_bytes, own)) return;
+                 DeliverLater(method, std::string(request), parsed_bytes, std::move(own));
                }));
 }
 
 void ServiceMethods::Add(const std::string& name, ServiceBegin method) {
   methods_.Add(name, RpcBegin([method = std::move(method), &context = context_, &type = RequestTypeOf(name)](
                                   std::shared_ptr<RpcCall> call) -> std::unique_ptr<RpcStream> {
-                 const auto own = std::make_shared<ServiceCall>(context, std::move(call), kFlowControlledBytes, 0);
+                 const auto own = std::make_shared<ServiceCall>(context, std::move(call), 0);
                  std::unique_ptr<RpcStream> stream = method(own);
                  return stream == nullptr ? nullptr : std::make_unique<Stream>(type, own, std::move(stream));
                }));

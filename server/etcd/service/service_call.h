@@ -27,14 +27,17 @@ struct ServiceContext;
 // repeat. If they are longer, or a Draft does not fit its room, the call fails with "response is too large".
 class ServiceCall final : public RpcControl {
  public:
-  // A message of up to `uncounted_bytes` is left to the transport's budget once it is sent.
-  ServiceCall(ServiceContext& context, std::shared_ptr<RpcCall> call, size_t uncounted_bytes, size_t request_bytes);
+  ServiceCall(ServiceContext& context, std::shared_ptr<RpcCall> call, size_t request_bytes);
 
   const RpcMetadata& metadata() const override { return call_->metadata(); }
   bool ended() const override { return call_->ended(); }
   size_t unsent_bytes() const override { return call_->unsent_bytes(); }
   bool HasRoomFor(size_t bytes) const override { return call_->HasRoomFor(bytes); }
   void Finish(RpcStatus status) override { call_->Finish(std::move(status)); }
+  void OnWait() override { call_->OnWait(); }
+  void OnWaitEnded(bool has_started) override { call_->OnWaitEnded(has_started); }
+  void OnLasting() override { call_->OnLasting(); }
+  bool Postpone() override { return std::exchange(may_postpone_, false); }
 
   // These send one message, whose header has `revision`.
   void Send(int64_t revision, std::string_view fields = {});
@@ -60,9 +63,9 @@ class ServiceCall final : public RpcControl {
 
   ServiceContext& context_;
   const std::shared_ptr<RpcCall> call_;
-  const size_t uncounted_bytes_;
   const size_t short_bytes_max_;
-  std::shared_ptr<void> parsed_;  // This is the reservation for the latest request (parsed_request.h).
+  MemoryCharge parsed_;        // This is the reservation for a unary request (parsed_request.h).
+  bool may_postpone_ = false;  // The unary method is running, and has not postponed the call.
 };
 
 // These are the counterparts of RpcUnary and RpcBegin.
@@ -84,8 +87,11 @@ class ServiceMethods {
  private:
   class Stream;
 
-  // Returns false if the call has been refused.
-  static bool Admit(const google::protobuf::Descriptor& type, std::string_view request, ServiceCall& call);
+  // Calls `method` if `parsed_bytes` can be reserved. Returns false if the call has to wait for that, or is postponed.
+  static bool TryDeliver(const ServiceUnary& method, std::string_view request, size_t parsed_bytes,
+                         const std::shared_ptr<ServiceCall>& call);
+  static void DeliverLater(const ServiceUnary& method, std::string request, size_t parsed_bytes,
+                           std::shared_ptr<ServiceCall> call);
 
   ServiceContext& context_;
   RpcMethods methods_;

@@ -1,5 +1,6 @@
 #include "server/etcd/service/services.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -225,12 +226,25 @@ const std::map<uint64_t, etcdserverpb::Member>& Services::members() const {
   return parts_->context.keys().members().all();
 }
 
+const std::shared_ptr<MemoryBudget>& Services::memory() const { return parts_->context.options.memory; }
+
 ServiceFigures Services::figures() const {
   const ServiceContext& context = parts_->context;
   const kvsm::Machine& keys = context.keys();
+  size_t waiting = 0;
+  size_t admitted = 0;
+  for (const AdmissionQueue* queue : {&context.submitter.admission(), &context.responses.admission(),
+                                      parts_->kv.queues()[0], parts_->kv.queues()[1], &parts_->auth.admission()}) {
+    waiting += queue->waiting();
+    admitted += queue->in_flight();
+  }
   return {.proposals_open = context.submitter.open(),
           .proposals_failed = context.submitter.failed(),
           .reads_waiting = context.reads.waiting(),
+          .calls_waiting = waiting,
+          .calls_admitted = admitted,
+          // The watch hub always pins one revision, which follows the store.
+          .pinned_revisions = std::max<size_t>(keys.pinned_revisions(), 1) - 1,
           .watches = parts_->hub.size(),
           .watches_behind = parts_->hub.behind(),
           .leases = keys.leases().all().size(),

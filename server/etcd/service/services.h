@@ -30,6 +30,9 @@ struct ServiceFigures {
   size_t proposals_open = 0;
   uint64_t proposals_failed = 0;
   size_t reads_waiting = 0;
+  size_t calls_waiting = 0;  // These wait for admission.
+  size_t calls_admitted = 0;
+  size_t pinned_revisions = 0;
   size_t watches = 0;
   size_t watches_behind = 0;
   size_t leases = 0;
@@ -79,6 +82,7 @@ class Services {
   const std::map<uint64_t, etcdserverpb::Member>& members() const;
 
   ServiceFigures figures() const;
+  const std::shared_ptr<MemoryBudget>& memory() const;
 
  private:
   struct Parts;

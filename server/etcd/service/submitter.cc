@@ -50,7 +50,7 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clo
       log_clock_(log_clock),
       responses_(responses),
       options_(options),
-      admission_(clock, scheduler, options.election_timeout_micros, options.threshold_divisor),
+      admission_(MakeAdmissionQueue(clock, scheduler, options)),
       router_(clock, scheduler, *this,
               {.timeout_micros = options.request_timeout_micros,
                .limits = PiecesLimits(options),
@@ -72,12 +72,13 @@ void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::s
 void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::Asker& asker, CommandKind kind,
                           std::string_view body, KeepingDone done, size_t reply_bytes) {
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
-  AdmitCall(admission_, options_, call, body.size() + reply_bytes, [&] {
-    return [this, call, request = MakeRequest(asker, kind, body),
-            done = std::move(done)](const AdmissionGate::Turn& turn) mutable {
-      RouteAdmitted(call, turn, std::move(request), std::move(done));
-    };
-  });
+  if (admission_.lacks_idle_latency() && consensus_ != nullptr)
+    admission_.SetIdleLatency(consensus_->headway().latency_micros);
+  AdmitCall(admission_, options_, call, body.size() + reply_bytes,
+            [this, call, request = MakeRequest(asker, kind, body),
+             done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
+              RouteAdmitted(call, turn, std::move(request), std::move(done));
+            });
 }
 
 void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::Asker& asker, CommandKind kind,
@@ -95,7 +96,7 @@ LeaderRequest Submitter::MakeRequest(const kvsm::Asker& asker, CommandKind kind,
   return request;
 }
 
-void Submitter::RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionGate::Turn& turn,
+void Submitter::RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionQueue::Turn& turn,
                               LeaderRequest request, KeepingDone done) {
   auto routed = [call, turn, done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
     turn->Finish(/*is_delivered=*/status.ok() && !call->ended());

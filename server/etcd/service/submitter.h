@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "kvsm/command.h"
-#include "runtime/admission_gate.h"
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
+#include "runtime/limits/admission_queue.h"
 #include "server/common/request_router.h"
 #include "server/common/side_channel.h"
 #include "server/etcd/service/options.h"
@@ -45,7 +45,7 @@ class Submitter final : private RequestRouter::Protocol {
   // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
   using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
   void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
-  // Does the same for a client's `call`, through an AdmissionGate. If that ends the call, `done` is not called.
+  // Does the same for a client's `call`, through an AdmissionQueue. If that ends the call, `done` is not called.
   // The expected `reply_bytes` count toward the command's cost there.
   void SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::Asker& asker, kvsm::CommandKind kind,
                  std::string_view body, KeepingDone done, size_t reply_bytes = 0);
@@ -66,12 +66,13 @@ class Submitter final : private RequestRouter::Protocol {
   void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
   bool MayAwait(Term term) const { return router_.MayAwait(term); }
+  const AdmissionQueue& admission() const { return admission_; }
   size_t open() const { return router_.open(); }
   uint64_t failed() const { return router_.failed(); }
 
  private:
   LeaderRequest MakeRequest(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body) const;
-  void RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionGate::Turn& turn, LeaderRequest request,
+  void RouteAdmitted(const std::shared_ptr<RpcControl>& call, const AdmissionQueue::Turn& turn, LeaderRequest request,
                      KeepingDone done);
   SharedBytes EncodeCommand(const LeaderRequest& request) override;
   LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
@@ -86,7 +87,7 @@ class Submitter final : private RequestRouter::Protocol {
   const Consensus* consensus_ = nullptr;
   LocalCall local_call_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
-  AdmissionGate admission_;
+  AdmissionQueue admission_;
   RequestRouter router_;
 };
 

@@ -243,8 +243,8 @@ EncodedEvent WatchHub::EncodingOf(const Event& event, bool prev_kv) const {
 
 bool WatchHub::is_full() const {
   constexpr uint64_t kSlicesPerPass = 64;
-  return pass_->encoded_bytes >
-         std::min(kSlicesPerPass * options_.watch_slice_bytes_max, options_.watch_response_bytes_max() / 4);
+  return pass_->encoded_bytes > std::min(kSlicesPerPass * options_.watch_slice_bytes_max,
+                                         std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4);
 }
 
 void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event& event) {

@@ -26,8 +26,6 @@ constexpr uint64_t kFewEventBytes = 8 << 10;
 // An estimate of the memory that a watch takes in addition to its keys.
 constexpr uint64_t kWatchBytes = 1200;
 constexpr uint64_t kDeferredBytes = 200;  // A response without events takes about this much memory.
-// The last quarter of ServiceOptions::watch_bytes_max is reserved for streams whose watches take less than this.
-constexpr uint64_t kSmallStreamBytes = 64 << 10;
 
 // Returns the estimated memory of a watch. The hub's index holds a second copy of the keys.
 uint64_t BytesOf(const WatchWish& wish) { return kWatchBytes + 2 * (wish.key.size() + wish.range_end.size()); }
@@ -46,10 +44,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
         notify_(context.scheduler) {
     sessions_->all[number_] = this;
   }
-  ~Session() override {
-    sessions_->all.erase(number_);
-    sessions_->bytes -= deferred_.size() * kDeferredBytes;
-  }
+  ~Session() override { sessions_->all.erase(number_); }
 
   void Create(const WatchCreateRequest& request);
   void Cancel(int64_t id);
@@ -87,8 +82,6 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   // Why its client may not be told of these keys, by the state that there is.
   kvsm::Error Judge(Watching& watching);
   void EndRefused(int64_t id, uint64_t ended);
-  // Returns true if this stream may have another watch that takes `bytes`.
-  bool HasRoomFor(uint64_t bytes) const;
   void Remove(int64_t id);
   void RemoveAll();
   bool AllUpToDate() const;
@@ -103,7 +96,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   std::map<int64_t, Watching> watches_;
   std::multiset<kvsm::Revision> later_;  // First revisions that were still to come when their watches began.
   int64_t next_id_ = 0;
-  uint64_t bytes_ = 0;  // The estimated memory of watches_.
+  MemoryCharge charge_{context_.options.memory, Account::kWatches};  // This covers `watches_` and `deferred_`.
   size_t ending_ = 0;   // Counts the pending cancellations of watches that have skipped events.
   bool closed_ = false;
   // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
@@ -113,12 +106,6 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   Timer progress_;  // Progress that was asked for and cannot be told yet.
   Timer notify_;
 };
-
-bool WatchService::Session::HasRoomFor(uint64_t bytes) const {
-  const uint64_t limit = context_.options.watch_bytes_max;
-  if (bytes_ + bytes <= kSmallStreamBytes) return sessions_->bytes + bytes <= limit;
-  return sessions_->bytes + bytes <= UsableLimit(limit / 4 * 3, context_.options.is_memory_short);
-}
 
 void WatchService::Session::Create(const WatchCreateRequest& request) {
   WatchResponse response;
@@ -146,8 +133,8 @@ void WatchService::Session::Create(const WatchCreateRequest& request) {
     refusal = "mvcc: watcher range is empty";
   } else if (request.watch_id() != 0 && watches_.contains(request.watch_id())) {
     refusal = "mvcc: duplicate watch ID provided on the WatchStream";
-  } else if (!HasRoomFor(BytesOf(wish))) {
-    refusal = "this member has too many watches; cancel some, or raise --max-watch-bytes";
+  } else if (!charge_.Admits(BytesOf(wish))) {
+    refusal = "this member has too many watches; cancel some, add memory, or raise --max-watch-bytes";
   }
   if (!refusal.empty()) {
     response.set_watch_id(kNoWatch);
@@ -168,8 +155,7 @@ void WatchService::Session::Create(const WatchCreateRequest& request) {
   asker.since = std::numeric_limits<uint64_t>::max();
   watching.asker = std::move(asker);
   if (wish.first > now()) later_.insert(wish.first);
-  bytes_ += BytesOf(wish);
-  sessions_->bytes += BytesOf(wish);
+  charge_.Set(charge_.bytes() + BytesOf(wish));
   watching.watch = hub_.Begin(std::move(wish), *this);
   if (watching.progress_notify && !notify_.is_set()) SetNotify();
 }
@@ -222,9 +208,7 @@ void WatchService::Session::EndRefused(int64_t id, uint64_t ended) {
 void WatchService::Session::Remove(int64_t id) {
   const auto at = watches_.find(id);
   if (const auto later = later_.find(at->second.watch->wish().first); later != later_.end()) later_.erase(later);
-  const uint64_t bytes = BytesOf(at->second.watch->wish());
-  bytes_ -= bytes;
-  sessions_->bytes -= bytes;
+  charge_.Set(charge_.bytes() - BytesOf(at->second.watch->wish()));
   hub_.End(at->second.watch);
   watches_.erase(at);
 }
@@ -259,7 +243,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   const bool fragments = watch.wish().fragments;
   uint64_t held_bytes = watching.event_bytes();
   for (const EncodedEvent& event : events) held_bytes += event->size();
-  if (!fragments && held_bytes > context_.options.watch_response_bytes_max() && Judge(watching) == kvsm::Error::kNone) {
+  if (!fragments && held_bytes > context_.responses.events_limit() && Judge(watching) == kvsm::Error::kNone) {
     watching.refusal = kvsm::Error::kResponseTooLarge;
     if (mvccpb::Event last; last.ParseFromString(*events.back())) watching.skipped = last.kv().mod_revision();
   }
@@ -308,7 +292,7 @@ bool WatchService::Session::Accepts(uint64_t bytes) const {
   // A client that has read everything gets a few events even while other clients fill the transport's buffers.
   if (unsent == kCongestedBytes && bytes <= kFewEventBytes) return call_->HasRoomFor(2 * kFewEventBytes);
   return unsent < context_.options.watch_unsent_bytes_max &&
-         (bytes < kManyBytes || call_->HasRoomFor(context_.options.watch_response_bytes_max()));
+         (bytes < kManyBytes || call_->HasRoomFor(context_.responses.events_limit()));
 }
 
 // The events so far go to the transport, which charges them to the connection.
@@ -323,14 +307,16 @@ void WatchService::Session::Send(kvsm::Revision revision, const WatchResponse& r
     call_->Send(revision, response);
     return EndFragments();
   }
-  if (sessions_->bytes > context_.options.watch_bytes_max) return Refuse(*call_, kvsm::Error::kTooManyRequests);
-  sessions_->bytes += kDeferredBytes;
+  if (context_.options.memory->room(Account::kWatches) == 0) {
+    return call_->Finish(Overloaded("this member has too many watches"));
+  }
+  charge_.Set(charge_.bytes() + kDeferredBytes);
   deferred_.emplace_back(revision, response);
 }
 
 void WatchService::Session::EndFragments() {
   if (!std::exchange(fragmenting_, std::nullopt).has_value()) return;
-  sessions_->bytes -= deferred_.size() * kDeferredBytes;
+  charge_.Set(charge_.bytes() - deferred_.size() * kDeferredBytes);
   for (const auto& [revision, response] : std::exchange(deferred_, {})) call_->Send(revision, response);
   hub_.Resume();
 }

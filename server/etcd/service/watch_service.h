@@ -25,7 +25,6 @@ class WatchService {
   struct Sessions {
     std::map<uint64_t, Session*> all;
     uint64_t last = 0;
-    uint64_t bytes = 0;  // The estimated memory of all watches.
   };
 
   ServiceContext& context_;

@@ -36,6 +36,27 @@ std::string_view TypeOf(const std::string& method) {
   return known->server_streaming() ? "server_stream" : "unary";
 }
 
+void AddMemory(MetricsText& metrics, const MemoryBudget& memory) {
+  const auto add_accounts = [&metrics](const auto& bytes_of) {
+    for (size_t i = 0; i < kAccountNames.size(); ++i) {
+      metrics.Value(static_cast<double>(bytes_of(static_cast<Account>(i))),
+                    {{"account", std::string(kAccountNames[i])}});
+    }
+  };
+  metrics.Gauge("lockstep_memory_bytes", "Memory that is charged to each account of the budget.");
+  add_accounts([&memory](Account account) { return memory.used(account); });
+  metrics.Gauge("lockstep_memory_limit_bytes", "The size of each account.");
+  add_accounts([&memory](Account account) { return memory.limits().bytes[account]; });
+  metrics.Gauge("lockstep_memory_waiting", "Requests and responses that wait for memory.",
+                static_cast<double>(memory.waiting()));
+  metrics.Gauge("lockstep_client_buffer_bytes", "Bytes of requests, open calls and responses buffered for clients.",
+                static_cast<double>(memory.held(Account::kRequests) + memory.held(Account::kResponses)));
+  metrics.Counter("lockstep_client_buffer_refusals_total", "Requests and watches that did not fit into their accounts.",
+                  static_cast<double>(memory.refusals()));
+  metrics.Counter("lockstep_client_buffer_evictions_total", "Connections that were closed to free buffers.",
+                  static_cast<double>(memory.evictions()));
+}
+
 }  // namespace
 
 std::string MetricsPage::Write() const {
@@ -98,6 +119,11 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Gauge("etcd_debugging_mvcc_watcher_total", "Watches.", static_cast<double>(figures.watches));
   metrics.Gauge("etcd_debugging_mvcc_slow_watcher_total", "Watches that are behind.",
                 static_cast<double>(figures.watches_behind));
+  metrics.Gauge("lockstep_calls_waiting", "Calls that wait for admission.", static_cast<double>(figures.calls_waiting));
+  metrics.Gauge("lockstep_calls_admitted", "Calls that have been admitted and not answered.",
+                static_cast<double>(figures.calls_admitted));
+  metrics.Gauge("lockstep_pinned_revisions", "Revisions that readers keep from being compacted.",
+                static_cast<double>(figures.pinned_revisions));
   metrics.Gauge("lockstep_cluster_version", "The replicated cluster version.", figures.cluster_version);
   metrics.Counter("lockstep_state_checks_passed_total", "Corruption checks in which a majority confirmed this member.",
                   static_cast<double>(figures.state_checks_passed));
@@ -138,6 +164,8 @@ void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
   gauge("lockstep_zookeeper_connections", "Open ZooKeeper connections.", server.connections);
   gauge("lockstep_zookeeper_requests_in_flight", "Unanswered ZooKeeper requests.", server.requests_in_flight);
   gauge("lockstep_zookeeper_watches", "ZooKeeper watches on this member.", server.watches);
+  gauge("lockstep_zookeeper_writes_admitted", "ZooKeeper writes that wait for their turn or have it.",
+        server.writes_admitted);
   gauge("lockstep_zookeeper_buffer_bytes", "Memory in the buffers of ZooKeeper connections.", server.buffer_bytes);
   counter("lockstep_zookeeper_packets_received_total", "ZooKeeper packets received.", server.packets_received);
   counter("lockstep_zookeeper_packets_sent_total", "ZooKeeper packets sent.", server.packets_sent);
@@ -181,13 +209,9 @@ void MetricsPage::AddNetwork(MetricsText& metrics) const {
   metrics.Gauge("lockstep_client_connections", "Connections of clients.", static_cast<double>(counters.connections));
   metrics.Counter("lockstep_client_accept_paused_seconds_total", "How long new clients had to wait for want of files.",
                   static_cast<double>(from_.clients.accept_paused_micros()) / 1e6);
-  const BufferStatistics buffers = from_.clients.buffer_statistics();
-  metrics.Gauge("lockstep_client_buffer_bytes", "Bytes of requests, open calls and responses buffered for clients.",
-                static_cast<double>(buffers.bytes));
-  metrics.Counter("lockstep_client_buffer_refusals_total", "Requests and responses that did not fit into the buffers.",
-                  static_cast<double>(buffers.refusals));
-  metrics.Counter("lockstep_client_buffer_evictions_total", "Connections that were closed to free buffers.",
-                  static_cast<double>(buffers.evictions));
+  metrics.Gauge("lockstep_client_connections_limited", "Connections whose calls wait in their clients for a turn.",
+                static_cast<double>(from_.clients.limited_connections()));
+  AddMemory(metrics, *from_.services.memory());
   AddCalls(metrics);
 }
 

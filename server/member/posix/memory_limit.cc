@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <fstream>
 
+#include "runtime/limits/memory_budget.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -21,6 +23,14 @@ uint64_t CgroupLimit(const std::string& mount, std::string path, const char* nam
   }
 }
 
+MemoryLimits DefaultLimits() {
+  // This leaves room for what no account counts: stacks, the log's cache, and freed memory that is too scattered for a
+  // large response.
+  constexpr uint64_t kUncountedBytes = 96 << 20;
+  const uint64_t memory = MemoryLimit();
+  return MemoryLimits::Of(memory - std::min(kUncountedBytes, memory / 2));
+}
+
 }  // namespace
 
 uint64_t MemoryLimit(const std::string& root) {
@@ -33,7 +43,10 @@ uint64_t MemoryLimit(const std::string& root) {
   for (std::string line; std::getline(cgroups, line);) {
     const std::string path = line.substr(std::min(line.find('/'), line.size()));
     if (line.starts_with("0::")) {
-      limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup", path, "memory.max"));
+      // Beyond memory.high the kernel throttles the process, which stalls a member.
+      for (const char* name : {"memory.max", "memory.high"}) {
+        limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup", path, name));
+      }
     } else if (line.find(":memory:") != std::string::npos) {
       limit = std::min(limit, CgroupLimit(root + "/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
     }
@@ -42,33 +55,17 @@ uint64_t MemoryLimit(const std::string& root) {
 }
 
 void ScaleLimitsToMemory(Settings& settings) {
-  constexpr uint64_t kClientBufferBytesDefault = 256 << 20;
-  // One client connection is allowed per this many bytes of memory. A connection can use about half of that outside
-  // the shared buffer budget: BufferBudget::kAllowanceBytes of buffers, plus its HTTP/2 and TLS state.
-  constexpr uint64_t kMemoryPerConnection = 128 << 10;
-  const uint64_t memory = MemoryLimit();
-  settings.client_connections_max = memory / kMemoryPerConnection;
-  settings.client_buffer_bytes_max = std::clamp(memory / 4, kClientBufferBytesMin, kClientBufferBytesDefault);
-  settings.watch_bytes_max = memory / 8;
+  const MemoryLimits limits = DefaultLimits();
+  settings.memory_bytes = limits.total_bytes;
+  settings.client_connections_max = limits.bytes[Account::kConnections] / MemoryBudget::kConnectionBytes;
+  settings.client_buffer_bytes_max = limits.bytes[Account::kRequests] + limits.bytes[Account::kResponses];
+  settings.watch_bytes_max = limits.bytes[Account::kWatches];
   // The limit on a response's size must leave room for the largest key-value pair that a request can write.
   settings.response_bytes_max =
-      std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
+      std::clamp<uint64_t>(limits.response_bytes_max, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
 
-int64_t MemoryForData() {
-  // This leaves room for what no budget counts: stacks, the log's cache, and freed memory that is too scattered for a
-  // large response.
-  constexpr uint64_t kUncountedBytes = 96 << 20;
-  const uint64_t memory = MemoryLimit();
-  return static_cast<int64_t>((memory - std::min(kUncountedBytes, memory / 2)) / 3);
-}
-
-uint64_t HeapBytesMax() {
-  constexpr uint64_t kOutsideHeapBytes = 48 << 20;
-  const uint64_t memory = MemoryLimit();
-  // The last third holds the oldest large response and one watch's events, which go on while memory is short.
-  return (memory - std::min(kOutsideHeapBytes, memory / 4)) / 3 * 2;
-}
+int64_t MemoryForData() { return static_cast<int64_t>(DefaultLimits().bytes[Account::kData]); }
 
 uint64_t DefaultCacheBytes() {
   constexpr uint64_t kCacheBytesMin = 16 << 20;
@@ -88,7 +85,10 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.watch_bytes_max = settings.watch_bytes_max;
   options.connection_watch_bytes_max = options.watch_bytes_max;
   // The limit on a response's size must leave room for the largest znode, but must stay below 1 GiB.
-  const uint64_t wanted = std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4);
+  // A response is built at once, so it may block the event loop for long only if the operator has raised the buffers.
+  const bool is_raised = settings.client_buffer_bytes_max != 2 * DefaultLimits().bytes[Account::kResponses];
+  const uint64_t wanted = std::min({settings.response_bytes_max, settings.client_buffer_bytes_max / 4,
+                                    is_raised ? UINT64_MAX : zookeeper::Options().response_bytes_max});
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }
 

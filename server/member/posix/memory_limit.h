@@ -17,16 +17,12 @@ uint64_t MemoryLimit(const std::string& root = "");
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 
-// Sets the defaults of four limits according to the available memory (MemoryLimit()): the size of a response,
-// the memory for client buffers, the memory for watches, and the number of client connections.
+// Sets the memory budget according to MemoryLimit(), with the defaults of its accounts and of a response's size.
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 
 // Returns the bytes that stored data may take in memory by default, which is almost a third of the memory limit.
 int64_t MemoryForData();
-
-// Returns the size of the heap from which memory counts as short (Settings::is_memory_short).
-uint64_t HeapBytesMax();
 
 // Returns the default size of the disk engine's cache, which is smaller under a low memory limit.
 uint64_t DefaultCacheBytes();

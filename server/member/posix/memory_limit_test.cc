@@ -27,6 +27,13 @@ TEST_F(MemoryLimitTest, TakesTheSmallestLimitAmongTheAncestors) {
   EXPECT_EQ(MemoryLimit(root), 3'000'000U);
 }
 
+TEST_F(MemoryLimitTest, HonorsMemoryHigh) {
+  Write("/proc/self/cgroup", "0::/service\n");
+  Write("/sys/fs/cgroup/service/memory.max", "5000000\n");
+  Write("/sys/fs/cgroup/service/memory.high", "4000000\n");
+  EXPECT_EQ(MemoryLimit(root), 4'000'000U);
+}
+
 // Inside a container, only the root of the cgroup hierarchy is mounted.
 TEST_F(MemoryLimitTest, ReadsCgroupV1) {
   Write("/proc/self/cgroup", "5:cpu,cpuacct:/docker/abc\n4:memory:/docker/abc\n");

@@ -85,6 +85,11 @@ void ChannelPool::Start(size_t channel, size_t slot, std::string_view message) {
   MarkDirty(channels_[channel]);
 }
 
+void ChannelPool::Cancel(size_t channel, size_t slot, std::string_view error) {
+  channels_[channel].connection.Cancel(slot, error);
+  MarkDirty(channels_[channel]);
+}
+
 void ChannelPool::FailAll(std::string_view error) {
   for (Channel& channel : channels_) Disconnect(channel, error);
 }

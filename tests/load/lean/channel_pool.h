@@ -35,6 +35,8 @@ class ChannelPool {
   void SetMethod(std::string_view path, std::string_view timeout = "");
   // Queues a call. See Connection::Start.
   void Start(size_t channel, size_t slot, std::string_view message);
+  void Cancel(size_t channel, size_t slot, std::string_view error);
+  bool has_free_stream(size_t channel) const { return channels_[channel].connection.has_free_stream(); }
   // Writes once to each socket that has output, waits for at most `wait_millis`, reads once from each ready socket, and
   // runs the callbacks.
   void Poll(int wait_millis = 100);

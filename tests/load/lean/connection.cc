@@ -87,6 +87,12 @@ void Connection::Start(size_t slot, std::string_view message) {
   unwritten_.push_back(slot);
 }
 
+void Connection::Cancel(size_t slot, std::string_view error) {
+  Call& call = calls_[slot];
+  if (call.stream != 0) WriteNumberFrame(NGHTTP2_RST_STREAM, call.stream, NGHTTP2_CANCEL);
+  Finish(call, error);
+}
+
 std::string& Connection::Output() {
   // The server's first SETTINGS frame may limit the number of streams, so calls wait for it.
   if (wire_.has_settings) std::erase_if(unwritten_, [this](size_t slot) { return Write(slot); });

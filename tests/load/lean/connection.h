@@ -38,6 +38,10 @@ class Connection {
   void SetMethod(std::string_view path, std::string_view timeout = "");
   // Queues a call. Requires: the slot is free.
   void Start(size_t slot, std::string_view message);
+  // Ends the call in `slot` with `error`, and resets its stream. Requires: the call is open or queued.
+  void Cancel(size_t slot, std::string_view error);
+  // Returns true if the server's limit on streams allows another call.
+  bool has_free_stream() const { return streams_.size() + unwritten_.size() < wire_.streams_max; }
 
   // Processes bytes from the server. After a ConnectionError, call FailAll and Reset.
   void Receive(std::string_view bytes);

@@ -10,6 +10,7 @@
 #include <random>
 #include <stdexcept>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -24,6 +25,9 @@ constexpr size_t kValueOffsets = 1 << 20;
 constexpr size_t kLatenciesMax = 1 << 24;
 // A call fails if it is still in flight this long after the end of the run.
 constexpr int64_t kGraceNanos = 30 * kNanosPerSecond;
+
+// An open loop sends no call later than this after its end.
+constexpr int64_t kLastSendNanos = kNanosPerSecond / 20;
 
 // A key is the prefix "key" followed by 13 digits.
 class Key {
@@ -91,6 +95,13 @@ class Workload {
   struct Client {
     Key key;
     int64_t sent_nanos = 0;
+    bool is_active = false;
+  };
+  // A Backlog holds the state of one channel in an open loop.
+  struct Backlog {
+    std::deque<int64_t> due;                      // These operations wait for a stream, the oldest first.
+    std::deque<std::pair<int64_t, size_t>> sent;  // Holds the due time and the client of each operation that was sent.
+    std::vector<size_t> idle;
   };
 
   const std::string& EndpointOf(size_t client) const {
@@ -99,25 +110,44 @@ class Workload {
 
   bool is_open_loop() const { return options_.rate != 0; }
 
-  void Release(size_t client, int64_t now_nanos) { is_open_loop() ? idle_.push_back(client) : Send(client, now_nanos); }
+  void Release(size_t client, int64_t now_nanos) {
+    is_open_loop() ? backlogs_[client % channels_].idle.push_back(client) : Send(client, now_nanos);
+  }
 
-  // An operation that is due while no client is idle fails without being sent.
   void Offer(int64_t start_nanos) {
     const double interval = static_cast<double>(kNanosPerSecond) / static_cast<double>(options_.rate);
-    for (size_t offered = 0; pool_.now_nanos() < end_nanos_;) {
-      const int64_t due = start_nanos + std::llround(static_cast<double>(offered) * interval);
-      if (due > pool_.now_nanos()) {
-        pool_.Poll(/*wait_millis=*/1);
-        continue;
+    for (size_t offered = 0; pool_.now_nanos() < end_nanos_ || in_flight_ > 0; pool_.Poll(/*wait_millis=*/1)) {
+      const int64_t now = pool_.now_nanos();
+      for (int64_t due;
+           (due = start_nanos + std::llround(static_cast<double>(offered) * interval)) <= std::min(now, end_nanos_);
+           ++offered) {
+        backlogs_[offered % channels_].due.push_back(due);
       }
-      ++offered;
-      if (idle_.empty()) {
+      for (size_t channel = 0; channel < channels_; ++channel) Advance(channel, now);
+    }
+  }
+
+  // As in gRPC's clients, an operation waits for a free stream, and is dropped or cancelled at its deadline. It is also
+  // dropped if no client is idle, or the run has ended.
+  void Advance(size_t channel, int64_t now_nanos) {
+    Backlog& backlog = backlogs_[channel];
+    const int64_t expired_nanos = now_nanos - kNanosPerSecond;
+    for (; !backlog.sent.empty() && backlog.sent.front().first < expired_nanos; backlog.sent.pop_front()) {
+      const auto [due, client] = backlog.sent.front();
+      if (!clients_[client].is_active || clients_[client].sent_nanos != due) continue;
+      pool_.Cancel(channel, client / channels_, "the call has missed its deadline");
+    }
+    for (; !backlog.due.empty(); backlog.due.pop_front()) {
+      const int64_t due = backlog.due.front();
+      if (due < expired_nanos || backlog.idle.empty() || now_nanos >= end_nanos_ + kLastSendNanos) {
         ++failed_;
         ++unsent_;
         continue;
       }
-      Send(idle_.front(), due);
-      idle_.pop_front();
+      if (!pool_.has_free_stream(channel)) return;
+      backlog.sent.emplace_back(due, backlog.idle.back());
+      backlog.idle.pop_back();
+      Send(backlog.sent.back().second, due);
     }
   }
 
@@ -127,7 +157,7 @@ class Workload {
   }
 
   void Send(size_t client, int64_t now_nanos) {
-    clients_[client] = {Key(random_() % options_.keys), now_nanos};
+    clients_[client] = {Key(random_() % options_.keys), now_nanos, true};
     const std::string_view key = clients_[client].key.text();
     if (options_.is_put) {
       EncodePut(key, std::string_view(text_).substr(random_() % kValueOffsets, options_.bytes), request_);
@@ -140,6 +170,7 @@ class Workload {
 
   void OnDone(size_t client, std::string_view error, std::string_view message) {
     --in_flight_;
+    clients_[client].is_active = false;
     if (!is_measuring_) {
       if (error.empty()) return;
       throw std::runtime_error(absl::StrCat("cannot read from ", EndpointOf(client), ": ", std::string(error)));
@@ -156,7 +187,7 @@ class Workload {
     } else if (++failed_ == unsent_ + 1) {
       std::fprintf(stderr, "lean: first failure, at %s: %s\n", EndpointOf(client).c_str(), std::string(error).c_str());
     }
-    if (now_nanos < end_nanos_) Release(client, now_nanos);
+    if (now_nanos < end_nanos_ || is_open_loop()) Release(client, now_nanos);
   }
 
   void Count(int64_t latency_nanos) {
@@ -189,7 +220,7 @@ class Workload {
   size_t operations_ = 0;
   size_t failed_ = 0;
   size_t unsent_ = 0;
-  std::deque<size_t> idle_;
+  std::vector<Backlog> backlogs_{channels_};
   std::vector<int64_t> latencies_;
   int64_t latency_max_nanos_ = 0;
 };

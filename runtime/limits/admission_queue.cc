@@ -1,0 +1,206 @@
+#include "runtime/limits/admission_queue.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace lockstep::runtime {
+namespace {
+
+// A request costs its bytes plus this number. On slow disks and links that falls, down to the minimum, because a thread
+// can then work on more requests within one round trip.
+constexpr int64_t kRequestCost = 16 << 10;
+constexpr int64_t kRequestCostMin = 1 << 10;
+// The window falls below half of its usual size only if callers give up, and never below this many small requests.
+constexpr int64_t kRequestsMin = 4;
+// The target latency is three times that of an idle cluster, plus this fraction of the election timeout.
+constexpr int64_t kTargetsPerElectionTimeout = 25;
+// This many losses in a row close the window, and one loss lets this many of a source's latest deadlines go first.
+constexpr uint64_t kWastedMax = 16;
+constexpr size_t kWaitersPerTask = 1000;
+
+}  // namespace
+
+AdmissionQueue::Place::Place(AdmissionQueue& queue, const Request& request, int64_t deadline_micros, int64_t now)
+    : queue_(queue),
+      is_alive_(queue.lifetime_.alive()),
+      request_(request),
+      deadline_micros_(deadline_micros),
+      started_micros_(now),
+      cost_(queue.CostOf(request)) {
+  queue.in_flight_ += cost_;
+  ++queue.places_;
+}
+
+void AdmissionQueue::Place::Finish(bool is_delivered) {
+  const std::shared_ptr<const bool> is_alive = std::exchange(is_alive_, nullptr);
+  if (is_alive != nullptr && *is_alive) queue_.Finish(*this, is_delivered);
+}
+
+AdmissionQueue::AdmissionQueue(const Clock& clock, Scheduler& scheduler, int64_t election_timeout_micros,
+                               int64_t usual_window, bool is_fixed)
+    : clock_(clock),
+      election_timeout_micros_(election_timeout_micros),
+      usual_window_(std::max(kRequestsMin, usual_window) * kRequestCost),
+      is_fixed_(is_fixed),
+      window_(usual_window_),
+      idle_latency_micros_(election_timeout_micros),
+      resume_timer_(scheduler),
+      expiry_timer_(scheduler) {}
+
+int64_t AdmissionQueue::target_micros() const { return election_timeout_micros_ / kTargetsPerElectionTimeout + 1; }
+
+int64_t AdmissionQueue::CostOf(const Request& request) const {
+  const int64_t factor = is_fixed_ || !knows_idle_latency_ ? 1 : 1 + idle_latency_micros_ / target_micros();
+  return std::max(kRequestCostMin, kRequestCost / factor) + static_cast<int64_t>(request.bytes);
+}
+
+void AdmissionQueue::SetIdleLatency(int64_t micros) {
+  idle_latency_micros_ = micros;
+  knows_idle_latency_ = true;
+}
+
+AdmissionQueue::Turn AdmissionQueue::TryEnter(const Request& request) {
+  const int64_t now = this->now();
+  if (is_idle() && now - last_finish_micros_ >= election_timeout_micros_) {
+    window_ = proven_window_ = usual_window_;
+    wasted_in_a_row_ = 0;
+  }
+  // Sources without waiting requests may use an eighth of the window out of turn.
+  const bool overtakes =
+      !lines_.empty() && overtaking_ + CostOf(request) <= window_ / 8 && !lines_.contains(request.source);
+  if (!overtakes && (in_flight_ >= window_ || !lines_.empty())) return nullptr;
+  const bool is_probe = lines_.empty() && places_ < kRequestsMin;
+  Turn turn = std::make_shared<Place>(*this, request, now + request.timeout_micros, now);
+  turn->is_probe_ = is_probe;
+  turn->overtakes_ = overtakes;
+  if (overtakes) overtaking_ += turn->cost_;
+  return turn;
+}
+
+void AdmissionQueue::Wait(const Request& request, Resume resume) {
+  const auto [at, is_new] = lines_.try_emplace(request.source);
+  Line& line = at->second;
+  if (is_new) line.rank = ranks_.emplace(ranks_.empty() ? 0 : ranks_.begin()->first, request.source);
+  const int64_t deadline = now() + request.timeout_micros;
+  line.waiters.emplace_hint(line.waiters.end(), request.is_ordered ? 0 : deadline,
+                            Waiter{request, deadline, std::move(resume)});
+  ++waiting_;
+  if (expiry_timer_.is_set()) return;
+  expiry_timer_.Set(target_micros(), [this] { Expire(); });
+}
+
+void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
+  const int64_t cost = place.cost_;
+  const int64_t now = last_finish_micros_ = this->now();
+  const int64_t latency = now - place.started_micros_;
+  is_delivered = is_delivered && (place.request_.is_patient || now < place.deadline_micros_);
+  if (is_delivered) {
+    last_delivery_micros_ = now;
+    last_latency_micros_ = latency;
+    // The estimate rises gradually, because one probe may have met an election. Any request can lower it.
+    SetIdleLatency(std::min(latency, place.is_probe_ ? 2 * idle_latency_micros_ + 1000 : idle_latency_micros_));
+  } else {
+    CountLoss(place.request_.source);
+  }
+  const bool is_slow = latency > 3 * idle_latency_micros_ + target_micros();
+  if (is_delivered && !is_slow) {
+    window_ = proven_window_ = std::max(window_, proven_window_);
+  } else if (is_delivered && window_ >= proven_window_) {
+    proven_window_ = 0;
+  }
+  // Neither one impatient caller, nor requests that had spent their time elsewhere, may close the window on the others.
+  const bool is_wasted = !is_delivered && latency > place.request_.timeout_micros / 4;
+  wasted_in_a_row_ = is_delivered ? 0 : wasted_in_a_row_ + (is_wasted ? 1 : 0);
+  if (is_wasted && wasted_in_a_row_ > kWastedMax) {
+    window_ = std::max(kRequestsMin * CostOf({}), std::min(window_, 2 * in_flight_) - cost);
+  } else if (is_slow && window_ > usual_window_ / 2) {
+    window_ = std::max(usual_window_ / 2, window_ - cost / 2);
+  } else if (is_delivered && !is_slow && !is_fixed_ && !lines_.empty() &&
+             latency <= place.request_.timeout_micros / 4) {
+    window_ += cost / 2;
+  } else if (is_delivered && !is_slow && window_ < usual_window_) {
+    // The latency is that of the disks and links, however large a part of the timeout it is.
+    window_ += cost;
+  }
+  in_flight_ -= cost;
+  --places_;
+  if (place.overtakes_) overtaking_ -= cost;
+  ResumeWaitersSoon();
+}
+
+void AdmissionQueue::CountLoss(uint64_t source) {
+  const auto at = lines_.find(source);
+  if (at != lines_.end()) at->second.newest_first = std::min(at->second.newest_first + kWastedMax, kWaitersPerTask);
+}
+
+void AdmissionQueue::ResumeWaitersSoon() {
+  if (!lines_.empty() && in_flight_ < window_ && !resume_timer_.is_set()) {
+    resume_timer_.Set(0, [this] { ResumeWaiters(); });
+  }
+}
+
+void AdmissionQueue::ResumeWaiters() {
+  const int64_t now = this->now();
+  for (size_t taken = 0; taken < kWaitersPerTask && !lines_.empty() && in_flight_ < window_; ++taken) {
+    const uint64_t source = ranks_.begin()->second;
+    Line& line = lines_.at(source);
+    auto next = line.waiters.begin();
+    const Waiter& first = next->second;
+    const int64_t micros_left = first.deadline_micros - now;
+    const bool is_hopeless = first.request.is_ordered && !first.request.is_patient &&
+                             micros_left <= std::min(2 * last_latency_micros_, first.request.timeout_micros / 2);
+    if (line.newest_first > 0 && !first.request.is_ordered && (!first.request.is_patient || micros_left > 0)) {
+      --line.newest_first;
+      next = std::prev(line.waiters.end());
+    }
+    const bool has_expired = is_hopeless || HasExpired(next->second, now);
+    if (!has_expired) {
+      auto rank = ranks_.extract(line.rank);
+      rank.key() += CostOf(next->second.request);
+      line.rank = ranks_.insert(std::move(rank));
+    }
+    const Waiter waiter = Take(source, line, next);
+    const Turn turn =
+        has_expired ? nullptr : std::make_shared<Place>(*this, waiter.request, waiter.deadline_micros, now);
+    if (turn != nullptr) turn->is_probe_ = window_ <= kRequestsMin * CostOf({});
+    if (waiter.resume(turn)) continue;
+    CountLoss(source);
+    // A request that has not started says nothing about the window.
+    if (turn == nullptr || std::exchange(turn->is_alive_, nullptr) == nullptr) continue;
+    in_flight_ -= turn->cost_;
+    --places_;
+  }
+  ResumeWaitersSoon();
+}
+
+bool AdmissionQueue::HasExpired(const Waiter& waiter, int64_t now) const {
+  return now >= waiter.deadline_micros &&
+         (!waiter.request.is_patient || now - last_delivery_micros_ >= waiter.request.timeout_micros);
+}
+
+void AdmissionQueue::Expire() {
+  const int64_t now = this->now();
+  std::vector<Waiter> expired;
+  for (auto at = lines_.begin(); at != lines_.end();) {
+    const uint64_t source = at->first;
+    Line& line = (at++)->second;
+    for (size_t left = line.waiters.size(); left > 0 && HasExpired(line.waiters.begin()->second, now); --left) {
+      CountLoss(source);
+      expired.push_back(Take(source, line, line.waiters.begin()));
+    }
+  }
+  if (!lines_.empty()) expiry_timer_.Set(target_micros(), [this] { Expire(); });
+  for (const Waiter& waiter : expired) waiter.resume(nullptr);
+}
+
+AdmissionQueue::Waiter AdmissionQueue::Take(uint64_t source, Line& line, std::multimap<int64_t, Waiter>::iterator at) {
+  Waiter waiter = std::move(line.waiters.extract(at).mapped());
+  --waiting_;
+  if (!line.waiters.empty()) return waiter;
+  ranks_.erase(line.rank);
+  lines_.erase(source);
+  return waiter;
+}
+
+}  // namespace lockstep::runtime

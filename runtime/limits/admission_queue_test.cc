@@ -1,0 +1,183 @@
+#include "runtime/limits/admission_queue.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "runtime/memory/memory_clock.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kTimeoutMicros = 1'000'000;
+
+// A Node answers the requests that it admits at the times that `finish_micros` returns.
+class Node {
+ public:
+  // Returns a function for a log that commits `rate` requests per second, in order.
+  std::function<int64_t()> Log(int64_t rate) {
+    return [this, rate] { return busy_until = std::max(busy_until, clock.now_micros()) + 1'000'000 / rate; };
+  }
+
+  void Ask(AdmissionQueue::Request request) {
+    if (request.timeout_micros == 0) request.timeout_micros = kTimeoutMicros;
+    const int64_t deadline = request.is_patient ? INT64_MAX : clock.now_micros() + request.timeout_micros;
+    const auto start = [this, request, deadline, number = ++asked_](const AdmissionQueue::Turn& turn) {
+      if (turn == nullptr) ++expired;
+      if (turn == nullptr) return false;
+      started.push_back(number);
+      clock.RunAfter(finish_micros() - clock.now_micros(), [this, request, deadline, turn] {
+        if (clock.now_micros() < deadline) ++answered[request.source];
+        turn->Finish(/*is_delivered=*/clock.now_micros() < deadline);
+      });
+      return true;
+    };
+    const AdmissionQueue::Turn turn = queue.TryEnter(request);
+    turn != nullptr ? static_cast<void>(start(turn)) : queue.Wait(request, start);
+  }
+
+  // Makes `count` requests at once on a link that answers any number after the same time. Returns how many succeed.
+  int64_t Burst(int count, int64_t latency_micros) {
+    finish_micros = [this, latency_micros] { return clock.now_micros() + latency_micros; };
+    answered.clear();
+    for (int i = 0; i < count; ++i) Ask({.source = 1});
+    EXPECT_TRUE(clock.RunUntil([this] { return queue.is_idle(); }));
+    return answered[1];
+  }
+
+  MemoryClock clock;
+  AdmissionQueue queue{clock, clock, /*election_timeout_micros=*/250'000};
+  std::function<int64_t()> finish_micros;
+  int64_t busy_until = 0;
+  std::map<uint64_t, int64_t> answered;
+  std::vector<int64_t> started;
+  int64_t expired = 0;
+
+ private:
+  int64_t asked_ = 0;
+};
+
+TEST(AdmissionQueueTest, TenfoldOverloadKeepsTheGoodputAndServesAQuietSource) {
+  for (const bool is_ordered : {false, true}) {
+    for (const int64_t rate : {200, 1000, 5000}) {
+      SCOPED_TRACE(testing::Message() << rate << (is_ordered ? " ordered" : ""));
+      Node node;
+      node.finish_micros = node.Log(rate);
+      for (int millis = 0; millis < 25'000; ++millis) {
+        if (millis == 15'000) node.answered.clear();
+        for (int i = 0; i < rate / 100; ++i) node.Ask({.source = 1, .is_ordered = is_ordered});
+        if (millis % 100 == 0) node.Ask({.source = 2});
+        node.clock.Advance(1000);
+      }
+      EXPECT_GE(node.answered[1], 9 * rate);
+      EXPECT_GE(node.answered[2], 95);
+    }
+  }
+}
+
+TEST(AdmissionQueueTest, EveryBurstThatCanBeServedInTimeIs) {
+  for (const int times : {2, 5, 50}) {
+    Node node;
+    node.finish_micros = node.Log(10'000);
+    const int millis = 950 / (times - 1);
+    for (int i = 0; i < millis; ++i, node.clock.Advance(1000)) {
+      for (int j = 0; j < 10 * times; ++j) node.Ask({.source = 1});
+    }
+    node.clock.Advance(2 * kTimeoutMicros);
+    EXPECT_EQ(node.answered[1], millis * 10 * times) << times;
+  }
+}
+
+TEST(AdmissionQueueTest, ALongLinkServesALargeBurstAtOnce) {
+  Node node;
+  node.queue.SetIdleLatency(300'000);
+  EXPECT_EQ(node.Burst(10'000, 300'000), 10'000);
+}
+
+TEST(AdmissionQueueTest, OrderedRequestsKeepTheirOrderUnderOverload) {
+  Node node;
+  node.finish_micros = node.Log(2000);
+  for (int i = 0; i < 30'000; ++i, node.clock.Advance(100)) node.Ask({.source = 1, .is_ordered = true});
+  EXPECT_GT(node.expired, 0);
+  EXPECT_TRUE(std::ranges::is_sorted(node.started));
+}
+
+TEST(AdmissionQueueTest, SourcesGetEqualSharesOfTheCostWhateverTheirSizes) {
+  Node node;
+  node.finish_micros = node.Log(2000);
+  for (int i = 0; i < 50'000; ++i, node.clock.Advance(100)) {
+    node.Ask({.source = 1});
+    node.Ask({.source = 2, .bytes = 48 << 10});
+  }
+  EXPECT_NEAR(static_cast<double>(node.answered[1]) / static_cast<double>(node.answered[2]), 4, 1);
+}
+
+TEST(AdmissionQueueTest, ARequestWithoutADeadlineOutlastsAFloodOfItsOwnSource) {
+  Node node;
+  node.finish_micros = node.Log(2000);
+  int64_t patient = 0;
+  for (int i = 0; i < 50'000; ++i, node.clock.Advance(100)) {
+    node.Ask({.source = 1});
+    const AdmissionQueue::Request request{.source = 1, .timeout_micros = kTimeoutMicros, .is_patient = true};
+    if (i == 20'000)
+      node.queue.Wait(request, [&patient](const auto& turn) { return (patient += turn != nullptr) > 0; });
+  }
+  EXPECT_EQ(patient, 1);
+}
+
+TEST(AdmissionQueueTest, RequestsWithoutDeadlinesExpireOnlyIfNothingSucceeds) {
+  Node node;
+  node.finish_micros = node.Log(2000);
+  for (int i = 0; i < 10'000; ++i) node.Ask({.source = 1, .is_patient = true});
+  node.clock.Advance(6 * kTimeoutMicros);
+  EXPECT_EQ(node.answered[1], 10'000);
+  node.busy_until = node.clock.now_micros() + 100 * kTimeoutMicros;
+  for (int i = 0; i < 10'000; ++i) node.Ask({.source = 1, .is_patient = true});
+  node.clock.Advance(2 * kTimeoutMicros);
+  EXPECT_EQ(node.queue.waiting(), 0U);
+}
+
+TEST(AdmissionQueueTest, ASlowRequestThatIsLargerThanTheWindowDoesNotCloseIt) {
+  Node node;
+  ASSERT_EQ(node.Burst(1, 1000), 1);
+  node.finish_micros = [&] { return node.clock.now_micros() + 200'000; };
+  node.Ask({.source = 1, .bytes = size_t{1} << 30});
+  EXPECT_EQ(node.Burst(10, 1000), 11);
+}
+
+TEST(AdmissionQueueTest, AnOutageRefusesNothing) {
+  Node node;
+  node.finish_micros = node.Log(100'000);
+  node.busy_until = node.clock.now_micros() + 800'000;
+  for (int i = 0; i < 4000; ++i, node.clock.Advance(250)) node.Ask({.source = 1});
+  EXPECT_EQ(node.answered[1], 4000);
+}
+
+TEST(AdmissionQueueTest, AfterAnOutageAndAPauseALongLinkServesAsManyAsBefore) {
+  Node node;
+  ASSERT_EQ(node.Burst(400, 300'000), 400);
+  ASSERT_EQ(node.Burst(80, 2'000'000), 0);
+  node.clock.Advance(250'000);
+  EXPECT_EQ(node.Burst(400, 300'000), 400);
+}
+
+TEST(AdmissionQueueTest, AfterAnOutageALongLinkServesAsManyAsBeforeWithoutAPause) {
+  Node node;
+  ASSERT_EQ(node.Burst(400, 300'000), 400);
+  ASSERT_EQ(node.Burst(80, 2'000'000), 0);
+  EXPECT_EQ(node.Burst(400, 300'000), 400);
+}
+
+TEST(AdmissionQueueTest, TheWindowOpensAgainIfTheLinkIsLongerAfterAnOutage) {
+  Node node;
+  ASSERT_EQ(node.Burst(400, 1000), 400);
+  ASSERT_EQ(node.Burst(80, 2'000'000), 0);
+  node.Burst(400, 300'000);
+  EXPECT_EQ(node.Burst(400, 300'000), 400);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime

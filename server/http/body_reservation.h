@@ -1,0 +1,21 @@
+// This file sizes the memory that is reserved for the body of an HTTP request.
+#ifndef LOCKSTEP_SERVER_HTTP_BODY_RESERVATION_H_
+#define LOCKSTEP_SERVER_HTTP_BODY_RESERVATION_H_
+
+#include <algorithm>
+#include <cstddef>
+
+#include "runtime/limits/memory_budget.h"
+
+namespace lockstep::runtime {
+
+// Returns how much to reserve for a body of at most `bytes_max`, which is the server's limit if the client has
+// announced no length. A quarter of the account already makes all other reservations wait, so more is charged only as
+// it arrives.
+inline size_t BodyReservation(const MemoryHolder& holder, size_t bytes_max) {
+  return std::min(bytes_max, holder.budget().limits().bytes[Account::kRequests] / 4 + 1);
+}
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_HTTP_BODY_RESERVATION_H_
