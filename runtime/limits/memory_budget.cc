@@ -134,8 +134,13 @@ void MemoryBudget::Tick() {
     const auto stalled_bytes = [account](const MemoryHolder& holder) {
       return holder.stalled_ticks_ >= kStallTicks ? holder.Owed(account) : 0;
     };
+    const auto waits_for_others = [account](const MemoryCharge* charge) {
+      const MemoryHolder* const holder = charge->holder_;
+      return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) &&
+             !charge->Allows(charge->wish_);
+    };
     // The oldest waiters may be more of the same clients, so the newest takes the place of each one that is closed.
-    while (!line.empty() && (is_short(account) || reservations_waiting_[account] > 0) && Evict(stalled_bytes)) {
+    while (std::ranges::any_of(line, waits_for_others) && Evict(stalled_bytes)) {
       if (!line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
     }
   }

@@ -91,6 +91,14 @@ TEST_F(MemoryBudgetTest, AShortAccountEvictsStalledConnectionsAndSparesThoseThat
   EXPECT_TRUE(watcher.output.MayProduce());
 }
 
+TEST_F(MemoryBudgetTest, ClientsThatPauseAreNotEvictedWhileOnlyTheyWait) {
+  for (int i = 0; i < 12; ++i) Connect().output.Set(5 * kMiB);
+  ASSERT_TRUE(budget->is_short(Account::kResponses));
+  for (Client& client : clients) EXPECT_FALSE(client.output.MayProduce());
+  clock.Advance(60'000'000);
+  EXPECT_EQ(budget->evictions(), 0U);
+}
+
 TEST_F(MemoryBudgetTest, OneLargeResponseOnASlowLinkHoldsUpOnlyOtherLargeOnes) {
   Client& slow = Connect();
   slow.output.Set(100 * kMiB);

@@ -233,6 +233,12 @@ void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   from.unsent -= bytes.size();
   std::string_view left = bytes.view();
   while (!left.empty() && !link->cut && side.handler != nullptr) {
+    if (side.is_paused && side.host != nullptr) {
+      from.unsent += left.size();
+      side.arriving.push_front(bytes.Part(bytes.size() - left.size(), left.size()));
+      side.host->RunAfter(0, [link, to] { Deliver(link, to); });
+      break;
+    }
     const std::span<char> space = side.handler->SpaceForBytes();
     const size_t piece = std::max<size_t>(1, faults.PieceBytes(left.size()));
     const size_t count = std::min({left.size(), space.size(), piece});

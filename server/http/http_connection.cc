@@ -38,6 +38,15 @@ HttpConnection::~HttpConnection() {
   http1_.reset();
 }
 
+// A call can take 64 times as much memory as it has bytes. Reads therefore shrink with the account's room, so that
+// a flood stays in the socket instead of being refused.
+std::span<char> HttpConnection::SpaceForBytes() {
+  constexpr size_t kGrowth = 64;
+  if (http2_ == nullptr || holder_->is_receiving()) return space_;
+  const size_t room = std::max(holder_->budget().room(Account::kRequests) / 2, MemoryBudget::kAllowanceBytes);
+  return space_.first(std::min(space_.size(), room / kGrowth));
+}
+
 void HttpConnection::OnBytes(size_t count) {
   service_.counters.received_bytes += count;
   heard_micros_ = service_.clock.ReadMonotonic().micros;

@@ -48,7 +48,7 @@ class HttpConnection final : public ConnectionHandler {
 
   bool serves_client() const override { return true; }
   void OnConnected() override {}
-  std::span<char> SpaceForBytes() override { return space_; }
+  std::span<char> SpaceForBytes() override;
   void OnBytes(size_t count) override;
   void OnProgress() override;
   void OnClosed(const absl::Status& why) override { End(why); }
