@@ -22,7 +22,7 @@ Http2Call::Http2Call(Http2Session& session, int32_t id)
       id_(id),
       reader_(session.service().options.message_bytes_max),
       window_bytes_(session.stream_window_bytes()),
-      input_(session.holder(), Account::kRequests, [this] { UpdateWindow(); }),
+      input_(session.holder(), Account::kRequests, [this] { UpdateWindow(); session_->WantSend(); }),
       output_(session.holder(), Account::kResponses, [this] { OnRoom(); }) {
   metadata_.peer_address = session.peer_address();
   metadata_.connection = session.holder()->number();
@@ -205,7 +205,8 @@ void Http2Call::OnData(std::string_view bytes) {
   if (ended_ || (kind_ == Kind::kPage && method_ != "POST")) return UpdateWindow();
   // A stream, such as that of a lease's renewals, outlasts a flood of requests on its connection.
   const bool is_renewal = kind_ == Kind::kStream && reader_.kept_bytes() + bytes.size() <= kServiceBytes;
-  if (reserved_bytes_ == 0 && !is_renewal && !input_.Admits(bytes.size())) return RefuseRequest();
+  const bool has_room = reserved_bytes_ > 0 || is_renewal || (awaits_memory() && !session_->wants_read());
+  if (!has_room && !input_.Admits(bytes.size())) return RefuseRequest();
   if (kind_ == Kind::kPage) {
     if (body_.size() + bytes.size() > service_.options.body_bytes_max) {
       std::string().swap(body_);

@@ -72,6 +72,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   bool is_page() const { return kind_ == Kind::kPage; }
   bool has_unsent() const { return !out_.empty(); }
   void DiscardOutput() { out_.Clear(); }
+  bool awaits_memory() const { return input_.is_waiting(); }
   bool half_closed() const { return half_closed_; }
   int64_t deadline_micros() const { return deadline_micros_; }
   bool has_deadline() const { return deadline_micros_ != 0; }

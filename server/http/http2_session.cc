@@ -409,12 +409,16 @@ void Http2Session::EndPageTurn() {
   }
 }
 
-// The calls that the services have free their memory without further input, unless that is needed to finish a request
-// or a response.
+// A flood stays in the socket while the connection can go on without further input. That is so if the services have
+// some of its calls, or if one waits for memory. Before the client knows its window, the latter can still send data.
 bool Http2Session::wants_read() const {
-  const bool is_flooding = delivered_ > 0 && holder_->is_congested(Account::kRequests) && !holder_->is_receiving() &&
-                           !holder_->is_congested(Account::kResponses);
-  return !is_flooding && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
+  const MemoryBudget& memory = holder_->budget();
+  const bool is_nearly_full = memory.room(Account::kRequests) < memory.limits().bytes[Account::kRequests] / 4;
+  const bool is_flooding =
+      (delivered_ > 0 && holder_->is_congested(Account::kRequests)) ||
+      (is_nearly_full && std::ranges::any_of(calls_, [](const auto& call) { return call.second->awaits_memory(); }));
+  const bool needs_input = holder_->is_receiving() || holder_->is_congested(Account::kResponses);
+  return (needs_input || !is_flooding) && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
 }
 
 bool Http2Session::done() const {

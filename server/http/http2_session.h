@@ -72,6 +72,8 @@ class Http2Session {
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
   void Resume(Http2Call& call);
   void WatchDeadline(int64_t micros);
+  // Makes the connection send what there is, and decide anew whether to read.
+  void WantSend();
   // Lets the client send `bytes` more on the call's stream.
   void OpenWindow(Http2Call& call, int64_t bytes);
   // Records that a unary call has arrived.
@@ -87,7 +89,6 @@ class Http2Session {
  private:
   struct Callbacks;
 
-  void WantSend();
   // Sends the final GOAWAY, which promises that no later stream is executed.
   void NameLastStream();
   void CheckDeadlines();

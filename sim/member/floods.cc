@@ -109,8 +109,11 @@ void Floods::EndPatientCall(const runtime::RpcStatus& status) {
   // A token lasts for only a few seconds, and a flood on a slow link may cost the leader its place.
   const bool is_lost = status.text.starts_with(kvsm::InfoOf(kvsm::Error::kTooManyRequests).text) ||
                        status.code == runtime::RpcCode::kResourceExhausted || status.text == "timeout";
-  if (is_lost)
-    context_.world.Fail("NoNeedlessRefusal", {host_.number(), 0}, "a call of a flood ends with: " + status.text);
+  if (!is_lost) return;
+  const MemoryBudget& memory = *host_.server()->daemon()->client_servers().service().options.memory;
+  context_.world.Fail("NoNeedlessRefusal", {host_.number(), 0},
+                      absl::StrCat("a call of a flood ends with: ", status.text, "; requests now hold ",
+                                   memory.used(Account::kRequests), " bytes, and ", open_, " patient calls are open"));
 }
 
 void Floods::CheckMemory() {

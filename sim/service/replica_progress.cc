@@ -17,6 +17,13 @@ constexpr int64_t kUnhinderedChecksMax = 3;
 // A lock's waiter notices this soon that its caller has gone.
 constexpr int64_t kHeldMicrosMax = 500'000;
 
+// Returns true if a call of `method` may be waiting for memory that only other clients can free, by reading.
+bool AwaitsOtherClients(const runtime::MemoryBudget& memory, std::string_view method) {
+  using runtime::Account;
+  return memory.waiting() > 0 && (memory.held(Account::kResponses) >= memory.limits().bytes[Account::kResponses] / 2 ||
+                                  (method.ends_with("/Snapshot") && memory.is_short(Account::kWork)));
+}
+
 }  // namespace
 
 void ServiceReplica::CheckProgress() {
@@ -81,7 +88,9 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   awaits_cluster |= open.method.starts_with("/etcdserverpb.Cluster/") || open.method.starts_with("/etcdserverpb.Auth/");
   const Scenario& scenario = world_.scenario;
   open.debt.micros += scenario.election_timeout_micros;
-  if (open.audit->is_local() || !awaits_cluster) ++open.debt.unhindered_checks;
+  if ((open.audit->is_local() || !awaits_cluster) && !AwaitsOtherClients(*services_.memory(), open.method)) {
+    ++open.debt.unhindered_checks;
+  }
   open.debt.latency_micros = std::max(open.debt.latency_micros, headway().latency_micros);
   if (open.debt.unhindered_checks > kUnhinderedChecksMax ||
       open.debt.micros > kClientTimeoutsMax * (scenario.request_timeout_micros + open.debt.latency_micros)) {
