@@ -1,4 +1,4 @@
-"""Finds broken references in the documentation of a source tree."""
+"""Finds broken references and overlong table cells in the documentation of a source tree."""
 
 import os
 import pathlib
@@ -16,6 +16,10 @@ SOURCE_SUFFIXES = {".h", ".cc", ".proto", ".sh", ".py", ".bzl", ".bazel", ".tla"
 TESTS_WITH_FAKE_TREES = {"tests/docs/links_test.py", "tests/tidy/source_tree_test.cc"}
 # A path that contains one of these words is a pattern, not the name of a file.
 PLACEHOLDER = re.compile(r"NAME|\bID\b|\bFILE\b")
+# A table cell of the manual holds one fact, in at most this many words.
+CELL_WORDS_MAX = 40
+# These pages still have longer cells.
+PAGES_WITH_LONG_CELLS = {"docs/adapters.md", "docs/releases.md"}
 
 
 class Tree:
@@ -89,6 +93,14 @@ def stale_paths(tree):
                     yield f"{source}:{line}: {match[0]} does not exist"
 
 
+def long_cells(tree):
+    for source, parsed in tree.pages.items():
+        if source.startswith("docs/") and source not in PAGES_WITH_LONG_CELLS:
+            for line, text in parsed.cells:
+                if (words := len(text.split())) > CELL_WORDS_MAX:
+                    yield f"{source}:{line}: a table cell has {words} words; keep one fact, and move the rest to prose"
+
+
 def check(tree):
-    """Returns one message, `path:line: problem`, for each broken reference."""
-    return [*broken_links(tree), *unlisted_pages(tree), *stale_paths(tree)]
+    """Returns one message, `path:line: problem`, for each broken reference and overlong cell."""
+    return [*broken_links(tree), *unlisted_pages(tree), *stale_paths(tree), *long_cells(tree)]

@@ -59,6 +59,12 @@ class CheckerTest(unittest.TestCase):
         self.assertEqual(["core/log.cc:2: core/GONE.md does not exist"],
                          check({"core/log.cc": "// See core/README.md.\n// See core/GONE.md.", "core/README.md": ""}))
 
+    def test_finds_a_long_table_cell_in_the_manual(self):
+        full = "word " * links.CELL_WORDS_MAX
+        text = f"| a | b |\n|---|---|\n| {full} | {full} |\n| | {full} more |\n\n{full} more"
+        [message] = check({"docs/README.md": text, "core/README.md": text})
+        self.assertIn("docs/README.md:4: a table cell has 41 words", message)
+
 
 class ProjectTest(unittest.TestCase):
     def test_references_are_valid(self):

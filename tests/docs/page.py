@@ -18,6 +18,7 @@ Block = collections.namedtuple("Block", "line info text")
 class Page:
     links: list = dataclasses.field(default_factory=list)  # Lists the targets of links and images.
     spans: list = dataclasses.field(default_factory=list)  # Lists the spans of inline code.
+    cells: list = dataclasses.field(default_factory=list)  # Lists the source text of table cells.
     blocks: list = dataclasses.field(default_factory=list)
     anchors: set = dataclasses.field(default_factory=set)
 
@@ -49,7 +50,7 @@ class HtmlReader(html.parser.HTMLParser):
 
 def parse(text):
     page = Page()
-    line, in_heading = 1, False
+    line, in_heading, in_cell = 1, False, False
     for token in MarkdownIt("commonmark").enable("table").parse(text):
         if token.map:
             line = token.map[0] + 1
@@ -57,6 +58,9 @@ def parse(text):
         if in_heading:
             page.add_heading("".join(child.content for child in children if child.type in ("text", "code_inline")))
         in_heading = token.type == "heading_open"
+        if in_cell:
+            page.cells.append(Item(line, token.content))
+        in_cell = token.type in ("th_open", "td_open")
         for part in [token, *children]:
             if part.type == "link_open":
                 page.links.append(Item(line, part.attrs["href"]))
