@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/operations/cluster.md and backup.md exactly as they are written.
+# Runs the commands of the pages in docs/operations exactly as they are written.
 #
-#   pages_test.sh LOCKSTEPD CLUSTER_PAGE BACKUP_PAGE [FOLDER]
+#   pages_test.sh LOCKSTEPD PAGE...
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 program="$(readlink -f "$1")"
-manual=("$(readlink -f "$2")" "$(readlink -f "$3")")
-folder="${4:-${TEST_TMPDIR:-$(mktemp -d)}}/pages"
+mapfile -t manual < <(readlink -f "${@:2}")
+folder="${TEST_TMPDIR:-$(mktemp -d)}/pages"
 source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
@@ -38,7 +38,7 @@ lockstepd() {
   fi
   local name="${1#--name=}"
   : >"$folder/$name.log"
-  "$program" "$@" "${patience[@]}" 2>"$folder/$name.log" &
+  "$program" "$@" "${patience[@]}" --quota-backend-bytes=1000000 2>"$folder/$name.log" &
   member_pid[${name#m}]=$! # So that it is stopped at the end.
   # Founders and restored members become ready only when the last one runs.
   [[ $* != *--initial-cluster-state=existing* && $* != *--force-new-cluster* && $name != m3 ]] || await_ready "${name#m}"
@@ -66,6 +66,24 @@ page 'Bootstrap a cluster'
 await_ready 1
 await_ready 2
 etcdctl put greeting hello
+
+eval "$(commands '# Monitoring')" >signs || fail "page 'Monitoring'"
+[[ $(grep -cE '^(etcd|lockstep)_[a-z_]+ 1$' signs) == 2 ]] || fail "the member does not look healthy: $(cat signs)"
+
+page 'The cluster is slow' >signs
+for metric in wal_fsync_duration_seconds_sum apply_duration_seconds_count calls_waiting memory_waiting \
+  turns_long_total leader_changes_seen_total; do
+  grep -q "_$metric " signs || fail "the page's commands do not show $metric"
+done
+
+fill() { printf '%600000s' '' | etcdctl put "scratch/$1"; }
+has_alarm() { [[ $(etcdctl alarm list) == *NOSPACE* ]]; }
+fill 1
+if fill 2; then fail 'the quota admits too much'; fi
+retry has_alarm || fail 'no alarm is raised'
+page 'Quota'
+ETCDCTL_ENDPOINTS=$C1 etcdctl get any # This member has then applied the page's commands.
+ETCDCTL_ENDPOINTS=$C1 fill 2 || fail 'the quota still refuses writes'
 
 page 'Add a member'
 [[ $(value "$C4") == hello ]] || fail 'the new member has not the keys'
