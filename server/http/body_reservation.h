@@ -1,9 +1,10 @@
-// This file sizes the memory that is reserved for the body of an HTTP request.
+// This file sizes the memory for the body of an HTTP request.
 #ifndef LOCKSTEP_SERVER_HTTP_BODY_RESERVATION_H_
 #define LOCKSTEP_SERVER_HTTP_BODY_RESERVATION_H_
 
 #include <algorithm>
 #include <cstddef>
+#include <string>
 
 #include "runtime/limits/memory_budget.h"
 
@@ -14,6 +15,13 @@ namespace lockstep::runtime {
 // it arrives.
 inline size_t BodyReservation(const MemoryHolder& holder, size_t bytes_max) {
   return std::min(bytes_max, holder.budget().limits().bytes[Account::kRequests] / 4 + 1);
+}
+
+// Unlike std::string::reserve, this function also shrinks, and does not double the capacity.
+inline void SetCapacity(std::string& text, size_t bytes) {
+  std::string exact;
+  exact.reserve(std::max(bytes, text.size()));
+  text.swap(exact.append(text));
 }
 
 }  // namespace lockstep::runtime

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/http/body_reservation.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -62,7 +63,8 @@ class GrpcMessageReader {
   // Returns the size of the first kept message with its prefix, or 0 if that is not known yet.
   size_t announced_bytes() const;
   size_t kept_bytes() const { return kept_.size(); }
-  void Allocate(size_t bytes) { kept_.reserve(bytes); }
+  // Makes room for exactly `bytes`. Must not be called within Add.
+  void Allocate(size_t bytes) { SetCapacity(kept_, bytes); }
   // Returns the memory that the kept bytes hold.
   size_t capacity() const { return kept_.capacity(); }
   // Frees the kept bytes. Must not be called within Add.

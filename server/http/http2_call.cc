@@ -22,7 +22,11 @@ Http2Call::Http2Call(Http2Session& session, int32_t id)
       id_(id),
       reader_(session.service().options.message_bytes_max),
       window_bytes_(session.stream_window_bytes()),
-      input_(session.holder(), Account::kRequests, [this] { UpdateWindow(); session_->WantSend(); }),
+      input_(session.holder(), Account::kRequests,
+             [this] {
+               UpdateWindow();
+               session_->WantSend();
+             }),
       output_(session.holder(), Account::kResponses, [this] { OnRoom(); }) {
   metadata_.peer_address = session.peer_address();
   metadata_.connection = session.holder()->number();
@@ -83,7 +87,12 @@ void Http2Call::UpdateWindow() {
   if (kind_ == Kind::kPage && arrived > 0) announced = std::min(body_bytes_, service_.options.body_bytes_max);
   if (!ended_ && reserved_bytes_ == 0 && static_cast<int64_t>(announced) > usual_bytes) {
     const size_t bytes = kind_ == Kind::kPage ? BodyReservation(*session_->holder(), announced) : announced;
-    if (!input_.Reserve(bytes)) return;
+    if (!input_.Reserve(bytes)) {
+      const size_t bytes_max = arrived + static_cast<size_t>(std::max<int64_t>(window_bytes_, 0));
+      if (reader_.capacity() > bytes_max) reader_.Allocate(bytes_max);
+      if (body_.capacity() > bytes_max) SetCapacity(body_, bytes_max);
+      return;
+    }
     reserved_bytes_ = bytes;
     if (kind_ != Kind::kPage) reader_.Allocate(announced);
     UpdateCharge();

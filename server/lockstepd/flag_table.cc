@@ -52,7 +52,7 @@ constexpr auto kFlags = std::to_array<Flag>({
      "A secret that salts those hashes, so that keys cannot be guessed from them. It must be the same on all members."},
     {"quota-backend-bytes", kText, "0",
      "Reject writes when keys and values reach this size, in bytes. 0 selects 2 GiB, but with the memory engine at "
-     "most a third of the memory that the process may use. A negative value disables the quota."},
+     "most a third of the memory budget. A negative value disables the quota."},
     {"backup-format", kText, "etcd",
      "The format of 'etcdctl snapshot save': 'etcd', which etcd's tools can read, or 'lockstep', which takes less time "
      "and memory to create. 'lockstepd restore' reads both."},

@@ -60,7 +60,8 @@ std::string ServiceReplica::DescribeHeld() const {
 // What clients have used must be free once they have left. The watches' memory must be free once those have ended.
 void ServiceReplica::CheckNothingHeld(bool awaits_cluster) {
   std::string held;
-  if (calls_.empty() && !awaits_cluster) {
+  // A snapshot that waits for the disk pins a revision.
+  if (calls_.empty() && !awaits_cluster && !state().snapshot_wanted) {
     held = DescribeHeld();
   } else if (const size_t bytes = services_.memory()->used(runtime::Account::kWatches);
              bytes > 0 && services_.figures().watches == 0) {
