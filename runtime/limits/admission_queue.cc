@@ -142,19 +142,28 @@ void AdmissionQueue::ResumeWaitersSoon() {
 
 void AdmissionQueue::ResumeWaiters() {
   const int64_t now = this->now();
+  size_t yields_left = lines_.size() - std::min<size_t>(lines_.size(), 1);
   for (size_t taken = 0; taken < kWaitersPerTask && !lines_.empty() && in_flight_ < window_; ++taken) {
     const uint64_t source = ranks_.begin()->second;
     Line& line = lines_.at(source);
+    // Many sources with one request each would otherwise all be served too late.
+    const Waiter& newest = line.waiters.rbegin()->second;
+    const int64_t half_micros = newest.request.timeout_micros / 2;
+    const int64_t needed_micros = now - last_delivery_micros_ > half_micros ? half_micros : 2 * last_latency_micros_;
+    if (yields_left > 0 && !newest.request.is_patient && newest.deadline_micros - now < std::min(needed_micros, half_micros)) {
+      --yields_left;
+      const int64_t last_rank = ranks_.rbegin()->first;
+      ranks_.erase(line.rank);
+      line.rank = ranks_.emplace(last_rank, source);
+      continue;
+    }
     auto next = line.waiters.begin();
     const Waiter& first = next->second;
-    const int64_t micros_left = first.deadline_micros - now;
-    const bool is_hopeless = first.request.is_ordered && !first.request.is_patient &&
-                             micros_left <= std::min(2 * last_latency_micros_, first.request.timeout_micros / 2);
-    if (line.newest_first > 0 && !first.request.is_ordered && (!first.request.is_patient || micros_left > 0)) {
+    if (line.newest_first > 0 && !first.request.is_ordered && (!first.request.is_patient || now < first.deadline_micros)) {
       --line.newest_first;
       next = std::prev(line.waiters.end());
     }
-    const bool has_expired = is_hopeless || HasExpired(next->second, now);
+    const bool has_expired = HasExpired(next->second, now);
     if (!has_expired) {
       auto rank = ranks_.extract(line.rank);
       rank.key() += CostOf(next->second.request);
@@ -175,8 +184,10 @@ void AdmissionQueue::ResumeWaiters() {
 }
 
 bool AdmissionQueue::HasExpired(const Waiter& waiter, int64_t now) const {
-  return now >= waiter.deadline_micros &&
-         (!waiter.request.is_patient || now - last_delivery_micros_ >= waiter.request.timeout_micros);
+  const Request& request = waiter.request;
+  if (request.is_patient) return now >= waiter.deadline_micros && now - last_delivery_micros_ >= request.timeout_micros;
+  const int64_t early_micros = std::min(2 * last_latency_micros_ + target_micros(), request.timeout_micros / 2);
+  return now >= waiter.deadline_micros - (request.is_ordered ? early_micros : 0);
 }
 
 void AdmissionQueue::Expire() {

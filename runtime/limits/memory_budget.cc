@@ -132,15 +132,20 @@ void MemoryBudget::Tick() {
   for (const Account account : kWaitingAccounts) {
     std::list<MemoryCharge*>& line = lines_[account];
     const auto stalled_bytes = [account](const MemoryHolder& holder) {
-      return holder.stalled_ticks_ >= kStallTicks ? holder.Owed(account) : 0;
+      return holder.stalled_ticks_ >= kStallTicks && holder.evict_ != nullptr ? Beyond(holder.held(account), kAllowanceBytes) : 0;
     };
     const auto waits_for_others = [account](const MemoryCharge* charge) {
       const MemoryHolder* const holder = charge->holder_;
       return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) &&
              !charge->Allows(charge->wish_);
     };
+    // Medium requests cannot wait, so they count as waiting once they are about to be refused.
+    const auto is_needed = [&] {
+      return std::ranges::any_of(line, waits_for_others) ||
+             (account == Account::kRequests && room(account) < limits_.bytes[account] / 4);
+    };
     // The oldest waiters may be more of the same clients, so the newest takes the place of each one that is closed.
-    while (std::ranges::any_of(line, waits_for_others) && Evict(stalled_bytes)) {
+    while (is_needed() && Evict(stalled_bytes)) {
       if (!line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
     }
   }
@@ -226,7 +231,7 @@ void MemoryCharge::Set(size_t bytes) {
   const bool may_wake = bytes < before && !budget.lines_[account_].empty();
   const bool was_short = may_wake && budget.is_short(account_);
   const bool was_congested = may_wake && holder_ != nullptr && holder_->is_congested(account_);
-  const size_t unreserved = Beyond(reserved_, bytes);
+  const size_t unreserved = std::min(reserved_, Beyond(before, bytes));
   reserved_ -= unreserved;
   budget.reserved_[account_] -= unreserved;
   // The difference wraps around if the buffer shrinks.
@@ -293,7 +298,12 @@ bool MemoryCharge::Reserve(size_t bytes) {
   const bool passes = holder_ != nullptr && !holder_->is_evicted_ && !is_waiting() && !has_turn_ &&
                       holder_->held_[account_] + bytes <= budget_->passing_bytes(account_);
   if (!passes) {
-    if (!Await(Wish::kReserve)) return false;
+    if (!Await(Wish::kReserve)) {
+      // What is left of an earlier reservation may be the beginning of this message, and must not block it.
+      if (reserved_ > 0) budget_->WakeSoon();
+      budget_->reserved_[account_] -= std::exchange(reserved_, 0);
+      return false;
+    }
     reserved_ += bytes;
     budget_->reserved_[account_] += bytes;
   }

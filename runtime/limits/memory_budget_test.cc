@@ -178,6 +178,23 @@ TEST_F(MemoryBudgetTest, LargeRequestsGetMemoryInOrderWhateverTheirSizes) {
   EXPECT_TRUE(second.has_reserved);
 }
 
+TEST_F(MemoryBudgetTest, TheBeginningsOfTheNextRequestsDoNotKeepReservations) {
+  for (int i = 0; i < 20; ++i) {
+    Client& client = Connect();
+    if (!client.Reserve(4 * kMiB)) continue;
+    client.input.OnReceived();
+    client.input.Set(3 * kMiB);
+    client.Reserve(4 * kMiB);
+  }
+  for (int round = 0; round < 20 && budget->waiting() > 0; ++round) {
+    clock.Advance(0);
+    for (Client& client : clients) {
+      if (!client.input.is_waiting()) client.input.Set(0);
+    }
+  }
+  EXPECT_EQ(budget->waiting(), 0U);
+}
+
 TEST_F(MemoryBudgetTest, ClientsThatNeverFinishTheirRequestsDelayANewOneOnlyBriefly) {
   for (int i = 0; i < 500; ++i) Connect().Reserve(4 * kMiB);
   Client& honest = Connect();

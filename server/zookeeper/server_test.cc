@@ -716,7 +716,7 @@ void ExpectThrottling(const std::vector<Request>& requests, size_t repeats, size
   std::vector<std::pair<std::shared_ptr<TestClient>, std::string_view>> clients;
   while (clients.size() < client_count) clients.emplace_back(test.Open(), input);
   for (size_t round = 0, answered = 0; answered < count * client_count; ++round) {
-    ASSERT_LT(round, 1000u);
+    ASSERT_LT(round, 1000u) << answered << " of " << count * client_count << " requests have been answered";
     for (auto& [client, rest] : clients) {
       client->reads = false;
       while (client->handler != nullptr && !client->is_read_paused && !rest.empty()) {

@@ -257,6 +257,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     metadata.has_leader = packet.wants_leader;
     metadata.token = packet.token;
     if (packet.token.empty()) metadata.peer_name = packet.is_guest ? "guest" : "root";
+    needless_ = {};
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;

@@ -13,6 +13,7 @@ namespace {
 // These are the dependency layers of the source tree, from the lowest to the highest.
 constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime",
+    "runtime/limits",
     "runtime/protos",
     "runtime/codec",
     "runtime/memory",
