@@ -150,7 +150,8 @@ void AdmissionQueue::ResumeWaiters() {
     const Waiter& newest = line.waiters.rbegin()->second;
     const int64_t half_micros = newest.request.timeout_micros / 2;
     const int64_t needed_micros = now - last_delivery_micros_ > half_micros ? half_micros : 2 * last_latency_micros_;
-    if (yields_left > 0 && !newest.request.is_patient && newest.deadline_micros - now < std::min(needed_micros, half_micros)) {
+    if (yields_left > 0 && !newest.request.is_patient &&
+        newest.deadline_micros - now < std::min(needed_micros, half_micros)) {
       --yields_left;
       const int64_t last_rank = ranks_.rbegin()->first;
       ranks_.erase(line.rank);
@@ -159,7 +160,8 @@ void AdmissionQueue::ResumeWaiters() {
     }
     auto next = line.waiters.begin();
     const Waiter& first = next->second;
-    if (line.newest_first > 0 && !first.request.is_ordered && (!first.request.is_patient || now < first.deadline_micros)) {
+    if (line.newest_first > 0 && !first.request.is_ordered &&
+        (!first.request.is_patient || now < first.deadline_micros)) {
       --line.newest_first;
       next = std::prev(line.waiters.end());
     }

@@ -182,7 +182,9 @@ TEST(AdmissionQueueTest, TheWindowOpensAgainIfTheLinkIsLongerAfterAnOutage) {
 TEST(AdmissionQueueTest, ManySourcesWithOneRequestEachAreNotAllServedTooLate) {
   Node node;
   node.finish_micros = node.Log(/*rate=*/100);
-  const auto count_answers = [&node](uint64_t first) { return std::distance(node.answered.lower_bound(first), node.answered.end()); };
+  const auto count_answers = [&node](uint64_t first) {
+    return std::distance(node.answered.lower_bound(first), node.answered.end());
+  };
   // Ten times the capacity arrives for a minute.
   for (uint64_t source = 1; source <= 60'000; ++source, node.clock.Advance(1000)) node.Ask({.source = source});
   EXPECT_GT(count_answers(30'001), 2400);

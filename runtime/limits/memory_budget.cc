@@ -132,7 +132,9 @@ void MemoryBudget::Tick() {
   for (const Account account : kWaitingAccounts) {
     std::list<MemoryCharge*>& line = lines_[account];
     const auto stalled_bytes = [account](const MemoryHolder& holder) {
-      return holder.stalled_ticks_ >= kStallTicks && holder.evict_ != nullptr ? Beyond(holder.held(account), kAllowanceBytes) : 0;
+      return holder.stalled_ticks_ >= kStallTicks && holder.evict_ != nullptr
+                 ? Beyond(holder.held(account), kAllowanceBytes)
+                 : 0;
     };
     const auto waits_for_others = [account](const MemoryCharge* charge) {
       const MemoryHolder* const holder = charge->holder_;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/limits/admission_queue.h"
 #include "sim/multi/machines.h"
 
 namespace lockstep::sim::multi {
@@ -13,6 +14,8 @@ constexpr uint32_t kClientsPerProcess = 4;
 constexpr int64_t kPatientTimeouts = 100;
 constexpr int64_t kBurstMin = 20;
 constexpr int64_t kBurstMax = 100;
+// One burst in four also exceeds the window of calls that a group admits.
+constexpr int64_t kLargeBurst = runtime::AdmissionQueue::kUsualWindow;
 // Values are this many times larger than in the other simulations, so that log writes span disk sectors and the log
 // fills many segments.
 constexpr uint32_t kPaddingFactor = 3;
@@ -98,6 +101,7 @@ Command Workload::DrawCommand(uint32_t client, const GroupRecord& group) {
 // undecidable, so they go to a register that nobody reads, and Finish checks that no refused one was executed.
 void Workload::SendBurst(uint32_t client, GroupRecord& group) {
   const auto pending = std::make_shared<int64_t>(world_.choices.Between(kBurstMin, kBurstMax));
+  if (world_.choices.Below(4) == 3) *pending += kLargeBurst;
   context_.Log(0, absl::StrCat("group ", group.id, ": client ", client, " proposes ", *pending, " commands at once"));
   for (int64_t left = *pending; left > 0; --left) {
     const std::string request = "burst=" + EncodeRegisterValue(++last_value_, group.id, 0);

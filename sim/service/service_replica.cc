@@ -257,7 +257,6 @@ void ServiceReplica::Handle(const Packet& packet) {
     metadata.has_leader = packet.wants_leader;
     metadata.token = packet.token;
     if (packet.token.empty()) metadata.peer_name = packet.is_guest ? "guest" : "root";
-    needless_ = {};
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;
@@ -344,6 +343,7 @@ void ServiceReplica::Pump(CallName name, Open& open) {
   packet.text = status->text;
   packet.code = status->code;
   connections_.Say(name.first, packet);
+  open.call->Cancel();  // This releases the service's stream, as a transport does.
   calls_.erase(name);
 }
 

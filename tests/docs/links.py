@@ -18,8 +18,6 @@ TESTS_WITH_FAKE_TREES = {"tests/docs/links_test.py", "tests/tidy/source_tree_tes
 PLACEHOLDER = re.compile(r"NAME|\bID\b|\bFILE\b")
 # A table cell of the manual holds one fact, in at most this many words.
 CELL_WORDS_MAX = 40
-# These pages still have longer cells.
-PAGES_WITH_LONG_CELLS = {"docs/adapters.md", "docs/releases.md"}
 
 
 class Tree:
@@ -95,7 +93,7 @@ def stale_paths(tree):
 
 def long_cells(tree):
     for source, parsed in tree.pages.items():
-        if source.startswith("docs/") and source not in PAGES_WITH_LONG_CELLS:
+        if source.startswith("docs/"):
             for line, text in parsed.cells:
                 if (words := len(text.split())) > CELL_WORDS_MAX:
                     yield f"{source}:{line}: a table cell has {words} words; keep one fact, and move the rest to prose"

@@ -1373,11 +1373,12 @@ lockstep_library(lockstep.sim.multi.multi
   PARTS 1
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
-    lockstep.runtime.machine.machine lockstep.runtime.memory.memory lockstep.runtime.multi.admin.admin
-    lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement lockstep.runtime.multi.transport.transport
-    lockstep.runtime.objects.object_format lockstep.runtime.objects.objects lockstep.runtime.runtime
-    lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires lockstep.sim.process.process
-    lockstep.sim.sim lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
+    lockstep.runtime.limits.limits lockstep.runtime.machine.machine lockstep.runtime.memory.memory
+    lockstep.runtime.multi.admin.admin lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
+    lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.objects.objects
+    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
+    lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
+    lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc

@@ -56,8 +56,10 @@ size_t ResponseBudget::WriteRoom() const {
     const size_t total = memory_->limits().bytes[Account::kResponses] + extra_bytes;
     return total - std::min(total, memory_->used(Account::kResponses));
   };
-  const size_t left = std::min({left_of(2 * largest) / 2, memory_->free_bytes() / 2,
-                                left_of(std::max(largest, memory_->limits().response_bytes_max))});
+  const size_t uncopied = memory_->used(Account::kResponses) - memory_->held(Account::kResponses);
+  const size_t free = memory_->free_bytes() - std::min(uncopied, memory_->free_bytes());
+  const size_t left =
+      std::min({left_of(2 * largest) / 2, free / 2, left_of(std::max(largest, memory_->limits().response_bytes_max))});
   return std::clamp(left, std::min(small_bytes_, largest), largest);
 }
 
