@@ -64,7 +64,8 @@ absl::Status RequestQueue::Push(Queued request) {
   has_pipelined = !request.may_overtake;
   const uint64_t bytes = request.payload.size();
   const std::lock_guard lock(mutex_);
-  if (!queued_.empty() && (queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max)) {
+  const bool is_full = queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max;
+  if (is_full && !queued_.empty() && !request.may_overtake) {
     return absl::ResourceExhaustedError("this node has too many pending requests: try again later");
   }
   absl::Status status = queued_.empty() ? thread_.Post([this] { StartQueued(); }) : thread_.CheckRunning();
@@ -115,7 +116,8 @@ void RequestQueue::Admit(uint32_t index, AdmissionQueue& lane, int64_t now) {
                                       .timeout_micros = request.deadline_micros - now,
                                       .is_ordered = !request.may_overtake};
   if (const AdmissionQueue::Turn turn = lane.TryEnter(asked)) return StartAdmitted(index, turn);
-  if (waiting_ > limits_.requests_max || waiting_bytes_ > limits_.bytes_max) {
+  // A call that blocks its thread needs no limit, and must not be refused because others pipeline theirs.
+  if (!request.may_overtake && (waiting_ > limits_.requests_max || waiting_bytes_ > limits_.bytes_max)) {
     return Finish(index, generation, OverloadAnswer());
   }
   lane.Wait(asked, [this, index, generation](const AdmissionQueue::Turn& turn) {

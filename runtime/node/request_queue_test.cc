@@ -22,17 +22,19 @@ class RequestQueueTest : public testing::Test {
   }
   ~RequestQueueTest() override { thread_.Stop(nullptr); }
 
+  RequestQueue::Start MakeStart() {
+    return [this](const SharedBytes& bytes, AnswerDone done) {
+      if (bytes.view() == "held") {
+        held_.push_back(std::move(done));
+      } else {
+        executed_.emplace_back(bytes.view());
+        done({});
+      }
+      return RequestQueue::kNotCancellable;
+    };
+  }
   std::future<Answer> Propose(const std::string& command, int64_t timeout_micros = kNever, uint64_t group = 0) {
-    return queue_.Begin<Answer>(group, SharedBytes(command), timeout_micros,
-                                [this](const SharedBytes& bytes, AnswerDone done) {
-                                  if (bytes.view() == "held") {
-                                    held_.push_back(std::move(done));
-                                  } else {
-                                    executed_.emplace_back(bytes.view());
-                                    done({});
-                                  }
-                                  return RequestQueue::kNotCancellable;
-                                });
+    return queue_.Begin<Answer>(group, SharedBytes(command), timeout_micros, MakeStart());
   }
   void OnLoop(const std::function<void()>& work) { EXPECT_TRUE(thread_.Run(work).ok()); }
   void FillWindow() {
@@ -41,7 +43,7 @@ class RequestQueueTest : public testing::Test {
   }
   void Release() {
     OnLoop([this] {
-      for (const AnswerDone& done : held_) done({});
+      for (const AnswerDone& done : std::exchange(held_, {})) done({});
     });
   }
 
@@ -72,6 +74,22 @@ TEST_F(RequestQueueTest, WaitingRequestsAreBoundedKeepTheirOrderAndHoldUpNoOther
   Release();
   EXPECT_TRUE(last.get().ok());
   EXPECT_EQ(executed_, expected);
+}
+
+TEST_F(RequestQueueTest, BlockingCallsAreNotRefusedBecauseOthersHaveFilledTheQueue) {
+  FillWindow();
+  for (size_t i = 0; i < kWaitingMax; ++i) Propose("held");
+  // The first calls of these threads overtake the queue and stay in flight, so that the others must wait.
+  std::vector<std::future<Answer>> answers;
+  for (size_t i = 0; i < kWindow / 4; ++i) {
+    answers.push_back(
+        std::async(std::launch::async, [this] { return queue_.Await(0, SharedBytes("held"), kNever, MakeStart()); }));
+  }
+  for (std::future<Answer>& answer : answers) answer.wait_for(std::chrono::milliseconds(1));
+  for (std::future<Answer>& answer : answers) {
+    while (answer.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) Release();
+    EXPECT_EQ(answer.get().status, absl::OkStatus());
+  }
 }
 
 }  // namespace

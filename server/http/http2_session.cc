@@ -34,6 +34,8 @@ constexpr int64_t kShutdownPingMicros = 250'000;
 // This many calls within this time show that the client is busy, and make the session send a probe.
 constexpr size_t kBusyCalls = 8;
 constexpr int64_t kBusyMicros = 10'000;
+// A probe costs two system calls, so one that has found little lag is not repeated for this long.
+constexpr int64_t kProbePauseMicros = 100'000;
 constexpr std::array<uint8_t, 8> kProbePing = {'p', 'r', 'o', 'b', 'e'};
 constexpr int64_t kUsualTimeoutMicros = 5'000'000;
 
@@ -304,7 +306,8 @@ absl::Status Http2Session::Receive(std::string_view bytes) {
       counted_calls_ = 0;
     }
     const size_t counted_before = std::exchange(counted_calls_, counted_calls_ + calls);
-    if (counted_before < kBusyCalls && counted_calls_ >= kBusyCalls && !probed_micros_.has_value()) {
+    if (counted_before < kBusyCalls && counted_calls_ >= kBusyCalls && !probed_micros_.has_value() &&
+        now >= next_probe_micros_) {
       probed_micros_ = now;
       nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, kProbePing.data());
     }
@@ -380,10 +383,12 @@ void Http2Session::OnCall(int64_t now_micros, std::optional<int64_t> timeout_mic
 void Http2Session::OnProbeAnswered() {
   const int64_t now = service_.clock.ReadMonotonic().micros;
   const int64_t micros = now - *std::exchange(probed_micros_, std::nullopt);
+  const bool is_ping = round_trip_micros_.has_value();
   round_trip_micros_ = std::min(round_trip_micros_.value_or(micros), micros);
   seat_.SetRoundTrip(*round_trip_micros_);
   lag_micros_ = micros - *round_trip_micros_;
   lags_until_micros_ = now + lag_micros_;
+  if (is_ping && lag_micros_ < kProbePauseMicros / 4) next_probe_micros_ = now + kProbePauseMicros;
 }
 
 void Http2Session::OpenWindow(Http2Call& call, int64_t bytes) {

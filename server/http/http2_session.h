@@ -124,6 +124,7 @@ class Http2Session {
   std::optional<int64_t> round_trip_micros_;  // This is the shortest time that a probe has taken.
   int64_t lag_micros_ = 0;                    // The last probe took this much longer.
   int64_t lags_until_micros_ = 0;
+  int64_t next_probe_micros_ = 0;
   int pages_in_turn_ = 0;
   std::deque<int32_t> waiting_pages_;
   bool within_headers_ = false;
