@@ -178,14 +178,23 @@ void AdminCaller::ReplaceNext(const std::shared_ptr<Replacing>& replacing) {
   const Plan refusal = [](const Survey&) {
     return Decision{absl::FailedPreconditionError("every process that responds has a voter of it: start another one")};
   };
-  Run(next.key(), next.mapped() != 0 ? PlanMove(replacing->from, next.mapped(), replacing->voters) : refusal,
-      [this, replacing, group = next.key()](const absl::Status& status) {
-        if (!status.ok()) ++replacing->failures;
-        replacing->first_error.Update(status);
-        Report(absl::StrCat(status.ok() ? absl::StrCat("group ", group, ": done") : std::string(status.message()), " (",
-                            replacing->total - replacing->remaining.size(), " of ", replacing->total, ")"));
-        ReplaceNext(replacing);
-      });
+  const Plan move = next.mapped() != 0 ? PlanMove(replacing->from, next.mapped(), replacing->voters) : refusal;
+  // A replica that is rebuilt on its own process stays as it is if it works.
+  const auto is_unchanged = std::make_shared<bool>(next.mapped() == replacing->from);
+  const Plan watched = [move, is_unchanged](const Survey& survey) {
+    Decision decision = move(survey);
+    if (decision.step.has_value()) *is_unchanged = false;
+    return decision;
+  };
+  Run(next.key(), watched, [this, replacing, is_unchanged, group = next.key()](const absl::Status& status) {
+    if (!status.ok()) ++replacing->failures;
+    replacing->first_error.Update(status);
+    const char* const outcome =
+        *is_unchanged ? ": unchanged, because its replica works; --with names a process to move it to" : ": done";
+    Report(absl::StrCat(status.ok() ? absl::StrCat("group ", group, outcome) : std::string(status.message()), " (",
+                        replacing->total - replacing->remaining.size(), " of ", replacing->total, ")"));
+    ReplaceNext(replacing);
+  });
 }
 
 }  // namespace lockstep::client

@@ -39,7 +39,7 @@ class AdminCallerTest : public GroupSetFixture {
     Placement& placement = services_[number].placement.emplace(clock_, entropy_, At(number), placement_);
     services_[number].admin.emplace(
         AdminService::Host{clock_, At(number), [&placement]() -> Placement& { return placement; }, nullptr,
-                           [](const std::string&) {}},
+                           [this](const std::string& line) { lines_ += line + "\n"; }},
         admin_);
   }
   void Kill(uint32_t number) {
@@ -64,7 +64,8 @@ class AdminCallerTest : public GroupSetFixture {
   template <typename Result = absl::Status>
   Result Call(const auto& call) {
     const auto caller = Connect();
-    client::AdminCaller admin(*caller, {.timeout_micros = 20 * kSecond});
+    client::AdminCaller admin(*caller, {.timeout_micros = 20 * kSecond,
+                                        .progress = [this](const std::string& line) { lines_ += line + "\n"; }});
     return Await<Result>([&](const auto& done) { call(admin, done); });
   }
   absl::Status Follow(const client::Plan& plan, GroupId group = 7) {
@@ -92,6 +93,7 @@ class AdminCallerTest : public GroupSetFixture {
   AdminOptions admin_{{""}};
   PlacementOptions placement_{.balances_leaders = false};
   MemoryHost host_{network_, clock_, "client"};
+  std::string lines_;  // This collects the lines of the processes and of the caller.
   std::map<uint32_t, Services> services_;
 };
 
@@ -397,6 +399,28 @@ TEST_F(AdminCallerTest, NothingIsRestoredWhileAProcessMayHaveTheGroup) {
   Begin();
   Kill(5);
   EXPECT_TRUE(absl::StrContains(Follow(client::PlanRestore("map", "monday", 7, 1), 8).message(), "may exist already"));
+}
+
+TEST_F(AdminCallerTest, NothingIsCreatedWhileAProcessMayHaveTheGroup) {
+  Begin();
+  for (const uint32_t number : {1, 2, 3}) Kill(number);
+  EXPECT_TRUE(absl::StrContains(Follow(PlanCreate("map", {4, 5})).message(), "may exist already"));
+  EXPECT_FALSE(At(4).status(7).has_value());
+}
+
+TEST_F(AdminCallerTest, ReplacingAProcessThatWorksSaysHowToMoveItsMembers) {
+  Begin();
+  EXPECT_EQ(Replace(1), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(lines_, "group 7: unchanged")) << lines_;
+  EXPECT_EQ(Replace(1, /*to=*/4), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(lines_, "group 7: done")) << lines_;
+  EXPECT_EQ(Voters(), (Numbers{2, 3, 4}));
+}
+
+TEST_F(AdminCallerTest, ARefusalIsLogged) {
+  Begin();
+  EXPECT_FALSE(Follow(client::PlanBackup("monday", 1, /*is_stale=*/false)).ok());
+  EXPECT_TRUE(absl::StrContains(lines_, "has failed: this process has no directory for backups")) << lines_;
 }
 
 TEST_F(AdminCallerTest, AForcedRestartStopsEvenMembersThatTheSurvivorNeverKnew) {

@@ -50,6 +50,14 @@ Decision NoSuchGroup(const Survey& survey) {
   return {absl::NotFoundError("no process that responds has a replica of it" + survey.DescribeSilence())};
 }
 
+// Two groups with one id would both accept writes.
+Decision MayExist(const Survey& survey) {
+  return {
+      absl::UnavailableError("it may exist already on a process that does not respond: start that process, or "
+                             "leave its address out if it is gone for good" +
+                             survey.DescribeSilence())};
+}
+
 // Only an operator can choose between two copies. The reports are not simultaneous, so another survey may differ.
 std::optional<Decision> RefuseIfSplit(const Survey& survey) {
   const std::string split = survey.DescribeSplit();
@@ -299,6 +307,7 @@ Plan PlanCreate(std::string kind, std::vector<uint32_t> processes) {
       if (process == nullptr) return Unreachable(survey, number);
       request.peers.emplace_back(process->id, process->peer_address);
     }
+    if (survey.ListReplicas().empty() && !survey.DescribeSilence().empty()) return MayExist(survey);
     for (const uint32_t number : processes) {
       if (survey.FindReplica(number) == nullptr)
         return Step(survey, number, absl::StrCat("creating a replica on process ", number), request);
@@ -395,12 +404,7 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
                       "and how to remove one"
                     : ", and has not been changed"))};
     }
-    if (!has_begun && !survey.DescribeSilence().empty()) {
-      return Decision{
-          absl::UnavailableError("it may exist already on a process that does not respond: start that process, or "
-                                 "leave its address out if it is gone for good" +
-                                 survey.DescribeSilence())};
-    }
+    if (!has_begun && !survey.DescribeSilence().empty()) return MayExist(survey);
     has_begun = true;
     const ReplicaReport* const replica = survey.FindReplica(process);
     if (replica != nullptr && replica->is_working)
