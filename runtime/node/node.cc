@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/descriptors/directory_handle.h"
 #include "runtime/group/backup.h"
 #include "runtime/group/recorded_observer.h"
 #include "runtime/node/addresses.h"
@@ -52,10 +53,12 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
   if (!files.ok()) return files.status();
   files_ = *std::move(files);
-  auto lock = LockFolder(options_.directory, loop_.calls());
+  auto lock = LockFolder(files_->PlaceOf(""), loop_.calls());
   if (!lock.ok()) return lock.status();
   lock_ = *std::move(lock);
-  auto group = Group::Open({loop_, loop_, entropy_, *files_, &machine}, options_);
+  GroupOptions named = options_;
+  named.directory = WithDirectoryNames(named.directory);
+  auto group = Group::Open({loop_, loop_, entropy_, *files_, &machine}, named);
   if (!group.ok()) return group.status();
   group_ = *std::move(group);
   return absl::OkStatus();
@@ -64,7 +67,7 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
 // What goes wrong with a recording costs the recording alone.
 void Node::OpenRecording() {
   if (options_.recording_bytes == 0) return;
-  auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kThread);
+  auto files = PosixFiles::Make(loop_, files_->PlaceOf(""), SyncMethod::kThread);
   if (!files.ok()) return;
   recording_files_ = *std::move(files);
   auto recorded = std::make_unique<RecordedObserver>(*recording_files_, loop_,
@@ -90,7 +93,7 @@ absl::Status Node::StartGroup(StateMachine& machine) {
   if (options_.wrap_network) shared_network_ = options_.wrap_network(*network_);
   Network& network = shared_network_ != nullptr ? *shared_network_ : static_cast<Network&>(*network_);
   if (NeedsMachineFiles(options_, machine)) {
-    auto aside = PosixFiles::Make(loop_, options_.directory, SyncMethod::kThread);
+    auto aside = PosixFiles::Make(loop_, files_->PlaceOf(""), SyncMethod::kThread);
     if (!aside.ok()) return aside.status();
     aside_ = *std::move(aside);
   }

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "runtime/descriptors/directory_handle.h"
+
 namespace lockstep::runtime {
 
 bool FaultyCalls::Fails(std::string_view call, const std::string& path) const {
-  const int error = Ask(call, path).error;
+  const int error = Ask(call, WithDirectoryNames(path)).error;
   if (error != 0) errno = error;
   return error != 0;
 }
@@ -24,7 +26,7 @@ int FaultyCalls::Open(const char* path, int flags, mode_t mode) {
   if (Fails((flags & O_DIRECT) != 0 ? "open_direct" : "open", path)) return -1;
   const int fd = SystemCalls::Open(path, flags, mode);
   const std::lock_guard lock(mutex_);
-  if (fd >= 0) paths_[fd] = path;
+  if (fd >= 0) paths_[fd] = WithDirectoryNames(path);
   return fd;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/descriptors/directory_handle.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -25,7 +26,7 @@ absl::StatusOr<bool> IsFile(SystemCalls& calls, const std::string& path, unsigne
   if (errno != ENOENT) return ErrnoStatus(errno, path, "stat");
   if (calls.LStat(path.c_str(), &info) == 0) {
     return absl::DataLossError(
-        absl::StrCat(path, " is a dangling symbolic link: check that its file system is mounted"));
+        absl::StrCat(WithDirectoryNames(path), " is a dangling symbolic link: check that its file system is mounted"));
   }
   // The file may have been removed since it was listed.
   return errno == ENOENT ? absl::StatusOr<bool>(false) : ErrnoStatus(errno, path, "stat");
@@ -47,7 +48,7 @@ absl::Status MakeFolders(SystemCalls& calls, const std::string& path) {
   struct stat info {};
   if (calls.Stat(path.c_str(), &info) == 0) {
     if (S_ISDIR(info.st_mode)) return absl::OkStatus();
-    return absl::FailedPreconditionError(absl::StrCat(path, " is a file, but must be a directory"));
+    return absl::FailedPreconditionError(absl::StrCat(WithDirectoryNames(path), " is a file, but must be a directory"));
   }
   if (errno != ENOENT) return ErrnoStatus(errno, path, "stat");
   const size_t slash = path.find_last_of('/');
@@ -91,7 +92,8 @@ absl::Status KeepPrivate(SystemCalls& calls, const std::string& path) {
   struct stat top {};
   const bool is_top = calls.Stat("/", &top) == 0 && info.st_dev == top.st_dev && info.st_ino == top.st_ino;
   if ((info.st_mode & S_ISVTX) != 0 || is_top) {
-    return absl::FailedPreconditionError(absl::StrCat(path, " is a shared directory: use a dedicated one"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(WithDirectoryNames(path), " is a shared directory: use a dedicated one"));
   }
   if (calls.ChMod(path.c_str(), (info.st_mode & ~kPermissions) | wanted) == 0) return absl::OkStatus();
   return ErrnoStatus(errno, path, "restrict the permissions");
@@ -122,8 +124,8 @@ absl::StatusOr<std::unique_ptr<Descriptor>> LockFolder(const std::string& root, 
   } while (result != 0 && errno == EINTR);
   if (result == 0) return folder;
   if (errno == EWOULDBLOCK) {
-    return absl::UnavailableError(
-        absl::StrCat(root, ": another process is using this directory: stop it, or use another one"));
+    return absl::UnavailableError(absl::StrCat(
+        WithDirectoryNames(root), ": another process is using this directory: stop it, or use another one"));
   }
   const absl::Status status = ErrnoStatus(errno, root, "lock the directory");
   return absl::Status(status.code(),

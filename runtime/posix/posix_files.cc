@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/descriptors/directory_handle.h"
 #include "runtime/lifetime.h"
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/io_uring_queue.h"
@@ -64,8 +65,10 @@ class PosixFile final : public File {
 
 class PosixFiles::Background {
  public:
-  explicit Background(EventLoop& loop) : loop_(loop) {}
+  Background(EventLoop& loop, std::string root) : loop_(loop), root_(std::move(root)) {}
   ~Background() { lifetime_.End(); }
+
+  const std::string& root() const { return root_.path(); }
 
   void Add(std::function<absl::Status()> work, Completion done) {
     worker_.Add([this, work = std::move(work), done = std::move(done)] {
@@ -76,6 +79,7 @@ class PosixFiles::Background {
 
  private:
   EventLoop& loop_;
+  const DirectoryHandle root_;  // It outlives the worker, whose jobs open files.
   Lifetime lifetime_;  // Touched on the loop's thread alone.
   Worker worker_;
 };
@@ -110,17 +114,16 @@ absl::StatusOr<std::unique_ptr<PosixFiles>> PosixFiles::Make(EventLoop& loop, co
 
 PosixFiles::PosixFiles(EventLoop& loop, std::string root, std::unique_ptr<SyncQueue> queue)
     : calls_(loop.calls()),
-      root_(std::move(root)),
       queue_(std::move(queue)),
       closer_(std::make_shared<Worker>()),
-      background_(std::make_unique<Background>(loop)) {
-  KeepFolder(root_);
+      background_(std::make_unique<Background>(loop, std::move(root))) {
+  KeepFolder(FullPath(""));
 }
 
 PosixFiles::~PosixFiles() = default;
 
 std::string PosixFiles::FullPath(const std::string& path) const {
-  return path.empty() ? root_ : absl::StrCat(root_, "/", path);
+  return path.empty() ? background_->root() : absl::StrCat(background_->root(), "/", path);
 }
 
 void PosixFiles::KeepFolder(const std::string& full) {
@@ -136,7 +139,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixFiles::Open(const std::string& path, 
   if (!file.ok()) return file.status();
   // What cannot be kept so is behind its folder all the same.
   KeepPrivate(calls_, full).IgnoreError();
-  return std::make_unique<PosixFile>(full, *std::move(file), *queue_, closer_);
+  return std::make_unique<PosixFile>(WithDirectoryNames(full), *std::move(file), *queue_, closer_);
 }
 
 absl::Status PosixFiles::Rename(const std::string& from, const std::string& to) {

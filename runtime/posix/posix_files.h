@@ -29,7 +29,7 @@ enum class SyncMethod : uint8_t {
 
 class PosixFiles final : public Files {
  public:
-  // The tree below the folder `root`, which is made if need be.
+  // The tree below the folder `root`, which is made if need be. The object keeps to that folder if it is renamed.
   static absl::StatusOr<std::unique_ptr<PosixFiles>> Make(EventLoop& loop, const std::string& root, SyncMethod method);
   // Waits for what is under way; completions that have not been told by then never are.
   ~PosixFiles() override;
@@ -52,7 +52,6 @@ class PosixFiles final : public Files {
   void KeepFolder(const std::string& full);
 
   SystemCalls& calls_;
-  const std::string root_;
   std::vector<absl::Status> exposed_;
   std::unique_ptr<SyncQueue> queue_;
   std::shared_ptr<Worker> closer_;  // Of large files that have been removed.

@@ -107,7 +107,7 @@ TEST_P(PosixFilesTest, AFailedWriteIsAnError) {
   });
   loop_.Run();
   EXPECT_FALSE(told.ok());
-  EXPECT_NE(told.message().find(root_ + "/a"), std::string::npos) << told;
+  EXPECT_NE(told.message().find(std::filesystem::canonical(root_ + "/a").string()), std::string::npos) << told;
 }
 
 TEST_P(PosixFilesTest, NamesComeAndGo) {

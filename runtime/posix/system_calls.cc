@@ -11,7 +11,9 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "runtime/posix/forks.h"
+#include "runtime/descriptors/directory_handle.h"
+#include "runtime/descriptors/forks.h"
+#include "runtime/descriptors/standard_streams.h"
 
 namespace lockstep::runtime {
 
@@ -20,7 +22,9 @@ SystemCalls& SystemCalls::Kernel() {
   return *kernel;
 }
 
-int SystemCalls::Open(const char* path, int flags, mode_t mode) { return open(path, flags, mode); }
+int SystemCalls::Open(const char* path, int flags, mode_t mode) {
+  return AvoidStandardStreams([=] { return open(path, flags, mode); });
+}
 int SystemCalls::Stat(const char* path, struct stat* info) { return stat(path, info); }
 int SystemCalls::LStat(const char* path, struct stat* info) { return lstat(path, info); }
 int SystemCalls::ChMod(const char* path, mode_t mode) { return chmod(path, mode); }
@@ -60,12 +64,17 @@ int SystemCalls::SyncFileRange(int fd, off_t offset, off_t bytes, unsigned flags
 }
 int SystemCalls::FSync(int fd) { return fsync(fd); }
 
-int SystemCalls::UringInit(unsigned entries, io_uring* ring) { return io_uring_queue_init(entries, ring, 0); }
+int SystemCalls::UringInit(unsigned entries, io_uring* ring) {
+  FillStandardStreams();
+  return io_uring_queue_init(entries, ring, 0);
+}
 int SystemCalls::UringSubmit(io_uring* ring) { return io_uring_submit(ring); }
 int SystemCalls::UringPeek(io_uring* ring, io_uring_cqe** completion) { return io_uring_peek_cqe(ring, completion); }
 int SystemCalls::UringWait(io_uring* ring, io_uring_cqe** completion) { return io_uring_wait_cqe(ring, completion); }
 
-int SystemCalls::EpollCreate(int flags) { return epoll_create1(flags); }
+int SystemCalls::EpollCreate(int flags) {
+  return AvoidStandardStreams([=] { return epoll_create1(flags); });
+}
 int SystemCalls::EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event) {
   return epoll_ctl(epoll_fd, operation, fd, event);
 }
@@ -77,15 +86,19 @@ int SystemCalls::EpollPWait2(int epoll_fd, epoll_event* events, int events_max, 
   constexpr long kEpollPWait2 = 441;
   return static_cast<int>(syscall(kEpollPWait2, epoll_fd, events, events_max, timeout, nullptr, size_t{0}));
 }
-int SystemCalls::EventFd(unsigned count, int flags) { return eventfd(count, flags); }
+int SystemCalls::EventFd(unsigned count, int flags) {
+  return AvoidStandardStreams([=] { return eventfd(count, flags); });
+}
 int SystemCalls::ClockGetTime(clockid_t clock, timespec* time) { return clock_gettime(clock, time); }
 ssize_t SystemCalls::GetRandom(void* out, size_t bytes, unsigned flags) { return getrandom(out, bytes, flags); }
 
-int SystemCalls::Socket(int family, int type, int protocol) { return HideFromChildren(socket(family, type, protocol)); }
+int SystemCalls::Socket(int family, int type, int protocol) {
+  return HideFromChildren(AvoidStandardStreams([=] { return socket(family, type, protocol); }));
+}
 int SystemCalls::Bind(int fd, const sockaddr* address, socklen_t size) { return bind(fd, address, size); }
 int SystemCalls::Listen(int fd, int backlog) { return listen(fd, backlog); }
 int SystemCalls::Accept4(int fd, sockaddr* address, socklen_t* size, int flags) {
-  return HideFromChildren(accept4(fd, address, size, flags));
+  return HideFromChildren(AvoidStandardStreams([=] { return accept4(fd, address, size, flags); }));
 }
 int SystemCalls::Connect(int fd, const sockaddr* address, socklen_t size) { return connect(fd, address, size); }
 ssize_t SystemCalls::Recv(int fd, void* out, size_t bytes, int flags) { return recv(fd, out, bytes, flags); }
@@ -100,7 +113,8 @@ int SystemCalls::SetSockOpt(int fd, int level, int name, const void* value, sock
 bool IsUnsupported(int error) { return error == ENOSYS || error == EOPNOTSUPP || error == EPERM || error == EINVAL; }
 
 absl::Status ErrnoStatus(int error, const std::string& path, std::string_view what) {
-  std::string text = absl::StrCat(path, ": cannot ", std::string(what), ": ", std::generic_category().message(error));
+  std::string text = absl::StrCat(WithDirectoryNames(path), ": cannot ", std::string(what), ": ",
+                                  std::generic_category().message(error));
   if (error == EFBIG) text += " (the file system's limit, or this process's: ulimit -f)";
   if (error == EDQUOT || error == EFBIG) return absl::ResourceExhaustedError(text);
   const absl::StatusCode code = absl::ErrnoToStatusCode(error);

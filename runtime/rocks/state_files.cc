@@ -13,6 +13,7 @@
 #include <cstdlib>
 
 #include "core/big_endian.h"
+#include "runtime/descriptors/directory_handle.h"
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
 #include "runtime/rocks/options_file_system.h"
@@ -34,7 +35,7 @@ constexpr size_t kKeysPerReader = 8;
 
 absl::Status StatusIn(const std::string& folder, const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
-  const std::string text = folder + ": " + status.ToString();
+  const std::string text = WithDirectoryNames(folder + ": " + status.ToString());
   if (IsDiskFull(status)) return absl::ResourceExhaustedError(text);
   return status.IsCorruption() ? absl::DataLossError(text) : absl::UnavailableError(text);
 }
@@ -45,6 +46,21 @@ rocksdb::Status Destroy(StorageEnvironment& environment, const std::string& fold
   if (status.IsNotFound()) return rocksdb::Status::OK();
   if (status.ok()) status = RemoveLeftovers(env, folder, 0);
   return status.ok() ? rocksdb::DestroyDB(folder, rocksdb::Options(MakeDatabaseOptions(environment), {})) : status;
+}
+
+// RocksDB opens files by their paths at any time. Meanwhile the folder may be renamed, or the program may change its
+// working directory. Whatever has such a path also has the environment, which therefore keeps the handle.
+void KeepToFolder(StateFilesOptions& options) {
+  rocksdb::Env& env = options.environment->env();
+  env.CreateDirIfMissing(options.folder).PermitUncheckedError();
+  if (std::string here;
+      !options.folder.empty() && !options.folder.starts_with('/') && env.GetAbsolutePath(".", &here).ok()) {
+    options.folder = here + "/" + options.folder;
+  }
+  const auto both = std::make_shared<std::pair<DirectoryHandle, std::shared_ptr<StorageEnvironment>>>(
+      options.folder, options.environment);
+  options.folder = both->first.path();
+  options.environment = {both, both->second.get()};
 }
 
 std::string RowOfNoState(std::string_view name) { return StatePrefix(0).append(name); }
@@ -66,19 +82,15 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
   StateFilesOptions options = given;
   if (options.environment == nullptr) options.environment = MakeSystemEnvironment(options.memory);
   StorageEnvironment& environment = *options.environment;
-  // RocksDB opens files by their paths at any time, and the program may change its working directory meanwhile.
-  if (std::string here; options.memory == nullptr && given.environment == nullptr && !options.folder.empty() &&
-                        !options.folder.starts_with('/') && environment.env().GetAbsolutePath(".", &here).ok()) {
-    options.folder = here + "/" + options.folder;
-  }
   FoundDatabase found;
   absl::Status status = StatusIn(options.folder, options.lasts ? FindDatabase(environment.env(), options.folder, found)
                                                                : Destroy(environment, options.folder));
+  if (status.ok() && !found.exists)
+    status = StatusIn(options.folder, MakeParentDirectories(environment.env(), options.folder));
+  if (status.ok() && options.memory == nullptr && given.environment == nullptr) KeepToFolder(options);
   std::unique_ptr<StateFiles> files(new StateFiles(options, families, found.number));
   files->is_new_ = !found.exists;
   files->has_leftovers_ = true;
-  if (status.ok() && !found.exists)
-    status = StatusIn(options.folder, MakeParentDirectories(environment.env(), options.folder));
   if (status.ok()) {
     // FindDatabase takes a LOCK file for proof that a received database has been in use, so a failure must leave none.
     const std::string lock = StateDirectory(options.folder, found.number) + "/LOCK";

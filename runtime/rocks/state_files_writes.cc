@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "runtime/descriptors/directory_handle.h"
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/state_files.h"
 #include "runtime/rocks/state_folders.h"
@@ -157,7 +158,8 @@ absl::Status StateFiles::Write(rocksdb::WriteBatch& batch, bool may_refuse) {
   while (IsBehind()) {
     absl::Status full = space();
     if (may_refuse)
-      return full.ok() ? absl::ResourceExhaustedError(options_.folder + ": the disk cannot keep up with the writes")
+      return full.ok() ? absl::ResourceExhaustedError(WithDirectoryNames(options_.folder) +
+                                                      ": the disk cannot keep up with the writes")
                        : full;
     if (!full.ok() || disk_->is_held()) break;
     const uint64_t begin = env().NowNanos();

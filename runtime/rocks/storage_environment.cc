@@ -1,6 +1,7 @@
 #include "runtime/rocks/storage_environment.h"
 
 #include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -11,6 +12,8 @@
 #include <mutex>
 #include <system_error>
 #include <utility>
+
+#include "runtime/descriptors/standard_streams.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -95,11 +98,38 @@ class ReaderPool final {
   size_t threads_ = 0;
 };
 
+// RealDisk is the operating system's file system, on which no writable file becomes a standard stream.
+class RealDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  RealDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+
+  const char* Name() const override { return "lockstep.RealDisk"; }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    FillStandardStreams();
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                       rocksdb::IODebugContext* debug) override {
+    FillStandardStreams();
+    return target()->ReopenWritableFile(path, options, file, debug);
+  }
+  rocksdb::IOStatus NewRandomRWFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSRandomRWFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    FillStandardStreams();
+    return target()->NewRandomRWFile(path, options, file, debug);
+  }
+};
+
 class SystemEnvironment final : public StorageEnvironment {
  public:
-  explicit SystemEnvironment(std::shared_ptr<rocksdb::Env> files) : files_(std::move(files)) {}
+  explicit SystemEnvironment(std::shared_ptr<rocksdb::Env> files)
+      : files_(files != nullptr ? std::move(files) : rocksdb::NewCompositeEnv(std::make_shared<RealDisk>())) {}
 
-  rocksdb::Env& env() override { return files_ != nullptr ? *files_ : *rocksdb::Env::Default(); }
+  rocksdb::Env& env() override { return *files_; }
   std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) override {
     return rocksdb::NewCompositeEnv(files);
   }

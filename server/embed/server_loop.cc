@@ -11,6 +11,7 @@
 #include "runtime/machine/exceptions.h"
 #include "runtime/posix/worker.h"
 #include "server/embed/exit_hook.h"
+#include "server/embed/loader.h"
 #include "server/embed/server.h"
 #include "server/kv/local_client.h"
 #include "server/kv/operations.h"
@@ -58,6 +59,11 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
     return absl::FailedPreconditionError(
         "ServerOptions::storage_engine: this process was forked from one that has used the disk engine, whose threads "
         "it lacks; fork before the first Server::Start, or call exec");
+  }
+  if (settings->keeps_on_disk && Simulator::Current() == nullptr && IsInsideDlopen()) {
+    return absl::FailedPreconditionError(
+        "ServerOptions::storage_engine: the disk engine's threads would wait forever for the lock that dlopen holds; "
+        "start the server from a function that is called after the library has been loaded");
   }
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return absl::InvalidArgumentError("ServerOptions::log_level: it must be debug, info, warn or error");
@@ -135,7 +141,7 @@ absl::Status ServerLoop::Serve(int stop_fd) {
 absl::Status ServerLoop::Refusal() const {
   if (is_halted_) {
     return absl::DataLossError(settings_.data_dir +
-                               ": the disk engine cannot read or write its files; the log has the reason");
+                               ": the member cannot read or write its files; the log has the reason");
   }
   return failure_.ok() ? ServerStopped()
                        : absl::UnavailableError("the server has stopped: " + std::string(failure_.message()));
@@ -164,10 +170,7 @@ void ServerLoop::OnStarted(const absl::Status& status) {
   const runtime::ClientServers& servers = daemon.client_servers();
   member_id_ = runtime::MemberOf(daemon.record().self);
   if (has_own_thread_ && loop_->real() != nullptr) {
-    const auto stop = [this] {
-      RequestStop();
-      JoinThread();
-    };
+    const auto stop = [this] { StopForExit(); };
     if (settings_.keeps_on_disk) StopAtExit(Library::kRocksDb, weak_from_this(), stop);
     if (settings_.client_tls.is_set() || settings_.peer_tls.is_set() || settings_.auth_token.starts_with("jwt")) {
       StopAtExit(Library::kOpenSsl, weak_from_this(), stop);
@@ -249,6 +252,10 @@ void ServerLoop::MarkStarted(Urls urls) {
 
 void ServerLoop::MarkEnded(const absl::Status& result) {
   std::unique_lock lock(mutex_);
+  if (is_exiting_ && !is_stop_requested_) {
+    withheld_result_ = result;
+    return;
+  }
   if (std::exchange(is_ending_, true)) return;
   const bool notifies = is_started_ && options_.on_stopped != nullptr;
   lock.unlock();
@@ -302,6 +309,20 @@ Future<std::string> ServerLoop::Metrics(Timeout timeout) {
 
 void ServerLoop::RequestStop() {
   dispatcher_->Post([this](ClientCore&) { BeginStop(); });
+  std::unique_lock lock(mutex_);
+  is_stop_requested_ = true;
+  const std::optional<absl::Status> result = withheld_result_;
+  lock.unlock();
+  if (result.has_value()) MarkEnded(*result);
+}
+
+void ServerLoop::StopForExit() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_exiting_ = true;
+  }
+  dispatcher_->Post([this](ClientCore&) { BeginStop(); });
+  JoinThread();
 }
 
 absl::Status ServerLoop::Wait() {

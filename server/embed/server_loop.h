@@ -64,6 +64,9 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   [[noreturn]] void Halt();
   void MarkStarted(Urls urls);
   void MarkEnded(const absl::Status& result);
+  // Stops the member before `exit` cleans up its libraries. The program learns of that only once it stops the member
+  // too. Otherwise `main` would return from Wait, and replace the exit status.
+  void StopForExit();
   void Notify(const std::function<void()>& callback);
 
   const ServerOptions options_;
@@ -88,6 +91,9 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   bool is_started_ = false;
   bool is_ready_ = false;
   bool is_ending_ = false;
+  bool is_stop_requested_ = false;
+  bool is_exiting_ = false;
+  std::optional<absl::Status> withheld_result_;
   std::optional<absl::Status> result_;
   Urls urls_;
 };

@@ -24,6 +24,9 @@ MORE = [
     ('cp -r backups/monday/{3,8}; lockstep groups restore 8 objects monday --on=1 2>&1 | tail -n 1',
      '...a backup of group 3, not of group 8\n'),
     ('lockstep groups restore 8 objects monday --from-group=3 --on=1; lockstep groups destroy 8 --yes', ''),
+    # Opening a named pipe hangs, as storage does whose server is away. The process must go on serving.
+    ('mkfifo backups/monday/3/kind; ! lockstep groups --timeout=2 restore 10 objects monday --from-group=3 --on=1', ''),
+    ('await_health && grep -c "^process .* replicas" list.txt', '3\n'),
     ('lockstep groups create 9 objects 1,2; lockstep groups move 9 1 3; lockstep groups remove 9 2 --voters=1', ''),
     ('lockstep groups status 9 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
     ('lockstep groups destroy 9 --yes; lockstep groups status 9 || echo $?', '1\n'),

@@ -1,4 +1,5 @@
 // Tests that an embedded server copes with what its process does, and gives back what it has taken.
+#include <dlfcn.h>
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -7,6 +8,8 @@
 #include <filesystem>
 #include <fstream>
 #include <future>
+#include <string>
+#include <thread>
 
 #include "tests/kv/support.h"
 
@@ -38,6 +41,89 @@ TEST(GuestTest, GlobalVariablesMayOwnServersAndClients) {
   EXPECT_EXIT(ExitWithGlobals(StorageEngine::kDisk, false, false), testing::ExitedWithCode(0), "");
   EXPECT_EXIT(ExitWithGlobals(StorageEngine::kDisk, true, true), testing::ExitedWithCode(0), "");
 }
+
+void ExitFromAWatchdog() {
+  ServerOptions options = QuietOptions();
+  options.storage_engine = StorageEngine::kDisk;
+  options.on_stopped = [](const absl::Status&) { _exit(1); };
+  // The handler runs after the server's own, and leaves this thread time to return from Wait.
+  std::atexit([] { usleep(300'000); });
+  const auto server = Must(Server::Start(options));
+  Must(server->client().Put("key", "value"));
+  std::thread([] { std::exit(7); }).detach();
+  server->Wait().IgnoreError();
+  _exit(2);
+}
+
+TEST(GuestTest, TheExitStatusIsThatOfTheThreadThatCallsExit) {
+  testing::GTEST_FLAG(death_test_style) = "threadsafe";
+  EXPECT_EXIT(ExitFromAWatchdog(), testing::ExitedWithCode(7), "");
+}
+
+absl::Status status_at_load;
+
+TEST(GuestTest, APluginsInitializerIsRefusedTheDiskEngine) {
+  void (*const start)() = [] {
+    ServerOptions options = QuietOptions();
+    EXPECT_EQ(Server::Start(options).status(), absl::OkStatus());
+    options.storage_engine = StorageEngine::kDisk;
+    status_at_load = Server::Start(options).status();
+  };
+  setenv("CALL_AT_LOAD", std::to_string(reinterpret_cast<uintptr_t>(start)).c_str(), /*replace=*/1);
+  ASSERT_NE(dlopen("tests/kv/call_at_load.so", RTLD_NOW), nullptr) << dlerror();
+  EXPECT_THAT(status_at_load.ToString(), testing::HasSubstr("after the library has been loaded"));
+}
+
+constexpr int kLargeValues = 200;
+
+// The values fill more than two log segments, and cause snapshots and table files.
+void PutLargeValues(Client& store) {
+  for (int i = 0; i < kLargeValues; ++i) Must(store.Put("large" + std::to_string(i), std::string(100'000, 'v')));
+}
+
+int64_t CountLargeValues(const ServerOptions& options) {
+  return Must(Must(Server::Start(options))->client().Range(KeyRange::Prefix("large"), {.count_only = true})).count;
+}
+
+class EngineGuestTest : public testing::TestWithParam<StorageEngine> {
+ protected:
+  EngineGuestTest() { options.storage_engine = GetParam(); }
+
+  ServerOptions options = QuietOptions();
+};
+
+TEST_P(EngineGuestTest, AServerKeepsToADirectoryThatIsMovedAside) {
+  auto server = Must(Server::Start(options));
+  Must(server->client().Put("key", "old"));
+  ServerOptions moved = options;
+  moved.data_dir = NewDirectory() + "/moved";
+  std::filesystem::rename(options.data_dir, moved.data_dir);
+  Must(Must(Server::Start(options))->client().Put("key", "new"));
+  PutLargeValues(server->client());
+  server.reset();
+  EXPECT_EQ(CountLargeValues(moved), kLargeValues);
+  EXPECT_EQ(CountLargeValues(options), 0);
+}
+
+void WriteToClosedStreams(const ServerOptions& options) {
+  {
+    const auto server = Must(Server::Start(options));
+    Must(server->client().Put("key", "value"));
+    for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) close(stream);
+    PutLargeValues(server->client());
+    for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+      if (std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(stream)) != "/dev/null") _exit(1);
+    }
+  }
+  _exit(CountLargeValues(options) == kLargeValues ? 0 : 2);
+}
+
+TEST_P(EngineGuestTest, NoFileTakesTheNumberOfAClosedStream) {
+  testing::GTEST_FLAG(death_test_style) = "threadsafe";
+  EXPECT_EXIT(WriteToClosedStreams(options), testing::ExitedWithCode(0), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(Engines, EngineGuestTest, testing::Values(StorageEngine::kMemory, StorageEngine::kDisk));
 
 std::vector<int> BlockedSignals() {
   sigset_t mask;

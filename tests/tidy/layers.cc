@@ -24,6 +24,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/storage/blobs",
     "runtime/storage/packs",
     "runtime/machine",
+    "runtime/descriptors",
     "runtime/rocks",
     "runtime/peers",
     "runtime/driver",

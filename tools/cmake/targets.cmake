@@ -155,6 +155,11 @@ lockstep_library(lockstep.runtime.recording.recording
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
     lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
     lockstep.traces.traces pkg:protobuf)
+lockstep_library(lockstep.runtime.descriptors.descriptors
+  DIRECTORY runtime/descriptors
+  SOURCES directory_handle.cc forks.cc standard_streams.cc
+  PARTS 1
+  LINKS -pthread absl::function_ref absl::status)
 lockstep_library(lockstep.runtime.posix.threads
   DIRECTORY runtime/posix
   SOURCES thread_primitives.cc threads.cc
@@ -162,22 +167,22 @@ lockstep_library(lockstep.runtime.posix.threads
   LINKS -pthread absl::statusor absl::strings)
 lockstep_library(lockstep.runtime.posix.posix
   DIRECTORY runtime/posix
-  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc forks.cc io_uring_queue.cc
-    loop_thread.cc name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc
-    sync_queue.cc system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc
-    unix_socket.cc worker.cc
+  SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc loop_thread.cc
+    name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc
+    system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc
+    worker.cc
   PARTS 1
-  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
-    lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.descriptors.descriptors
+    lockstep.runtime.posix.threads lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
   SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc request_queue.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
-    lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap lockstep.runtime.group.clients.clients
-    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.machine.machine
-    lockstep.runtime.peers.peers lockstep.runtime.posix.posix lockstep.runtime.posix.threads
-    lockstep.runtime.recording.recording lockstep.runtime.runtime)
+    lockstep.runtime.descriptors.descriptors lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
+    lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.limits.limits
+    lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.posix.posix
+    lockstep.runtime.posix.threads lockstep.runtime.recording.recording lockstep.runtime.runtime)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
 lockstep_library(lockstep.runtime.multi.transport.transport
@@ -246,7 +251,7 @@ lockstep_library(lockstep.runtime.rocks.rocks
     verifying_file_system.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.runtime.crc32c
-    lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
+    lockstep.runtime.descriptors.descriptors lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
 lockstep_component(disk
   LINKS Lockstep::node lockstep.runtime.rocks.rocks)
 lockstep_protos(lockstep.kvsm.api.api_proto
@@ -454,14 +459,14 @@ lockstep_library(lockstep.server.member.posix.posix
   DIRECTORY server/member/posix
   SOURCES backup_path.cc certificates.cc memory_limit.cc posix_environment.cc recording_page.cc tcp_networks.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.limits.limits lockstep.runtime.node.node
-    lockstep.runtime.posix.posix lockstep.runtime.runtime lockstep.server.etcd.files.imports
-    lockstep.server.etcd.restore.restore lockstep.server.http.http lockstep.server.member.member
-    lockstep.server.member.settings lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files
-    lockstep.traces.traces pkg:libcrypto pkg:libssl)
+  LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.descriptors.descriptors
+    lockstep.runtime.limits.limits lockstep.runtime.node.node lockstep.runtime.posix.posix lockstep.runtime.runtime
+    lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore lockstep.server.http.http
+    lockstep.server.member.member lockstep.server.member.settings lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto pkg:libssl)
 lockstep_library(lockstep.server.embed.server_loop
   DIRECTORY server/embed
-  SOURCES server_loop.cc server_options.cc
+  SOURCES loader.cc server_loop.cc server_options.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.runtime.machine.machine lockstep.runtime.posix.posix
     lockstep.server.embed.dispatcher lockstep.server.kv.local_client lockstep.server.member.member

@@ -86,6 +86,8 @@ AdminService::~AdminService() { host_.groups.SetAdministration(nullptr); }
 
 void AdminService::Handle(const std::string& client, std::string_view bytes, const AnswerDone& done) {
   if (std::ranges::count(options_.administrators, client) == 0) {
+    host_.log(
+        absl::StrCat("refused an administrative call of '", absl::CHexEscape(client), "', who is no administrator"));
     return done(
         {absl::PermissionDeniedError(absl::StrCat("the certificate of '", client, "' is not an administrator's"))});
   }
@@ -108,7 +110,13 @@ void AdminService::Handle(const std::string& client, std::string_view bytes, con
   const char* const what = DescribeVerb(request->verb);
   if (what == nullptr) return done({absl::InvalidArgumentError("this release does not know the request")});
   host_.log(absl::StrCat("group ", request->group, ": the administrator '", client, "' asks to ", what));
-  Change(*request, [done](const Answer& answer) { done(AsRetryable(answer)); });
+  const auto log_refusal = lifetime_.Guard([this, what, group = request->group](const absl::Status& why) {
+    host_.log(absl::StrCat("group ", group, ": the request to ", what, " has failed: ", why.message()));
+  });
+  Change(*request, [done, log_refusal](const Answer& answer) {
+    if (!answer.ok()) log_refusal(answer.status);
+    done(AsRetryable(answer));
+  });
 }
 
 // ---- Changes -------------------------------------------------------------------------------------------
@@ -175,17 +183,34 @@ void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
         "the name of a backup has 1 to 100 letters, digits, '-', '_' and '.', and does not begin with '.'")});
   }
   const bool writes = request.verb == AdminVerb::kBackup;
-  const auto place = host_.open_backup(
-      absl::StrCat(options_.backup_directory, "/", request.name, "/", writes ? request.group : request.source), writes);
-  if (!place.ok()) return done({place.status()});
-  const auto finish = [close = place->close, done](const Answer& answer) {
+  const std::string path =
+      absl::StrCat(options_.backup_directory, "/", request.name, "/", writes ? request.group : request.source);
+  // Backups belong on other storage, which may hang while this process's own disks work.
+  const auto place = std::make_shared<absl::StatusOr<BackupPlace>>();
+  const auto origin = std::make_shared<absl::Status>();
+  auto open = [=, open_backup = host_.open_backup] {
+    *place = open_backup(path, writes);
+    if (place->ok() && !writes) *origin = CheckOrigin(*(*place)->files, request);
+  };
+  auto copy = lifetime_.Guard([=, this] {
+    if (!place->ok()) return done({place->status()});
+    if (origin->ok()) return CopyAt(**place, request, done);
+    (*place)->close({*origin});
+    done({*origin});
+  });
+  if (host_.run_aside != nullptr) return host_.run_aside(std::move(open), std::move(copy));
+  open();
+  copy();
+}
+
+void AdminService::CopyAt(const BackupPlace& place, const AdminRequest& request, const AnswerDone& done) {
+  const auto finish = [close = place.close, done](const Answer& answer) {
     close(answer);
     done(answer);
   };
   const ReadLevel level = request.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable;
-  if (writes) return host_.groups.Backup(request.group, *place->files, level, finish);
-  if (absl::Status status = CheckOrigin(*place->files, request); !status.ok()) return finish({status});
-  host_.groups.RestoreGroup(request.group, request.kind, *place->files,
+  if (request.verb == AdminVerb::kBackup) return host_.groups.Backup(request.group, *place.files, level, finish);
+  host_.groups.RestoreGroup(request.group, request.kind, *place.files,
                             [finish](const absl::StatusOr<NodeId>& id) { finish({id.status()}); });
 }
 

@@ -29,8 +29,10 @@ class AdminService {
     GroupSet& groups;
     std::function<Placement&()> placement;
     std::function<absl::StatusOr<BackupPlace>(const std::string& path, bool writes)> open_backup;
-    // Receives a line for each request that may change something.
+    // Receives a line for each request that may change something, and for each refusal.
     std::function<void(const std::string& line)> log;
+    // Runs `work`, which may block, on another thread, and then `done` on this one. If it is null, both run at once.
+    std::function<void(std::function<void()> work, std::function<void()> done)> run_aside;
   };
 
   // The objects in `host` outlive this object.
@@ -42,6 +44,7 @@ class AdminService {
   void Change(const AdminRequest& request, const AnswerDone& done);
   void ChangeMembers(const AdminRequest& request, const AnswerDone& done);
   void Copy(const AdminRequest& request, const AnswerDone& done);
+  void CopyAt(const BackupPlace& place, const AdminRequest& request, const AnswerDone& done);
   void Describe(GroupId id, const AnswerDone& done);
   ReplicaReport ReportOn(GroupId id) const;
   Answer Reply(ProcessReport report) const;

@@ -45,4 +45,12 @@ absl::StatusOr<AdminService::BackupPlace> BackupDirectories::Open(const std::str
   return AdminService::BackupPlace{files.get(), close};
 }
 
+void BackupDirectories::RunAside(std::function<void()> work, std::function<void()> done) {
+  // Both functions are moved, so that what they share is destroyed on the loop's thread.
+  worker_.Add([&loop = loop_, work = std::move(work), done = std::move(done)]() mutable {
+    std::exchange(work, nullptr)();
+    loop.Post(std::exchange(done, nullptr));
+  });
+}
+
 }  // namespace lockstep::runtime

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_RUNTIME_NODE_MULTI_BACKUP_DIRECTORIES_H_
 #define LOCKSTEP_RUNTIME_NODE_MULTI_BACKUP_DIRECTORIES_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/multi/admin/admin_service.h"
 #include "runtime/posix/event_loop.h"
+#include "runtime/posix/worker.h"
 
 namespace lockstep::runtime {
 
@@ -21,11 +23,14 @@ class BackupDirectories {
   // may close the result. Errors: NotFound; AlreadyExists unless a directory to write is empty or has an interrupted
   // backup; Unavailable if it is locked.
   absl::StatusOr<AdminService::BackupPlace> Open(const std::string& path, bool writes);
+  // Runs `work` on this object's thread, and then `done` on the loop's.
+  void RunAside(std::function<void()> work, std::function<void()> done);
 
  private:
   EventLoop& loop_;
   // These directories stay open, because the background work of a replica that has stopped may still use them.
   std::vector<std::shared_ptr<Files>> interrupted_;
+  Worker worker_;
 };
 
 }  // namespace lockstep::runtime

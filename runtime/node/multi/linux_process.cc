@@ -38,10 +38,10 @@ absl::Status LinuxProcess::Open(MachineFactory make_machine) {
 }
 
 absl::Status LinuxProcess::OpenDisk(const std::string& directory, Disk& disk, std::unique_ptr<FileCache>& cache) {
-  auto lock = LockFolder(directory, loop_.calls());
-  if (!lock.ok()) return lock.status();
   auto files = PosixFiles::Make(loop_, directory, SyncMethod::kThread);
   if (!files.ok()) return files.status();
+  auto lock = LockFolder((*files)->PlaceOf(""), loop_.calls());
+  if (!lock.ok()) return lock.status();
   disk = {*std::move(lock), *std::move(files)};
   cache = std::make_unique<FileCache>(*disk.files, options_.idle_files_max);
   return absl::OkStatus();
@@ -54,11 +54,11 @@ absl::Status LinuxProcess::OpenDirectories() {
   if (!status.ok()) return status;
   // The Raft log and the trace recording each have their own PosixFiles, so that their writes never queue behind other
   // work.
-  auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
+  auto files = PosixFiles::Make(loop_, disk_.files->PlaceOf(""), SyncMethod::kBest);
   if (!files.ok()) return files.status();
   log_files_ = *std::move(files);
   if (options_.recording_bytes == 0) return absl::OkStatus();
-  files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kThread);
+  files = PosixFiles::Make(loop_, disk_.files->PlaceOf(""), SyncMethod::kThread);
   if (!files.ok()) return files.status();
   recording_files_ = *std::move(files);
   recorder_ = std::make_unique<SharedRecorder>(
@@ -100,9 +100,12 @@ absl::Status LinuxProcess::ServeAdministrators() {
   if (!admin.backup_directory.empty())
     admin.backup_directory = std::filesystem::absolute(admin.backup_directory, error);
   if (error) return ErrnoStatus(error.value(), options_.admin.backup_directory, "resolve");
-  const AdminService::Host host{loop_, *groups_, [this]() -> Placement& { return *placement_; },
+  const AdminService::Host host{loop_,
+                                *groups_,
+                                [this]() -> Placement& { return *placement_; },
                                 std::bind_front(&BackupDirectories::Open, &backups_),
-                                [this](const std::string& line) { observers_->Log(LogSeverity::kInfo, line); }};
+                                [this](const std::string& line) { observers_->Log(LogSeverity::kInfo, line); },
+                                std::bind_front(&BackupDirectories::RunAside, &backups_)};
   admin_ = std::make_unique<AdminService>(host, std::move(admin));
   return absl::OkStatus();
 }

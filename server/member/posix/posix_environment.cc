@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -48,8 +49,12 @@ class ThreadExecutor final : public Executor {
 // Open files accept writes even after they have been deleted, so this lock reports the deletion of its directory.
 class DescriptorLock final : public DirectoryLock {
  public:
-  DescriptorLock(EventLoop& loop, std::unique_ptr<Descriptor> descriptor, std::function<void()> deleted)
-      : descriptor_(std::move(descriptor)), deleted_(std::move(deleted)), timer_(loop) {
+  DescriptorLock(EventLoop& loop, std::shared_ptr<const DirectoryHandle> directory,
+                 std::unique_ptr<Descriptor> descriptor, std::function<void()> deleted)
+      : directory_(std::move(directory)),
+        descriptor_(std::move(descriptor)),
+        deleted_(std::move(deleted)),
+        timer_(loop) {
     // Some file systems count no links.
     if (!HasNoLinks()) Poll();
   }
@@ -65,6 +70,7 @@ class DescriptorLock final : public DirectoryLock {
     timer_.Set(kPollMicros, [this] { HasNoLinks() ? deleted_() : Poll(); });
   }
 
+  const std::shared_ptr<const DirectoryHandle> directory_;
   const std::unique_ptr<Descriptor> descriptor_;
   const std::function<void()> deleted_;
   Timer timer_;
@@ -102,27 +108,41 @@ void PosixEnvironment::Exit() {
   std::_Exit(1);
 }
 
+std::string PosixEnvironment::Resolve(const std::string& path) const {
+  const std::shared_ptr<const DirectoryHandle> locked = locked_.lock();
+  if (locked == nullptr || !(path + "/").starts_with(locked_name_ + "/")) return path;
+  return locked->path() + path.substr(locked_name_.size());
+}
+
 absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std::string& path) {
-  auto files = PosixFiles::Make(loop_, path, SyncMethod::kThread);
+  auto files = PosixFiles::Make(loop_, Resolve(path), SyncMethod::kThread);
   if (!files.ok()) return files.status();
   return std::unique_ptr<Files>(*std::move(files));
 }
 
 absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(const std::string& path) {
-  auto lock = LockFolder(path, loop_.calls());
+  if (absl::Status status = MakeFolders(loop_.calls(), Resolve(path)); !status.ok()) return status;
+  const auto directory = std::make_shared<const DirectoryHandle>(Resolve(path));
+  auto lock = LockFolder(directory->path(), loop_.calls());
   if (!lock.ok()) return lock.status();
-  return std::make_unique<DescriptorLock>(loop_, *std::move(lock), [this, path] {
+  if (locked_.expired()) {
+    locked_name_ = path;
+    locked_ = directory;
+  }
+  return std::make_unique<DescriptorLock>(loop_, directory, *std::move(lock), [this, path] {
     log_.Error("the data directory has been deleted while in use: replace this member as if it had lost its disk",
                {{"data-dir", path}});
     Exit();
   });
 }
 
-absl::Status PosixEnvironment::MakePrivate(const std::string& path) { return KeepPrivate(loop_.calls(), path); }
+absl::Status PosixEnvironment::MakePrivate(const std::string& path) {
+  return KeepPrivate(loop_.calls(), Resolve(path));
+}
 
 absl::StatusOr<bool> PosixEnvironment::Exists(const std::string& path) {
   std::error_code error;
-  const auto type = std::filesystem::symlink_status(path, error).type();
+  const auto type = std::filesystem::symlink_status(Resolve(path), error).type();
   if (type == std::filesystem::file_type::not_found) return false;
   if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot stat: ", error.message()));
   return true;
@@ -130,52 +150,51 @@ absl::StatusOr<bool> PosixEnvironment::Exists(const std::string& path) {
 
 absl::StatusOr<bool> PosixEnvironment::HasContent(const std::string& path) {
   std::error_code error;
-  const std::filesystem::file_status status = std::filesystem::status(path, error);
+  const std::filesystem::file_status status = std::filesystem::status(Resolve(path), error);
   if (status.type() == std::filesystem::file_type::not_found) return false;
-  const bool is_empty = !error && is_directory(status) && std::filesystem::is_empty(path, error);
+  const bool is_empty = !error && is_directory(status) && std::filesystem::is_empty(Resolve(path), error);
   if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot be examined: ", error.message()));
   return !is_empty;
 }
 
 absl::Status PosixEnvironment::RemoveTree(const std::string& path) {
   std::error_code error;
-  std::filesystem::remove_all(path, error);
+  std::filesystem::remove_all(Resolve(path), error);
   if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot be removed: ", error.message()));
   return absl::OkStatus();
 }
 
 void PosixEnvironment::RemoveIfEmpty(const std::string& path) {
-  std::error_code ignored;
-  if (std::filesystem::is_directory(std::filesystem::symlink_status(path, ignored))) {
-    std::filesystem::remove(path, ignored);
-  }
+  // Only its name can remove the data directory itself.
+  rmdir((path == locked_name_ ? path : Resolve(path)).c_str());
 }
 
 absl::StatusOr<std::string> PosixEnvironment::ReadFile(const std::string& path) {
-  return ReadWhole(loop_.calls(), path);
+  return ReadWhole(loop_.calls(), Resolve(path));
 }
 
 absl::StatusOr<FileInput> PosixEnvironment::OpenInput(const std::string& path) {
-  auto file = OpenDescriptor(loop_.calls(), path, O_RDONLY);
+  auto file = OpenDescriptor(loop_.calls(), Resolve(path), O_RDONLY);
   if (!file.ok()) return file.status();
   return InputOfFile(*std::move(file), path);
 }
 
 absl::Status PosixEnvironment::WriteFile(const std::string& directory, const std::string& name,
                                          std::string_view content) {
-  return ReplaceFile(loop_.calls(), directory, name, content);
+  return ReplaceFile(loop_.calls(), Resolve(directory), name, content);
 }
 
 HttpResponse PosixEnvironment::ServeRecordingPage(const std::string& directory, const HttpRequest& request) {
-  return ServeRecording(directory, request);
+  return ServeRecording(Resolve(directory), request);
 }
 
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> PosixEnvironment::OpenEngine(kvsm::DiskOptions options) {
+  options.folder = Resolve(options.folder);
   return kvsm::DiskDatabase::Open(options);
 }
 
 absl::Status PosixEnvironment::RemoveEngine(const std::string& directory) {
-  return kvsm::DiskDatabase::Remove(directory);
+  return kvsm::DiskDatabase::Remove(Resolve(directory));
 }
 
 absl::StatusOr<PeerNetwork> PosixEnvironment::OpenPeerNetwork(const Settings& settings, SeldomLines& log) {
@@ -198,6 +217,7 @@ absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const S
     node_options.tls = (*tls)->files;
     node_options.tls_policy = (*tls)->policy;
   }
+  node_options.directory = Resolve(options.directory);
   node_options.wrap_network = parts.wrap_network;
   node_options.recording_bytes = settings.recording_bytes;
   // The cluster may have accepted a peer URL that nobody can dial, such as one with port 99999. That member is merely

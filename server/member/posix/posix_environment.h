@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "runtime/descriptors/directory_handle.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_entropy.h"
 #include "server/member/environment.h"
@@ -52,10 +53,16 @@ class PosixEnvironment final : public MemberEnvironment {
                                                          const NodeParts& parts) override;
 
  private:
+  // Returns a path that leads into the locked data directory, even if that has been renamed.
+  std::string Resolve(const std::string& path) const;
+
   EventLoop& loop_;
   const LogLines& log_;
   const std::function<void()> halt_;
   PosixEntropy entropy_;
+  // These describe the outermost directory that is locked.
+  std::string locked_name_;
+  std::weak_ptr<const DirectoryHandle> locked_;
 };
 
 }  // namespace lockstep::runtime

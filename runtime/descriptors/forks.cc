@@ -1,4 +1,4 @@
-#include "runtime/posix/forks.h"
+#include "runtime/descriptors/forks.h"
 
 #include <fcntl.h>
 #include <pthread.h>

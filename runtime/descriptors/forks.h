@@ -1,7 +1,7 @@
 // This file keeps a forked child from holding on to its parent's directory locks, ports and connections. O_CLOEXEC
 // does that only for a child that calls exec.
-#ifndef LOCKSTEP_RUNTIME_POSIX_FORKS_H_
-#define LOCKSTEP_RUNTIME_POSIX_FORKS_H_
+#ifndef LOCKSTEP_RUNTIME_DESCRIPTORS_FORKS_H_
+#define LOCKSTEP_RUNTIME_DESCRIPTORS_FORKS_H_
 
 namespace lockstep::runtime {
 
@@ -14,4 +14,4 @@ void ReleaseHidden(int fd);
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_POSIX_FORKS_H_
+#endif  // LOCKSTEP_RUNTIME_DESCRIPTORS_FORKS_H_
