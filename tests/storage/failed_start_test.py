@@ -204,7 +204,7 @@ class InjectedFaultsTest(StartTest):
         for line in lines:
             name = line.partition('(')[0]
             counts[name] += 1
-            if str(member.directory) in line:
+            if str(member.directory) in line or '/proc/thread-self/fd/' in line:
                 calls.append((name, counts[name]))
         self.assertTrue(calls)
         return calls

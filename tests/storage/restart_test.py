@@ -20,7 +20,7 @@ class RestartTest(MemberTest):
         leader.fill(BEYOND_THE_LOG + 500)
         # strace kills the member when it is about to store the first file of the leader's RocksDB checkpoint.
         first_file = behind.directory / 'member/snapshots/incoming.0.part'
-        behind.launch(['strace', '-f', '-o', '/dev/null', '-P', first_file, '-e', 'inject=openat:signal=KILL'])
+        behind.launch(['strace', '-f', '-o', '/dev/null', '-P', first_file, '-e', 'inject=pwrite64:signal=KILL'])
         wait_for(lambda: not behind.is_running(), 'the transfer to begin')
         self.assertIn('a snapshot comes', behind.log())
         behind.engine = 'memory'
