@@ -233,7 +233,7 @@ void MemoryCharge::Set(size_t bytes) {
   const bool may_wake = bytes < before && !budget.lines_[account_].empty();
   const bool was_short = may_wake && budget.is_short(account_);
   const bool was_congested = may_wake && holder_ != nullptr && holder_->is_congested(account_);
-  const size_t unreserved = std::min(reserved_, Beyond(before, bytes));
+  const size_t unreserved = is_receiving_ ? Beyond(reserved_, bytes) : std::min(reserved_, Beyond(before, bytes));
   reserved_ -= unreserved;
   budget.reserved_[account_] -= unreserved;
   // The difference wraps around if the buffer shrinks.
