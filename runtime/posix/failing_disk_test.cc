@@ -41,7 +41,7 @@ class FailingDiskTest : public testing::TestWithParam<SyncMethod> {
     return told;
   }
 
-  const std::string root_ = testing::TempDir() + "/failing_disk_test";
+  const std::string root_ = testing::TempDir() + "failing_disk_test";
 };
 
 TEST_P(FailingDiskTest, FailuresAreReported) {
@@ -165,7 +165,7 @@ TEST(FailingKernelTest, FailedEpollRegistrationIsRetried) {
 
 // A dangling link means that data is missing, so it must not be treated as an absent file.
 TEST(FailingKernelTest, ALinkToNothingIsAnError) {
-  const std::string root = testing::TempDir() + "/link_to_nothing";
+  const std::string root = testing::TempDir() + "link_to_nothing";
   std::filesystem::create_directories(root);
   std::filesystem::create_symlink("/nowhere/log-1", root + "/log-1");
   const absl::Status status = ListFiles(SystemCalls::Kernel(), root).status();
@@ -175,7 +175,7 @@ TEST(FailingKernelTest, ALinkToNothingIsAnError) {
 
 // The kernel kills a process that writes past `ulimit -f`, unless the process handles the signal.
 TEST(FailingKernelTest, TheLimitOfFileSizesIsAnError) {
-  const std::string root = testing::TempDir() + "/file_size_limit";
+  const std::string root = testing::TempDir() + "file_size_limit";
   const auto in_a_child = [&root] {
     const rlimit limit{1 << 20, 1 << 20};
     if (setrlimit(RLIMIT_FSIZE, &limit) != 0) _exit(2);
@@ -201,7 +201,7 @@ class PrivateFilesTest : public testing::Test {
  protected:
   PrivateFilesTest() { std::filesystem::remove_all(root_); }
   ~PrivateFilesTest() override { std::filesystem::remove_all(root_); }
-  const std::string root_ = testing::TempDir() + "/private_files_test";
+  const std::string root_ = testing::TempDir() + "private_files_test";
 };
 
 TEST_F(PrivateFilesTest, NewFilesArePrivateWhateverTheUmask) {
