@@ -71,8 +71,8 @@ class RequestQueue {
     bool may_overtake = false;  // If false, the request keeps its order with all other such requests of its kind.
   };
   struct Slot {
-    uint32_t generation = 0;  // Increases each time a request completes and frees this Slot for reuse.
-    Queued request;           // Its `done` is null while this Slot holds no request.
+    uint32_t generation = 0;    // Increases each time a request completes and frees this Slot for reuse.
+    Queued request;             // Its `done` is null while this Slot holds no request.
     AdmissionQueue::Turn turn;  // The turn is set once the request has started.
     RequestId id = kNotCancellable;
   };

@@ -29,7 +29,7 @@ struct QueuedRequest {
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
   bool has_sasl_acl = false;
-  size_t response_bytes = 0;  // For a read, this is an estimate from the time of its arrival.
+  size_t response_bytes = 0;           // For a read, this is an estimate from the time of its arrival.
   runtime::AdmissionQueue::Turn turn;  // A write has its turn from its submission until it is answered.
 
   bool is_write() const;
