@@ -16,6 +16,7 @@
 
 #include "runtime/rocks/deferring_file_system.h"
 #include "runtime/rocks/storage_environment.h"
+#include "runtime/rocks/table_scrub.h"
 
 namespace lockstep::runtime {
 
@@ -108,6 +109,7 @@ struct BackgroundWork final : rocksdb::EventListener {
   // If the disk is full, this flush keeps running after the Sync call that started it has returned.
   std::unique_ptr<BackgroundCall> flush;
   std::shared_ptr<BackgroundCall> defragmentation;
+  std::unique_ptr<TableScrub> scrub;
 };
 
 }  // namespace lockstep::runtime

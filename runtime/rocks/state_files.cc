@@ -32,6 +32,7 @@ constexpr std::string_view kActiveStateRow = "serves";
 constexpr std::string_view kLast = "last";
 // A parallel read uses one helper thread per this many keys.
 constexpr size_t kKeysPerReader = 8;
+constexpr uint64_t kScrubRestMicros = 60'000'000;
 
 absl::Status StatusIn(const std::string& folder, const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
@@ -129,6 +130,7 @@ rocksdb::Env& StateFiles::env() const { return options_.environment->env(); }
 
 StateFiles::~StateFiles() {
   if (db_ == nullptr) return;
+  background_->scrub.reset();
   if (is_changed_ && options_.lasts && !options_.is_killed && !is_replaced_) Flush().IgnoreError();
   rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/false);
   disk_->Abort();
@@ -165,6 +167,7 @@ absl::Status StateFiles::OpenFiles(bool exists) {
     return rocksdb::DB::Open(options, folder_, MakeColumnFamilies(options_, named_, blocks_), &families_, db);
   });
   if (!status.ok()) return ToStatus(status);
+  background_->scrub = std::make_unique<TableScrub>(options_.environment, *db_, kScrubRestMicros);
   if (!exists) Accept();
   // A process that was killed may have written the end of the MANIFEST without syncing it.
   if (status = SyncManifest(env(), folder_); !status.ok()) return ToStatus(status);

@@ -24,6 +24,7 @@ constexpr int64_t kPollMicros = 1000;
 }  // namespace
 
 absl::Status StateFiles::Sync() {
+  Check(background_->scrub->Poll());
   if (is_changed_) return CheckFlushed(Flush());
   // Nothing has changed since Open, so the files hold the state already. A full disk is therefore not an error here,
   // which lets a node start without free space.
