@@ -1,5 +1,6 @@
 #include "cli/group_reports.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -27,7 +28,7 @@ void PrintReplica(const ReplicaReport& replica, std::ostream& out) {
 }
 
 // Returns true if the group is healthy. `group` has only the processes with a replica of it.
-bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& responding, std::ostream& out) {
+bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& responding, size_t voters, std::ostream& out) {
   const std::vector<const ReplicaReport*> replicas = group.ListReplicas();
   const ReplicaReport* view = group.FindNewest() != nullptr ? group.FindNewest() : replicas.front();
   for (const ReplicaReport* replica : replicas) {
@@ -47,6 +48,9 @@ bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& respondin
     if (!replica->trouble.empty())
       troubles.push_back(absl::StrCat("process ", replica->id.number, ": ", replica->trouble));
   }
+  if (!view->voters.empty() && view->voters.size() < voters)
+    troubles.push_back(
+        absl::StrCat("only ", view->voters.size(), " of ", voters, " voters (`replicate ", voters, "` adds more)"));
   out << "group " << view->group << " (" << absl::CHexEscape(view->kind) << "): voters "
       << (view->voters.empty() ? "unknown" : JoinProcesses(view->voters));
   if (!view->learners.empty()) out << ", learners " << JoinProcesses(view->learners);
@@ -57,7 +61,10 @@ bool PrintGroup(const client::Survey& group, const std::set<uint32_t>& respondin
 
 }  // namespace
 
-bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_replicas, std::ostream& out) {
+bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_replicas, size_t voters,
+                       std::ostream& out) {
+  // Three is the smallest number of voters that survives the loss of one.
+  if (voters == 0) voters = std::min<size_t>(3, processes.size());
   std::map<uint64_t, client::Survey> groups;
   std::set<uint32_t> responding;
   for (const ProcessReport& process : processes) {
@@ -66,7 +73,9 @@ bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_re
       out << "no response from " << process.client_address << " (" << process.status.message() << ")\n";
     } else if (!with_replicas) {
       out << "process " << process.id.number << " at " << process.client_address << ": incarnation "
-          << process.id.incarnation << ", replicas " << process.replicas.size() << "\n";
+          << process.id.incarnation << ", replicas " << process.replicas.size();
+      if (process.free_bytes != UINT64_MAX) out << ", " << (process.free_bytes >> 20) << " MiB free";
+      out << "\n";
     }
     for (const ReplicaReport& replica : process.replicas) {
       groups[replica.group].processes.push_back({.id = process.id, .replicas = {replica}});
@@ -75,7 +84,7 @@ bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_re
   }
   if (groups.empty()) out << "no process that responds has a group\n";
   bool is_healthy = !groups.empty();
-  for (const auto& [id, group] : groups) is_healthy = PrintGroup(group, responding, out) && is_healthy;
+  for (const auto& [id, group] : groups) is_healthy = PrintGroup(group, responding, voters, out) && is_healthy;
   return is_healthy;
 }
 

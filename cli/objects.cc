@@ -73,8 +73,8 @@ class Inspection {
   // Returns an error if the arguments cannot be used.
   absl::Status Run() {
     if (absl::Status status = OpenDirectories(); !status.ok()) return status;
-    runtime::objects::ReadOnlyFiles own(*own_, "");
-    runtime::objects::ReadOnlyFiles data(*bulk_, "data/");
+    runtime::ReadOnlyFiles own(*own_, "");
+    runtime::ReadOnlyFiles data(*bulk_, "data/");
     const auto identity = runtime::ReadProcessIdentity(own, data);
     if (!identity.ok()) return identity.status();
     const auto opened = runtime::SharedLog::Open(own, loop_, MakeLogOptions(*identity));

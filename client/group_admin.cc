@@ -86,6 +86,21 @@ absl::Status GroupAdmin::Replace(uint32_t from, uint32_t to, uint32_t voters) co
                [=](AdminCaller& admin, AdminCaller::Done done) { admin.Replace(from, to, voters, std::move(done)); });
 }
 
+absl::Status GroupAdmin::Drain(uint32_t process, uint32_t voters) const {
+  return Await(client_, options_,
+               [=](AdminCaller& admin, AdminCaller::Done done) { admin.Drain(process, voters, std::move(done)); });
+}
+
+absl::Status GroupAdmin::Replicate(uint32_t voters) const {
+  return Await(client_, options_,
+               [=](AdminCaller& admin, AdminCaller::Done done) { admin.Replicate(voters, std::move(done)); });
+}
+
+absl::Status GroupAdmin::Forget(uint32_t process) const {
+  return Await(client_, options_,
+               [=](AdminCaller& admin, AdminCaller::Done done) { admin.Forget(process, std::move(done)); });
+}
+
 absl::Status GroupAdmin::ForceRestart(uint64_t group, uint32_t survivor) const {
   return Follow(client_, options_, group, client::PlanForceRestart(survivor));
 }

@@ -54,6 +54,7 @@ class GroupAdmin final {
 
   // ---- Members. A call is refused with FailedPrecondition if it would leave fewer than `voters` voters, or, if that
   // is 0, fewer than the group has. A replica on the destination that has failed and is no member is deleted.
+  // A call fails with ResourceExhausted if the destination lacks the space for the group.
 
   // Moves the member on `from`, which may be dead, to `to`. If both are equal, it rebuilds a lost or failed replica.
   absl::Status Move(uint64_t group, uint32_t from, uint32_t to, uint32_t voters = 0) const;
@@ -64,6 +65,13 @@ class GroupAdmin final {
   // Calls Move for every group that has a member on `from`, and returns the first error. If `to` is 0, the destination
   // is `from` itself if it responds, and otherwise the process with the fewest replicas that has no voter of the group.
   absl::Status Replace(uint32_t from, uint32_t to = 0, uint32_t voters = 0) const;
+  // Moves all members away from `process`, which may be running.
+  absl::Status Drain(uint32_t process, uint32_t voters = 0) const;
+  // Adds voters to every group that has fewer than `voters`, and returns the first error.
+  absl::Status Replicate(uint32_t voters) const;
+  // Makes the other processes stop telling clients of `process`, which is gone for good, so that no call waits for it.
+  // Errors: FailedPrecondition if it responds, or if a group has a member there.
+  absl::Status Forget(uint32_t process) const;
 
   // ---- Recovery.
 

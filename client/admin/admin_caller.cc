@@ -13,10 +13,11 @@ constexpr size_t kRememberedActivitiesMax = 64;
 // Fails if a process other than `lost` is silent, because a group may be known only there.
 absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
   const auto silent = std::ranges::count_if(listing.processes, [](const auto& each) { return !each.status.ok(); });
-  if (silent <= (listing.FindProcess(lost) == nullptr ? 1 : 0)) return absl::OkStatus();
+  if (silent <= (lost != 0 && listing.FindProcess(lost) == nullptr ? 1 : 0)) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat(
-      "the groups of the processes that respond need nothing more, but others may have a member on process ", lost,
-      ": repeat the call when the other processes are back, unless they are gone for good", listing.DescribeSilence()));
+      "the processes that respond need nothing more, but others may: repeat the call when they are back, or `forget` "
+      "those that are gone for good and leave their addresses out",
+      listing.DescribeSilence()));
 }
 
 }  // namespace
@@ -79,8 +80,9 @@ void AdminCaller::Ask(const std::shared_ptr<Looking>& looking, const std::string
   };
   ++looking->pending;
   const bool lists = looking->group == 0;
-  const runtime::AdminRequest request{lists ? runtime::AdminVerb::kList : runtime::AdminVerb::kDescribe,
-                                      lists ? after : looking->group};
+  const runtime::AdminRequest request{.verb = lists ? runtime::AdminVerb::kList : runtime::AdminVerb::kDescribe,
+                                      .group = lists ? after : looking->group,
+                                      .source = runtime::kReportVersion};
   caller_.CallProcess(address, EncodeAdminRequest(request), lifetime_.Guard(answered));
 }
 
@@ -144,56 +146,103 @@ void AdminCaller::Report(const std::string& line) const {
   if (options_.progress != nullptr) options_.progress(line);
 }
 
-// ---- Replacing a process -------------------------------------------------------------------------------
+// ---- Calls that concern all groups ---------------------------------------------------------------------
 
-struct AdminCaller::Replacing {
-  uint32_t from = 0;
+struct AdminCaller::Moving {
+  uint32_t from = 0;  // If this is 0, the call adds members.
   uint32_t voters = 0;
   Done done;
-  std::map<uint64_t, uint32_t> remaining;
+  std::vector<Assignment> assignments;
   absl::Status without_failures;  // This is the result if no group fails.
-  size_t total = 0;
+  size_t begun = 0;
   size_t failures = 0;
   absl::Status first_error;
 };
 
 void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done) {
-  Look(0, [this, from, to, voters, done = std::move(done)](const absl::StatusOr<Survey>& listing) {
+  const auto choose = [from, to](const Survey& listing) {
+    return ChooseReplacements(listing, from, to == 0 && listing.FindProcess(from) != nullptr ? from : to);
+  };
+  MoveAll(from, voters, choose, std::move(done));
+}
+
+void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
+  const auto choose = [from](const Survey& listing) { return ChooseReplacements(listing, from, 0); };
+  MoveAll(from, voters, choose, std::move(done));
+}
+
+void AdminCaller::Replicate(uint32_t voters, Done done) {
+  const auto choose = [voters](const Survey& listing) { return ChooseAdditions(listing, voters); };
+  MoveAll(0, 0, choose, std::move(done));
+}
+
+void AdminCaller::MoveAll(uint32_t from, uint32_t voters, std::function<std::vector<Assignment>(const Survey&)> choose,
+                          Done done) {
+  Look(0, [this, from, voters, choose = std::move(choose),
+           done = std::move(done)](const absl::StatusOr<Survey>& listing) {
     if (!listing.ok()) return done(listing.status());
-    const std::map<uint64_t, uint32_t> moves = ChooseReplacements(*listing, from, to);
-    const absl::Status complete = CheckListsAllGroups(*listing, from);
-    if (moves.empty() && complete.ok()) Report(absl::StrCat("no group has a member on process ", from));
-    ReplaceNext(std::make_shared<Replacing>(Replacing{from, voters, done, moves, complete, moves.size()}));
+    const auto moving =
+        std::make_shared<Moving>(Moving{from, voters, done, choose(*listing), CheckListsAllGroups(*listing, from)});
+    if (moving->assignments.empty() && moving->without_failures.ok())
+      Report(from == 0 ? "every group has enough voters" : absl::StrCat("no group has a member on process ", from));
+    MoveNext(moving);
   });
 }
 
-void AdminCaller::ReplaceNext(const std::shared_ptr<Replacing>& replacing) {
-  if (replacing->remaining.empty()) {
-    const absl::Status& first = replacing->first_error;
-    if (first.ok()) return replacing->done(replacing->without_failures);
-    return replacing->done({first.code(), absl::StrCat(replacing->failures, " of ", replacing->total,
-                                                       " groups have failed; ", first.message())});
+void AdminCaller::MoveNext(const std::shared_ptr<Moving>& moving) {
+  if (moving->begun == moving->assignments.size()) {
+    const absl::Status& first = moving->first_error;
+    if (first.ok()) return moving->done(moving->without_failures);
+    return moving->done({first.code(), absl::StrCat(moving->failures, " of ", moving->begun, " changes have failed; ",
+                                                    first.message())});
   }
-  const auto next = replacing->remaining.extract(replacing->remaining.begin());
+  const Assignment next = moving->assignments[moving->begun++];
   const Plan refusal = [](const Survey&) {
     return Decision{absl::FailedPreconditionError("every process that responds has a voter of it: start another one")};
   };
-  const Plan move = next.mapped() != 0 ? PlanMove(replacing->from, next.mapped(), replacing->voters) : refusal;
+  const Plan move = next.to != 0 ? PlanMove(moving->from, next.to, moving->voters) : refusal;
   // A replica that is rebuilt on its own process stays as it is if it works.
-  const auto is_unchanged = std::make_shared<bool>(next.mapped() == replacing->from);
+  const auto is_unchanged = std::make_shared<bool>(next.to == moving->from);
   const Plan watched = [move, is_unchanged](const Survey& survey) {
     Decision decision = move(survey);
     if (decision.step.has_value()) *is_unchanged = false;
     return decision;
   };
-  Run(next.key(), watched, [this, replacing, is_unchanged, group = next.key()](const absl::Status& status) {
-    if (!status.ok()) ++replacing->failures;
-    replacing->first_error.Update(status);
+  Run(next.group, watched, [this, moving, is_unchanged, next](const absl::Status& status) {
+    if (!status.ok()) ++moving->failures;
+    moving->first_error.Update(status);
     const char* const outcome =
-        *is_unchanged ? ": unchanged, because its replica works; --with names a process to move it to" : ": done";
-    Report(absl::StrCat(status.ok() ? absl::StrCat("group ", group, outcome) : std::string(status.message()), " (",
-                        replacing->total - replacing->remaining.size(), " of ", replacing->total, ")"));
-    ReplaceNext(replacing);
+        *is_unchanged ? ": unchanged, because its replica works; `drain` moves it away" : ": done";
+    Report(absl::StrCat(status.ok() ? absl::StrCat("group ", next.group, outcome) : std::string(status.message()), " (",
+                        moving->begun, " of ", moving->assignments.size(), ")"));
+    MoveNext(moving);
+  });
+}
+
+void AdminCaller::Forget(uint32_t process, Done done) {
+  Look(0, [this, process, done = std::move(done)](const absl::StatusOr<Survey>& listing) {
+    if (!listing.ok()) return done(listing.status());
+    if (listing->FindProcess(process) != nullptr) {
+      return done(
+          absl::FailedPreconditionError(absl::StrCat("process ", process, " is running: `drain` it, and stop it")));
+    }
+    if (const std::vector<Assignment> left = ChooseReplacements(*listing, process, 0); !left.empty()) {
+      return done(absl::FailedPreconditionError(absl::StrCat("group ", left.front().group, " has a member on process ",
+                                                             process, ": first `replace` that process")));
+    }
+    const auto result = std::make_shared<absl::Status>(CheckListsAllGroups(*listing, process));
+    const auto pending = std::make_shared<size_t>(0);
+    for (const runtime::ProcessReport& other : listing->processes) {
+      if (!other.status.ok()) continue;
+      ++*pending;
+      const runtime::AdminRequest request{
+          .verb = runtime::AdminVerb::kForget, .process = other.id, .replica = {process, 0}};
+      const auto answered = [result, pending, done](const absl::StatusOr<std::string>& reply) {
+        if (!reply.ok()) *result = reply.status();
+        if (--*pending == 0) done(*result);
+      };
+      caller_.CallProcess(other.client_address, EncodeAdminRequest(request), lifetime_.Guard(answered));
+    }
   });
 }
 

@@ -12,9 +12,11 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/admin/assignments.h"
 #include "client/admin/plans.h"
 #include "client/multi_caller.h"
 #include "runtime/lifetime.h"
@@ -43,10 +45,14 @@ class AdminCaller {
   // Moves the members on the process `from`, one group at a time. A group that fails does not keep the others waiting.
   // The call ends with Unavailable if another process is silent, because it may have missed groups.
   void Replace(uint32_t from, uint32_t to, uint32_t voters, Done done);
+  // GroupAdmin (client/group_admin.h) describes these three calls.
+  void Drain(uint32_t from, uint32_t voters, Done done);
+  void Replicate(uint32_t voters, Done done);
+  void Forget(uint32_t process, Done done);
 
  private:
   struct Looking;
-  struct Replacing;
+  struct Moving;
   struct Running {
     uint64_t group = 0;
     Plan plan;
@@ -63,7 +69,8 @@ class AdminCaller {
   void Decide(const Survey& survey, bool may_step);
   void OnStep(const absl::Status& status, bool is_last);
   void Finish(const absl::Status& status);
-  void ReplaceNext(const std::shared_ptr<Replacing>& replacing);
+  void MoveAll(uint32_t from, uint32_t voters, std::function<std::vector<Assignment>(const Survey&)> choose, Done done);
+  void MoveNext(const std::shared_ptr<Moving>& moving);
   void Report(const std::string& line) const;
   int64_t now_micros() const { return caller_.host().clock.ReadMonotonic().micros; }
 

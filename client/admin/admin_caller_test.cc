@@ -107,6 +107,13 @@ TEST(AdminProtocolTest, TheEncodingIsStableAndMustBeComplete) {
   EXPECT_FALSE(DecodeAdminRequest("\2" + bytes.substr(1)).ok());
 }
 
+TEST(AdminProtocolTest, OnlyAClientThatAsksGetsTheFreeSpace) {
+  const ProcessReport report{.id = {4, 1}, .free_bytes = 9};
+  EXPECT_EQ(EncodeProcessReport(report, /*version=*/0), std::string("\1\4\1\0\0\0", 6));
+  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, 0)).value().free_bytes, UINT64_MAX);
+  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, kReportVersion + 1)).value().free_bytes, 9);
+}
+
 TEST_F(AdminCallerTest, OnlyAdministratorsAreServed) {
   for (const AdminOptions& options : {AdminOptions(), AdminOptions{{"somebody else"}}}) {
     admin_ = options;
@@ -415,6 +422,89 @@ TEST_F(AdminCallerTest, ReplacingAProcessThatWorksSaysHowToMoveItsMembers) {
   EXPECT_EQ(Replace(1, /*to=*/4), absl::OkStatus());
   EXPECT_TRUE(absl::StrContains(lines_, "group 7: done")) << lines_;
   EXPECT_EQ(Voters(), (Numbers{2, 3, 4}));
+}
+
+TEST_F(AdminCallerTest, AProcessIsDrainedAndForgotten) {
+  Begin();
+  const auto forget = [this] { return Call([](auto& admin, const auto& done) { admin.Forget(1, done); }); };
+  const auto known = [this] {
+    client::MultiCaller caller({clock_, clock_, entropy_, host_}, {ClientAddress(2)}, {});
+    clock_.Advance(5 * kSecond);
+    return caller.processes().size();
+  };
+  Kill(1);
+  EXPECT_TRUE(absl::StrContains(forget().message(), "group 7 has a member"));
+  Serve(1);
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }), absl::OkStatus());
+  EXPECT_EQ(Voters(), (Numbers{2, 3, 4}));
+  EXPECT_TRUE(absl::StrContains(forget().message(), "is running"));
+  Kill(1);
+  EXPECT_EQ(known(), 5);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(forget(), absl::OkStatus());
+  EXPECT_EQ(known(), 4);
+}
+
+TEST_F(AdminCallerTest, GroupsGetTheWantedNumberOfVoters) {
+  Begin();
+  ASSERT_EQ(Follow(PlanCreate("map", {1}), 8), absl::OkStatus());
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Replicate(3, done); }), absl::OkStatus());
+  EXPECT_EQ(Voters(7), (Numbers{1, 2, 3}));
+  EXPECT_EQ(Voters(8), (Numbers{1, 4, 5}));
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Replicate(UINT32_MAX, done); }).code(),
+            StatusCode::kFailedPrecondition);
+}
+
+TEST_F(AdminCallerTest, NoMemberGoesToAProcessWithoutTheSpaceForIt) {
+  struct LargeReplica final : ReplicaWithSessions<MapMachine> {
+    MachineReport Report() const override { return {.needed_bytes = uint64_t{2} << 30}; }
+  };
+  factory_ = [](const ReplicaContext&) { return std::make_unique<LargeReplica>(); };
+  Begin();
+  ProcessAt(4).faults.capacity = uint64_t{1} << 30;
+  clock_.Advance(5 * kSecond);
+  EXPECT_EQ(Follow(PlanMove(1, 4, 0)).code(), StatusCode::kResourceExhausted);
+  EXPECT_TRUE(At(4).groups().empty());
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }), absl::OkStatus());
+  EXPECT_EQ(Voters(), (Numbers{2, 3, 5}));
+}
+
+TEST_F(AdminCallerTest, ClientsFromBeforeAForcedRestartShareNoSessionWithLaterOnes) {
+  Begin();
+  std::vector<std::unique_ptr<client::MultiCaller>> clients;
+  const auto write = [this](client::MultiCaller& caller, const std::string& value) {
+    EXPECT_EQ(Await<absl::Status>([&](const auto& done) {
+                caller.Call(7, ClientCallKind::kPropose, "key=" + value,
+                            [done](const auto& answer) { done(answer.why); });
+              }),
+              absl::OkStatus());
+    EXPECT_EQ(Read(7, "key").reply, value);
+  };
+  Kill(1);
+  for (int i = 0; i < 4; ++i) write(*clients.emplace_back(Connect()), "lost");
+  for (const uint32_t number : {2, 3}) Kill(number);
+  Serve(1);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  for (int i = 0; i < 4; ++i) {
+    clients.push_back(Connect());
+    for (const char* value : {"first", "second"}) write(*clients.back(), value);
+  }
+  for (int i = 0; i < 4; ++i) write(*clients[i], absl::StrCat(i));
+}
+
+TEST_F(AdminCallerTest, EveryMemberStopsTheFormerMajorityBeforeItElectsALeader) {
+  Begin();
+  for (const uint32_t number : {2, 3}) Kill(number);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  for (const uint32_t number : {4, 5}) ASSERT_EQ(Follow(PlanMove(0, number, 0)), absl::OkStatus());
+  for (const uint32_t number : {1, 5}) Kill(number);
+  Serve(4);
+  clock_.Advance(10 * kSecond);
+  for (const uint32_t number : {2, 3}) {
+    Serve(number);
+    At(number).transport().peers().SetAddress({4, 0}, AddressOf(4));
+  }
+  clock_.Advance(options_.replica.driver.election_timeout_micros / 2);
+  for (const uint32_t at : {2, 3}) EXPECT_TRUE(absl::StrContains(At(at).status(7)->health().message(), "by force"));
 }
 
 TEST_F(AdminCallerTest, ARefusalIsLogged) {

@@ -53,8 +53,8 @@ Decision NoSuchGroup(const Survey& survey) {
 // Two groups with one id would both accept writes.
 Decision MayExist(const Survey& survey) {
   return {
-      absl::UnavailableError("it may exist already on a process that does not respond: start that process, or "
-                             "leave its address out if it is gone for good" +
+      absl::UnavailableError("it may exist already on a process that does not respond: start that process, or, "
+                             "if it is gone for good, `forget` it and leave its address out" +
                              survey.DescribeSilence())};
 }
 
@@ -171,6 +171,12 @@ class MovePlan {
     if (std::optional<Decision> objection = Check(survey, *leader)) return *objection;
     const ReplicaReport* const target = survey.FindReplica(to_);
     if (target == nullptr) {
+      // A full disk would stop the writes of all groups on that process. A rebuild takes the place of the old replica.
+      if (const uint64_t free = survey.FindProcess(to_)->free_bytes; free < leader->needed_bytes && from_ != to_) {
+        return {
+            absl::ResourceExhaustedError(absl::StrCat("it needs ", leader->needed_bytes, " free bytes, and process ",
+                                                      to_, " has ", free, ": choose another process, or add space"))};
+      }
       return Step(survey, to_, absl::StrCat("creating a replica on process ", to_),
                   {.verb = AdminVerb::kAddReplica, .kind = leader->kind});
     }
@@ -411,36 +417,6 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
       return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
     return Step(survey, process, absl::StrCat("restoring it on process ", process, Copied(replica)), request);
   };
-}
-
-std::map<uint64_t, uint32_t> ChooseReplacements(const Survey& listing, uint32_t from, uint32_t to) {
-  std::map<uint32_t, size_t> loads;
-  std::map<uint64_t, const ReplicaReport*> views;
-  std::set<std::pair<uint64_t, uint32_t>> hosted;
-  for (const ProcessReport& process : listing.processes) {
-    if (process.status.ok()) loads[process.id.number] = process.replicas.size();
-    for (const ReplicaReport& replica : process.replicas) {
-      if (replica.is_working) hosted.emplace(replica.group, process.id.number);
-      const ReplicaReport*& view = views[replica.group];
-      if (view == nullptr ||
-          std::tie(replica.last_term, replica.last_index) > std::tie(view->last_term, view->last_index))
-        view = &replica;
-    }
-  }
-  if (to == 0 && loads.contains(from)) to = from;
-  std::map<uint64_t, uint32_t> choices;
-  for (const auto& [group, view] : views) {
-    if (FindMember(*view, from) == kNoNode) continue;
-    // A replica that is no voter comes first, because an earlier attempt has begun to fill it.
-    std::set<std::tuple<bool, size_t, uint32_t>> candidates;
-    for (const auto& [number, load] : loads) {
-      if (!ProcessesOf(view->voters).contains(number))
-        candidates.emplace(!hosted.contains({group, number}), load, number);
-    }
-    const uint32_t choice = choices[group] = to != 0 || candidates.empty() ? to : std::get<2>(*candidates.begin());
-    if (loads.contains(choice)) ++loads[choice];
-  }
-  return choices;
 }
 
 }  // namespace lockstep::client

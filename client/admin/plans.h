@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,10 +34,6 @@ Plan PlanRemove(uint32_t process, uint32_t voters);
 Plan PlanForceRestart(uint32_t survivor);
 Plan PlanBackup(std::string name, uint32_t process, bool is_stale);
 Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t process);
-
-// Returns the groups in `listing` that may have a member on `from`, each with the process that is to take it. That is
-// `to` unless it is 0. Otherwise it is `from` if that process responds, or else one with few replicas, or else 0.
-std::map<uint64_t, uint32_t> ChooseReplacements(const Survey& listing, uint32_t from, uint32_t to);
 
 }  // namespace lockstep::client
 

@@ -124,6 +124,11 @@ absl::Status FileStore::CollectGarbage(uint64_t group, const std::function<bool(
     const lockstep::Answer dead = names_.Propose(command);
     if (!dead.ok()) return dead.why;
     if (dead.reply == "invalid") return absl::FailedPreconditionError("the group has a key that is not an object id");
+    if (dead.reply.starts_with("held ")) {
+      return absl::UnavailableError(
+          absl::StrCat("it waits for the backup", dead.reply.substr(dead.reply.find(' ')),
+                       ": save the remaining groups, or run `filestore abandon` with that name"));
+    }
     for (const auto key : absl::StrSplit(dead.reply, ' ', absl::SkipEmpty())) {
       if (cancelled()) break;
       absl::Status status = objects_.Delete(group, std::string(key)).status;
@@ -131,6 +136,27 @@ absl::Status FileStore::CollectGarbage(uint64_t group, const std::function<bool(
     }
     return cancelled() ? absl::CancelledError("the collection was cancelled") : absl::OkStatus();
   });
+}
+
+absl::Status FileStore::TrackBackup(const std::string& verb, uint64_t group, const std::string& name) {
+  if (group > kLastDataGroup) return absl::OkStatus();
+  const lockstep::Answer answer = names_.Propose(absl::StrCat(verb, " ", group, " ", name));
+  // The data must be saved even if the names are lost. Nothing is collected without them.
+  if (answer.ok() ? answer.reply == "ok" : group != kNamesGroup) return absl::OkStatus();
+  if (answer.reply == "early") return absl::UnavailableError("the backup of the names (group 1) is not complete yet");
+  if (!answer.ok() && verb == "begin") return absl::UnavailableError(answer.why.message());
+  std::string why = answer.ok() ? "the names group runs an earlier release" : std::string(answer.why.message());
+  if (answer.reply == "late") why = "a data group was saved before the names";
+  if (answer.reply == "expired") why = "it was abandoned, or idle for a day";
+  return absl::FailedPreconditionError(absl::StrCat("the backup ", name, " may lack the data of some files (", why,
+                                                    "): begin again with group 1, under another name"));
+}
+
+absl::Status FileStore::AbandonBackup(const std::string& name) {
+  const lockstep::Answer answer = names_.Propose("abandon " + name);
+  if (!answer.ok()) return ToStatus(answer);
+  if (answer.reply == "none") return absl::NotFoundError("no such backup is unfinished: " + absl::CEscape(name));
+  return answer.reply == "ok" ? absl::OkStatus() : Unexpected(answer.reply);
 }
 
 }  // namespace filestore

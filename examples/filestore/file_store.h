@@ -43,7 +43,16 @@ class FileStore {
   // true. It is safe to run at any time and in any number of processes.
   absl::Status CollectGarbage(uint64_t group, const std::function<bool()>& cancelled);
 
+  // The servers call these two around the backup `name` of each group (backup_table.h). They fail if that backup of the
+  // store would not be consistent.
+  absl::Status BeginBackup(uint64_t group, const std::string& name) { return TrackBackup("begin", group, name); }
+  absl::Status EndBackup(uint64_t group, const std::string& name) { return TrackBackup("end", group, name); }
+  // Lets garbage collection go on although the backup `name` is unfinished. Errors: NotFound.
+  absl::Status AbandonBackup(const std::string& name);
+
  private:
+  absl::Status TrackBackup(const std::string& verb, uint64_t group, const std::string& name);
+
   const lockstep::GroupClient names_;
   const lockstep::ObjectClient objects_;
 };

@@ -41,6 +41,7 @@ constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
                    --objects begins each line with the GROUP/KEY of the file's object
   delete NAME      deletes a file
   status [GROUP]   counts the objects of the data groups, including garbage that is not collected yet
+  abandon BACKUP   lets garbage collection go on without the rest of an unfinished backup
 
   --servers=HOST:PORT,...   the client addresses of some servers (default: $FILESTORE_SERVERS, or 127.0.0.1:7401-7403)
   --tls=DIRECTORY           connects with client.pem, client.key and ca.pem in that directory
@@ -122,6 +123,7 @@ std::function<absl::Status(FileStore&)> ParseCommand(Arguments& arguments) {
     return [=](FileStore& store) { return List(store, words.size() == 2 ? words[1] : "", exact, with_objects); };
   }
   if (verb == "delete" && words.size() == 2) return [=](FileStore& store) { return store.Delete(words[1]); };
+  if (verb == "abandon" && words.size() == 2) return [=](FileStore& store) { return store.AbandonBackup(words[1]); };
   if (verb == "status" && words.size() == 1) {
     return [](FileStore& store) { return PrintStatus(store, kFirstDataGroup, kLastDataGroup); };
   }

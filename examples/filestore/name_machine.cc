@@ -5,6 +5,7 @@
 #include <sstream>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -33,6 +34,13 @@ int64_t Deadline(int64_t now_millis, uint64_t millis) {
   return now_millis + static_cast<int64_t>(std::min(millis, kReservationMillisMax));
 }
 
+// Returns a bound on the ids that may have been reserved before the last recovery, which may have lost them.
+uint64_t LastObjectBefore(uint64_t term) {
+  if (lockstep::EpochOf(term) != 0) return lockstep::NameOfEntry(0, term);
+  // A forced restart by release 0.3.0 has skipped a million terms instead, and its log must keep its ids.
+  return term / 1'000'000 * 1'000'000'000'000;
+}
+
 }  // namespace
 
 void NameMachine::Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) {
@@ -41,6 +49,9 @@ void NameMachine::Apply(std::span<const lockstep::Command> commands, std::vector
 
 std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   const auto [verb, arguments] = SplitVerb(command.bytes);
+  backups_.SetEpoch(lockstep::EpochOf(command.term));
+  if (verb == "begin" || verb == "end") return TrackBackup(verb == "begin", arguments, command.log_millis);
+  if (verb == "abandon") return backups_.Abandon(arguments) ? "ok" : "none";
   if (verb == "publish") {
     const std::optional<File> file = ParseFile(arguments);
     return file.has_value() ? Publish(*file) : "invalid";
@@ -49,8 +60,7 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   const auto numbers = ParseNumbers(arguments);
   if (!numbers.has_value()) return "invalid";
   if (verb == "reserve" && numbers->size() == 1) {
-    // A forced restart skips a million terms. It may have lost reservations, whose ids must not be used again.
-    last_object_ = std::max<uint64_t>(last_object_, command.term / 1'000'000 * 1'000'000'000'000);
+    last_object_ = std::max(last_object_, LastObjectBefore(command.term));
     reserved_[++last_object_] = Deadline(command.log_millis, numbers->back());
     return absl::StrCat(last_object_);
   }
@@ -61,6 +71,16 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
     return "ok";
   }
   return verb == "dead" ? SelectDead(*numbers, command.log_millis) : "invalid";
+}
+
+std::string NameMachine::TrackBackup(bool begins, const std::string& arguments, int64_t now_millis) {
+  const auto [number, name] = SplitVerb(arguments);
+  uint64_t group = 0;
+  if (!absl::SimpleAtoi(number, &group) || group < kNamesGroup || group > kLastDataGroup || name.empty() ||
+      name.size() > kNameBytesMax || !std::ranges::all_of(name, absl::ascii_isgraph)) {
+    return "invalid";
+  }
+  return begins ? backups_.Begin(name, group, now_millis) : backups_.End(name, group, now_millis);
 }
 
 std::string NameMachine::Publish(const File& file) {
@@ -87,7 +107,8 @@ std::string NameMachine::SelectDead(const std::vector<uint64_t>& objects, int64_
   for (const uint64_t object : objects) {
     if (object <= last_object_ && !reserved_.contains(object) && !named_.contains(object)) dead.push_back(object);
   }
-  return absl::StrJoin(dead, " ");
+  const std::string holder = backups_.FindHolder(now_millis);
+  return holder.empty() || dead.empty() ? absl::StrJoin(dead, " ") : "held " + holder;
 }
 
 absl::StatusOr<std::string> NameMachine::Lookup(std::string_view query) {
@@ -103,11 +124,13 @@ absl::StatusOr<std::string> NameMachine::Lookup(std::string_view query) {
   return page;
 }
 
-// A snapshot has a line with the last object id and the reservations, and then a line for each file.
+// A snapshot has a line with the last object id and the reservations, and then a line for each file and each
+// unfinished backup.
 std::unique_ptr<lockstep::SnapshotSource> NameMachine::Freeze() {
   std::string text = absl::StrCat(last_object_);
   for (const auto& [object, deadline] : reserved_) absl::StrAppend(&text, " ", object, " ", deadline);
   for (const auto& [name, file] : files_) absl::StrAppend(&text, "\n", FormatFile(file));
+  backups_.Encode(text);
   return std::make_unique<lockstep::TextSource>(std::move(text));
 }
 
@@ -123,8 +146,10 @@ absl::Status NameMachine::Restore(lockstep::SnapshotSource& source) {
   reserved_.clear();
   files_.clear();
   named_.clear();
+  backups_ = {};
   for (size_t i = 1; i < numbers->size(); i += 2) reserved_[(*numbers)[i]] = static_cast<int64_t>((*numbers)[i + 1]);
   while (std::getline(lines, line)) {
+    if (backups_.DecodeLine(line)) continue;
     const std::optional<File> file = ParseFile(line);
     if (!file.has_value()) return absl::DataLossError("the snapshot has a malformed file entry");
     files_[file->name] = *file;

@@ -16,8 +16,9 @@
 #include <string_view>
 #include <vector>
 
+#include "examples/filestore/backup_table.h"
 #include "examples/filestore/names.h"
-#include "lockstep/node.h"
+#include "lockstep/groups.h"
 
 namespace filestore {
 
@@ -31,6 +32,7 @@ class NameMachine final : public lockstep::StateMachine {
 
  private:
   std::string ApplyOne(const lockstep::Command& command);
+  std::string TrackBackup(bool begins, const std::string& arguments, int64_t now_millis);
   std::string Publish(const File& file);
   std::string Remove(const std::string& name);
   std::string SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis);
@@ -41,6 +43,7 @@ class NameMachine final : public lockstep::StateMachine {
   std::map<uint64_t, int64_t> reserved_;
   std::map<std::string, File> files_;
   std::set<uint64_t> named_;  // Holds the ids of the objects that `files_` refers to.
+  BackupTable backups_;
 };
 
 }  // namespace filestore

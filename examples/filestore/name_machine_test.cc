@@ -42,6 +42,37 @@ TEST(NameMachineTest, AForcedRestartSkipsTheIdsThatItMayHaveLost) {
   EXPECT_EQ(Apply(machine, "reserve 100"), "1");
   EXPECT_EQ(Apply(machine, "reserve 100", 0, 1'000'003), "1000000000001");
   EXPECT_EQ(Apply(machine, "reserve 100", 0, 1'000'004), "1000000000002");
+  EXPECT_EQ(Apply(machine, "reserve 100", 0, 1'800'000'000'000'001), "1800000000000000001");
+}
+
+TEST(NameMachineTest, NothingIsCollectedUntilABackupHasAllGroups) {
+  NameMachine machine;
+  Apply(machine, "reserve 0");
+  EXPECT_EQ(Apply(machine, "begin 1 monday"), "ok");
+  EXPECT_EQ(Apply(machine, "begin 2 monday"), "early");
+  EXPECT_EQ(Apply(machine, "end 1 monday"), "ok");
+  for (const int group : {5, 2, 4, 3}) {
+    EXPECT_EQ(Apply(machine, absl::StrCat("begin ", group, " monday")), "ok");
+    ASSERT_TRUE(machine.Restore(*machine.Freeze()).ok());
+    EXPECT_EQ(Apply(machine, "begin 1 monday"), "late");
+    EXPECT_EQ(Apply(machine, "dead 1"), "held monday");
+    EXPECT_EQ(Apply(machine, absl::StrCat("end ", group, " monday")), "ok");
+  }
+  EXPECT_EQ(Apply(machine, "dead 1"), "1");
+}
+
+TEST(NameMachineTest, AnUnfinishedBackupDoesNotKeepGarbageForEver) {
+  constexpr int64_t kDayMillis = 24 * 3'600'000;
+  NameMachine machine;
+  Apply(machine, "reserve 0");
+  Apply(machine, "begin 1 abandoned");
+  EXPECT_EQ(Apply(machine, "abandon abandoned"), "ok");
+  EXPECT_EQ(Apply(machine, "dead 1"), "1");
+  Apply(machine, "begin 1 idle");
+  EXPECT_EQ(Apply(machine, "dead 1", kDayMillis), "1");
+  EXPECT_EQ(Apply(machine, "begin 2 idle", kDayMillis), "expired");
+  Apply(machine, "begin 1 restored", kDayMillis);
+  EXPECT_EQ(Apply(machine, "dead 1", kDayMillis, 1'800'000'000'000'001), "1");
 }
 
 TEST(NameMachineTest, NamesMayContainAnyBytes) {

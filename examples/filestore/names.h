@@ -7,7 +7,12 @@
 //     renew OBJECT MILLIS   "ok", or "expired"
 //     publish FILE          "ok", or "expired"; replaces a file of the same name
 //     delete NAME           "ok", or "none"
-//     dead OBJECT...        the given objects that are garbage: no name refers to them, and none ever will
+//     dead OBJECT...        the given objects that are garbage: no name refers to them, and none ever will;
+//                           "held BACKUP" while a backup needs them
+//     begin GROUP BACKUP    "ok"; "late" for the names after a data group; "early" for a data group while the names
+//                           are being saved; "expired" if the backup has been idle for a day
+//     end GROUP BACKUP      "ok", or "expired"
+//     abandon BACKUP        "ok", or "none"
 //
 //     query                 response
 //     stat NAME             the FILE, or "none"

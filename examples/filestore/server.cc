@@ -5,7 +5,9 @@
 #include <csignal>
 #include <cstdint>
 #include <iostream>
+#include <latch>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -70,16 +72,13 @@ absl::Status CreateGroups(lockstep::MultiNode& node, lockstep::NodeId self, size
 }
 
 // Collects garbage periodically until one of `signals` arrives. The caller must have blocked these signals.
-void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, const lockstep::MultiNodeOptions& options,
+void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, FileStore& store,
                          time_t interval_seconds) {
   bool stopping = false;
   const auto wait = [&](time_t seconds) {
     const timespec timeout{seconds, 0};
     return stopping = stopping || sigtimedwait(&signals, nullptr, &timeout) > 0;
   };
-  lockstep::Client client({node.client_address()},
-                          {.cluster = options.cluster, .tls = options.tls, .default_timeout = std::chrono::seconds(5)});
-  FileStore store(client);
   while (!wait(interval_seconds)) {
     const absl::StatusOr<lockstep::ReplicaStatus> names = node.status(kNamesGroup);
     if (!names.ok() || names->node.role != lockstep::Role::kLeader) continue;
@@ -136,13 +135,29 @@ int Main(Arguments arguments) {
   sigaddset(&signals, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
+  // The node's calls for backups come only after ServeClients, and may last until the node is destroyed.
+  std::optional<lockstep::Client> client;
+  std::latch has_client(1);
+  options.admin.before_backup = [&](uint64_t group, const std::string& name) {
+    has_client.wait();
+    return FileStore(*client).BeginBackup(group, name);
+  };
+  options.admin.after_backup = [&](uint64_t group, const std::string& name) {
+    return FileStore(*client).EndBackup(group, name);
+  };
+
   const auto node = lockstep::MultiNode::Start(options, MakeFactory(objects));
   if (!node.ok()) return Fail(node.status());
   absl::Status status = joins ? absl::OkStatus() : CreateGroups(**node, options.id, words.size() - 3);
   if (status.ok()) status = (*node)->ServeClients(words[2]);
   if (!status.ok()) return Fail(status);
   std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
-  CollectGarbageUntil(signals, **node, options, gc_micros / kSecond);
+  FileStore store(
+      client.emplace(std::vector{(*node)->client_address()},
+                     lockstep::ClientOptions{
+                         .cluster = options.cluster, .tls = options.tls, .default_timeout = std::chrono::seconds(5)}));
+  has_client.count_down();
+  CollectGarbageUntil(signals, **node, store, gc_micros / kSecond);
   // The leadership transfer fails if the other servers are stopping too, which is harmless.
   (*node)->HandOver(std::chrono::seconds(1)).IgnoreError();
   return 0;

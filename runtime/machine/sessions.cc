@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/little_endian.h"
+#include "runtime/machine/epoch.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/machine/session_format.h"
 
@@ -109,7 +110,7 @@ void SessionMachine::ApplyOne(const Command& command, std::vector<std::string>& 
     case Kind::kPlain:
       return Pass(command, body, {}, replies);
     case Kind::kRegister:
-      replies.push_back(Register(command.index, body));
+      replies.push_back(Register(NameOfEntry(command.index, command.term), body));
       return;
     case Kind::kCommand:
       return ApplyOfSession(command, body, replies);
@@ -140,15 +141,15 @@ void SessionMachine::RaiseClusterVersion(uint32_t version, std::vector<std::stri
   replies.push_back(Reply(Verdict::kDone));
 }
 
-std::string SessionMachine::Register(Index index, std::string_view body) {
+std::string SessionMachine::Register(SessionId id, std::string_view body) {
   if (sessions_.size() >= kSessionsMax) return Reply(Verdict::kTooMany);
   Session session;
   session.ttl_millis = static_cast<int64_t>(std::min<uint64_t>(TakeNumber(body), kTtlMillisMax));
   session.active_millis = log_millis_;
-  by_end_.emplace(session.active_millis + session.ttl_millis, index);
-  sessions_.emplace(index, std::move(session));
-  Change(index);
-  return Reply(Verdict::kDone, absl::StrCat(index));
+  by_end_.emplace(session.active_millis + session.ttl_millis, id);
+  sessions_.emplace(id, std::move(session));
+  Change(id);
+  return Reply(Verdict::kDone, absl::StrCat(id));
 }
 
 void SessionMachine::ApplyOfSession(const Command& command, std::string_view body, std::vector<std::string>& replies) {

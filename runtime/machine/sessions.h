@@ -28,7 +28,7 @@
 
 namespace lockstep::runtime {
 
-using SessionId = uint64_t;  // The index of the entry that registered it.
+using SessionId = uint64_t;  // The name (epoch.h) of the entry that registered it.
 
 // ---- Commands, as SessionMachine understands them. `millis` is when they are proposed: anything, since the leader's
 // node puts its own in place of it.
@@ -144,7 +144,7 @@ class SessionMachine final : public ForwardingMachine, private TimedCommands, pr
   SessionMachine* AsSessionMachine() override { return this; }
   void ApplyOne(const Command& command, std::vector<std::string>& replies);
   void ApplyOfSession(const Command& command, std::string_view body, std::vector<std::string>& replies);
-  std::string Register(Index index, std::string_view body);
+  std::string Register(SessionId id, std::string_view body);
   void Pass(const Command& command, std::string_view bytes, Pending pending, std::vector<std::string>& replies);
   void Flush(std::vector<std::string>& replies);
   void AdvanceTime(int64_t millis);

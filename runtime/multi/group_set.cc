@@ -46,6 +46,7 @@ struct GroupSet::Impl {
 
   absl::StatusOr<Consensus*> FindForClients(GroupId group) const;
   void EnforceLogBudget();
+  void MeasureDataDisk();
   void FindOtherProcesses(const std::string& client_address);
   ClientPort::Access MakeAccess();
 
@@ -64,6 +65,8 @@ struct GroupSet::Impl {
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
   Timer discovery_timer{ticks};
+  Timer measuring_timer{ticks};
+  std::unique_ptr<Files> measured_disk;  // Its destructor drops the completions of its background work.
   // Holds the callbacks of the PrepareShutdown calls that have not completed yet, oldest first.
   std::vector<Completion> awaiting_shutdown;
 };
@@ -149,6 +152,17 @@ void GroupSet::Impl::EnforceLogBudget() {
     // earlier group runs the callbacks of that group's pending requests, and a callback may remove replicas.
     if (Replica* const replica = replicas.Find(group); replica != nullptr) replica->group()->TakeSnapshot();
   }
+}
+
+// The replicas of object groups measure too, but a process may have none.
+void GroupSet::Impl::MeasureDataDisk() {
+  const auto measure = [this] {
+    data_disk.free_bytes = measured_disk->FreeBytes();
+    return absl::OkStatus();
+  };
+  measured_disk->RunInBackground(measure, [this](const absl::Status&) {
+    measuring_timer.Set(options.replica.driver.election_timeout_micros, [this] { MeasureDataDisk(); });
+  });
 }
 
 // ---- Starting and stopping -----------------------------------------------------------------------------
@@ -281,7 +295,12 @@ std::string GroupSet::client_address() const {
   return impl_->client_port == nullptr ? "" : impl_->client_port->address();
 }
 
-void GroupSet::SetAdministration(Administer administer) { impl_->administer = std::move(administer); }
+void GroupSet::SetAdministration(Administer administer) {
+  impl_->administer = std::move(administer);
+  if (impl_->administer == nullptr || impl_->measured_disk != nullptr) return;
+  impl_->measured_disk = impl_->environment.disks.OpenView(DiskRole::kData, "data");
+  impl_->MeasureDataDisk();
+}
 
 // ---- Accessors for options, address and resource usage -------------------------------------------------
 
@@ -299,6 +318,8 @@ GroupSetUsage GroupSet::usage() const {
   const SharedResources& shared = impl_->shared;
   return {impl_->replicas.size(), shared.requests.used, shared.request_bytes.used, shared.payload_cache_bytes.used};
 }
+
+uint64_t GroupSet::free_data_bytes() const { return impl_->data_disk.free_bytes; }
 
 const SharedLog& GroupSet::log() const { return *impl_->directory.log; }
 

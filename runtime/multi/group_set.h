@@ -127,8 +127,8 @@ class GroupSet final {
   // Works like Group::Backup, and also copies the group's bulk data. Further errors: those of CheckRunning.
   void Backup(GroupId group, Files& destination, ReadLevel level, AnswerDone done);
   // Makes this process's replica the only member of `group`, after the permanent loss of a majority. All entries in its
-  // log become committed, and acknowledged writes that it lacks are lost. A former member stops when it reaches this
-  // replica, and keeps its data. The call can be repeated, and changes nothing if the replica is the only voter.
+  // log become committed, and acknowledged writes that it lacks are lost. A former member stops when it reaches any
+  // present member, and keeps its data. The call can be repeated, and changes nothing if the replica is the only voter.
   // Errors: those of CheckRunning; Unavailable while the group has a leader; FailedPrecondition if the replica is
   // empty.
   void ForceRestart(GroupId group, ReplicaDone done);
@@ -186,6 +186,8 @@ class GroupSet final {
   // Returns true if Open created the process's directory, and false if it opened an existing one.
   bool is_new() const;
   GroupSetUsage usage() const;
+  // Returns the free space for bulk data, or UINT64_MAX if it is unknown. It is measured while administration is on.
+  uint64_t free_data_bytes() const;
   // The log and the transport are exposed for their statistics. The transport also provides the addresses of other
   // processes, and sends non-Raft messages (notes) between processes.
   const SharedLog& log() const;

@@ -137,8 +137,14 @@ absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage stor
   const uint32_t version = machine.session_machine() != nullptr ? machine.session_machine()->supported_version() : 0;
   transport_ = host_.transport.Attach(group_id_, id_, version != 0 ? kMachineVersionBase + version : 0);
   transport_ = std::make_unique<KindGuard>(std::move(transport_), context_.kind, machine);
-  transport_ = std::make_unique<RestartFence>(std::move(transport_), id_, context_.stored.identity, forced_identity_,
-                                              [this](NodeId survivor) { OnSuperseded(survivor); });
+  RestartFence::Host fence{id_,
+                           context_.stored.identity,
+                           forced_identity_,
+                           [this] { return ReadGroupIdentity(host_.log, group_id_); },
+                           std::bind_front(&ReplicaRecords::SaveAncestry, records_.get()),
+                           std::bind_front(&Replica::OnSuperseded, this)};
+  transport_ =
+      std::make_unique<RestartFence>(std::move(transport_), std::move(fence), ReadAncestry(host_.log, group_id_));
   relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
   absl::Status status = (*group)->Start(
       {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});

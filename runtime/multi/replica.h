@@ -71,6 +71,8 @@ class Replica {
 
   // Implements GroupSet::Backup. Requires: the replica has started.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
+  // Stops this replica for good, because `member` reports a forced restart without it. Requires: it has started.
+  void OnSuperseded(NodeId member);
 
   MachineReport Report() const { return machine_ != nullptr ? machine_->Report() : MachineReport(); }
   bool was_forced() const { return forced_identity_ != 0; }
@@ -88,7 +90,7 @@ class Replica {
   void BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, const Completion& done);
   void CommitRestored(Term term, const ReadBackupEntries& entries, const Completion& done);
   absl::Status AppendSoleVoter();
-  void OnSuperseded(NodeId survivor);
+  Term TermAfterRecovery(Term term) const;
   absl::Status CheckDescriptor(const ReplicaDescriptor& descriptor);
   absl::Status StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks);
   void DestroyGroup();

@@ -64,6 +64,9 @@ struct MachineReport {
   std::vector<std::string> lost_keys;  // Names up to 1,000 items of which no intact copy can be found.
   uint64_t copied_bytes = 0;           // Counts the bulk data that catch-ups, backups and restores have copied.
   std::vector<Metric> metrics;
+  // A new replica needs this much free space for bulk data, including any reserve. A move to a process with less is
+  // refused.
+  uint64_t needed_bytes = 0;
 };
 
 // BulkBackup copies the bulk data that a state machine's snapshots only refer to. A completion never runs within the

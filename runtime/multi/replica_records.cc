@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "core/check.h"
 #include "runtime/group/bootstrap/roster.h"
-#include "runtime/multi/restart_fence.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -19,7 +19,17 @@ constexpr const char* kRefusedKey = "refused";
 constexpr const char* kForcedKey = "forced";
 constexpr const char* kForcedTermKey = "forced_term";
 constexpr const char* kSupersededKey = "superseded";
+constexpr const char* kAncestryKey = "ancestry";
 constexpr const char* kRecordsFormat = "1";
+// Earlier releases refuse this format. They know no epochs, and would apply the replica's log differently.
+constexpr const char* kRecordsFormatWithAncestry = "2";
+
+SharedLog::Metadata WithAncestry(const Ancestry& ancestry, SharedLog::Metadata metadata) {
+  LOCKSTEP_CHECK(!ancestry.empty() && ancestry.front() != 0);
+  metadata[kFormatKey] = kRecordsFormatWithAncestry;
+  metadata[kAncestryKey] = EncodeAncestry(ancestry);
+  return metadata;
+}
 
 }  // namespace
 
@@ -43,13 +53,26 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
   const auto parse = [&get](const char* key, auto* number) {
     return get(key).empty() || absl::SimpleAtoi(get(key), number);
   };
-  if (get(kFormatKey) != kRecordsFormat || machine != ToString(kind) || bootstrap.empty() || !founding.ok() ||
+  const char* const format = ReadAncestry(log, group).empty() ? kRecordsFormat : kRecordsFormatWithAncestry;
+  if (get(kFormatKey) != format || machine != ToString(kind) || bootstrap.empty() || !founding.ok() ||
       !parse(kForcedKey, &forced) || !parse(kForcedTermKey, &forced_term)) {
     return absl::DataLossError(
         "the replica's records in the shared log are malformed, or of a later version: start that version, or remove "
         "the replica and add a new one");
   }
   return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty(), forced, forced_term};
+}
+
+Ancestry ReadAncestry(const SharedLog& log, GroupId group) {
+  return DecodeAncestry(log.GetMetadata(group, kAncestryKey).value_or(""));
+}
+
+uint64_t ReadGroupIdentity(const SharedLog& log, GroupId group) {
+  if (const Ancestry ancestry = ReadAncestry(log, group); !ancestry.empty()) return ancestry.front();
+  const auto stored = roster::Decode(log.GetMetadata(group, kPositionsKey).value_or(""));
+  if (stored.ok() && stored->group != 0) return stored->group;
+  const auto descriptor = ReadDescriptor(log, group);
+  return descriptor.ok() ? roster::GroupIdentityOf(descriptor->founding.disks) : 0;
 }
 
 bool IsSuperseded(const SharedLog& log, GroupId group) { return log.GetMetadata(group, kSupersededKey).has_value(); }
@@ -67,15 +90,23 @@ absl::Status ReplicaRecords::CheckNotRefused() const {
   return why.has_value() ? absl::DataLossError(*why) : absl::OkStatus();
 }
 
-void ReplicaRecords::SaveRestored(Completion done) { Save({{kRestoringKey, ""}}, std::move(done)); }
+void ReplicaRecords::SaveRestored(uint64_t random, Completion done) {
+  // A restore that release 0.2.0 began has given the group no identity.
+  const uint64_t stored = ReadGroupIdentity(log_, group_);
+  Save(WithAncestry({stored != 0 ? stored : ForcedIdentityOf(0, random)}, {{kRestoringKey, ""}}), std::move(done));
+}
 
 void ReplicaRecords::SaveForced(uint64_t random, Term term, Completion done) {
-  const uint64_t identity = ForcedIdentityOf(roster::Decode(LoadPositions()).value_or(roster::Roster()).group, random);
-  Save({{kSupersededKey, ""},
-        {kForcedKey, std::to_string(identity)},
-        {kForcedTermKey, std::to_string(term)},
-        {kPositionsKey, roster::Encode({.group = identity})}},
+  const Ancestry ancestry = ForcedAncestryOf(ReadAncestry(log_, group_), ReadGroupIdentity(log_, group_), random);
+  Save(WithAncestry(ancestry, {{kSupersededKey, ""},
+                               {kForcedKey, std::to_string(ancestry.front())},
+                               {kForcedTermKey, std::to_string(term)},
+                               {kPositionsKey, roster::Encode({.group = ancestry.front()})}}),
        std::move(done));
+}
+
+void ReplicaRecords::SaveAncestry(const Ancestry& ancestry, Completion done) {
+  Save(WithAncestry(ancestry, {}), std::move(done));
 }
 
 // If the write fails, the survivor stops this replica again after its next start.

@@ -12,6 +12,7 @@
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/shared_storage.h"
 #include "runtime/lifetime.h"
+#include "runtime/multi/ancestry.h"
 #include "runtime/multi/group_id.h"
 #include "runtime/storage/shared_log/shared_log.h"
 
@@ -31,6 +32,11 @@ SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
 // Reads the descriptor of the replica of `group`. Returns DataLoss if the records are malformed or of a later version.
 absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group);
 
+// Returns the ancestry that the replica of `group` has stored.
+Ancestry ReadAncestry(const SharedLog& log, GroupId group);
+// Returns the identity of `group`, or 0 if its replica has not stored one.
+uint64_t ReadGroupIdentity(const SharedLog& log, GroupId group);
+
 // Returns true if `group` was restarted by force without the replica in `log`.
 bool IsSuperseded(const SharedLog& log, GroupId group);
 // Returns true if a forced restart has given `group` a new identity, but has not yet made the replica in `log` its only
@@ -49,11 +55,14 @@ class ReplicaRecords final : public GroupRecords {
   // Returns DataLoss, with the recorded reason, if the replica's disk was found to have been rolled back to an
   // older copy.
   absl::Status CheckNotRefused() const;
-  // Durably clears ReplicaDescriptor::is_restoring, to record that the restore from a backup has completed.
-  void SaveRestored(Completion done);
+  // Durably clears ReplicaDescriptor::is_restoring, to record that the restore from a backup has completed. If the
+  // group has no identity, it gets one that derives from `random`.
+  void SaveRestored(uint64_t random, Completion done);
   // Durably gives the group a new identity, which derives from `random`, and forgets all other members. `term` becomes
   // ReplicaDescriptor::forced_term.
   void SaveForced(uint64_t random, Term term, Completion done);
+  // Stores the ancestry of the group that this replica joins.
+  void SaveAncestry(const Ancestry& ancestry, Completion done);
 
   // Records that the group was restarted without this replica. CheckNotRefused then returns FailedPrecondition.
   void SaveSuperseded(const absl::Status& why);

@@ -8,16 +8,13 @@
 #include "runtime/driver/driver.h"
 #include "runtime/group/backup.h"
 #include "runtime/group/offline_files.h"
+#include "runtime/machine/epoch.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/multi/process_directory.h"
 #include "runtime/multi/replica.h"
 
 namespace lockstep::runtime {
 namespace {
-
-// A forced restart skips this many terms. Clients follow the leader with the highest term, so they prefer the survivor
-// to former members that have returned and elected a leader.
-constexpr Term kForcedTerms = 1'000'000;
 
 ConfigurationEntry SoleVoter(NodeId id, Index index) {
   ConfigurationEntry entry{index, {}};
@@ -45,6 +42,12 @@ absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind
 }
 
 }  // namespace
+
+// Clients follow the leader with the highest term, so they prefer the recovered group to former members that have
+// returned and elected a leader.
+Term Replica::TermAfterRecovery(Term term) const {
+  return FirstTermOfNextEpoch(term, host_.environment.clock.ReadWallMillis());
+}
 
 // ---- Taking a backup -----------------------------------------------------------------------------------
 
@@ -117,7 +120,7 @@ void Replica::BeginLogAfter(LogPosition last, const ReadBackupEntries& entries, 
   if (!opened.ok()) return done(opened.status());
   log_ = std::move(opened->log);
   log_->Reset(last, SoleVoter(id_, last.index));
-  CommitRestored(std::max(last.term, opened->stored.term), entries, done);
+  CommitRestored(TermAfterRecovery(std::max(last.term, opened->stored.term)), entries, done);
 }
 
 // Commits what the restore has collected, and continues with the backup's next log entries.
@@ -126,7 +129,7 @@ void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const 
   const auto append = lifetime_.Guard([this, term, entries, done, batch](const absl::Status& status) {
     if (!status.ok() || (*batch)->write.entries.empty()) {
       log_.reset();
-      return status.ok() ? records_->SaveRestored(done) : done(status);
+      return status.ok() ? records_->SaveRestored(host_.environment.entropy.Draw(), done) : done(status);
     }
     // The log gets only references to the commands that BulkBackup::Restore has stored.
     const DataStore* const store = machine_->bulk_backup() != nullptr ? machine_->machine().data() : nullptr;
@@ -134,7 +137,7 @@ void Replica::CommitRestored(Term term, const ReadBackupEntries& entries, const 
       if (store != nullptr && store->TakesCommand(payload.bytes.view())) payload.bytes = {};
     }
     log_->Append((*batch)->write, std::move((*batch)->payloads));
-    CommitRestored(std::max(term, (*batch)->write.entries.back().term), entries, done);
+    CommitRestored(std::max(term, TermAfterRecovery((*batch)->write.entries.back().term)), entries, done);
   });
   log_->SaveVote(term, kNoNode);
   // The background work also keeps `log_` from being destroyed within its own callback.
@@ -154,7 +157,7 @@ void Replica::Force(Completion done) {
   host_.log.AwaitPending(lifetime_.Guard([this, finish](const absl::Status&) {
     const auto opened = host_.log.OpenReplica(group_id_);
     if (!opened.ok()) return finish(opened.status());
-    records_->SaveForced(host_.environment.entropy.Draw(), opened->stored.term + kForcedTerms, finish);
+    records_->SaveForced(host_.environment.entropy.Draw(), TermAfterRecovery(opened->stored.term), finish);
   }));
 }
 
@@ -172,6 +175,8 @@ void Replica::FinishForce(Completion done) {
 }
 
 absl::Status Replica::AppendSoleVoter() {
+  const auto descriptor = ReadDescriptor(host_.log, group_id_);
+  if (!descriptor.ok()) return descriptor.status();
   const auto snapshots = FileSnapshotStore::Open(snapshot_files_, snapshot_options());
   if (!snapshots.ok()) return snapshots.status();
   auto opened = host_.log.OpenReplica(group_id_);
@@ -185,16 +190,16 @@ absl::Status Replica::AppendSoleVoter() {
     log_->Reset(snapshot.last_included, snapshot.configuration);
     last = snapshot.last_included.index;
   }
-  const Term term = std::max(opened->stored.term, snapshot.last_included.term) + kForcedTerms;
+  const Term term = std::max({descriptor->forced_term, opened->stored.term + 1, snapshot.last_included.term + 1});
   log_->SaveVote(term, kNoNode);
   log_->Append({0, last + 1, {{term, 0, EntryKind::kConfiguration}}, {SoleVoter(id_, last + 1)}}, {});
   return absl::OkStatus();
 }
 
-void Replica::OnSuperseded(NodeId survivor) {
+void Replica::OnSuperseded(NodeId member) {
   const absl::Status why = absl::FailedPreconditionError(
-      absl::StrCat("process ", survivor.number, " has restarted the group by force, without this replica. It may hold ",
-                   "writes that the group has lost: save what you need, and then remove the replica"));
+      absl::StrCat("process ", member.number, " reports that the group was restarted by force, without this replica. ",
+                   "It may hold writes that the group has lost: save what you need, and then remove the replica"));
   records_->SaveSuperseded(why);
   host_.superseded(group_id_, why);
 }

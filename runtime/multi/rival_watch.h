@@ -1,13 +1,14 @@
-// RivalWatch finds the groups that were restarted by force on two processes, and thus exist twice.
+// RivalWatch finds the groups that exist twice after a forced restart.
 //
-// The two copies have no member in common, so no Raft message passes between them. Instead, a survivor's process
-// regularly names its group to all processes that it knows. Within one copy, a later restart stops the earlier
-// survivor (restart_fence.h), so a second running survivor always belongs to another copy.
+// The two copies may have no member in common, so that no Raft message passes between them. Instead, a process
+// regularly tells all processes that it knows about its restarted groups. A former member that hears the ancestry
+// stops. A second running survivor belongs to an independent restart, and only an operator can choose between the two.
 #ifndef LOCKSTEP_RUNTIME_MULTI_RIVAL_WATCH_H_
 #define LOCKSTEP_RUNTIME_MULTI_RIVAL_WATCH_H_
 
 #include <map>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "runtime/multi/replica_table.h"
@@ -30,7 +31,8 @@ class RivalWatch {
   };
 
   bool IsSurvivor(GroupId group) const;
-  void Announce();
+  void Poll();
+  void Announce(const std::vector<NodeId>& processes) const;
   void OnNote(NodeId process, std::string_view note);
 
   const ReplicaHost& host_;

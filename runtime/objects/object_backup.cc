@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/crc32c.h"
 #include "runtime/group/backup.h"
 #include "runtime/machine/rest_of_source.h"
 #include "runtime/objects/chunk_pins.h"
@@ -151,10 +152,9 @@ void ObjectBackup::Stop() {
 
 // ---- Restoring -----------------------------------------------------------------------------------------
 
-// The replica's own PackStore is opened only when the replica starts, so a restore has another. All methods block.
-struct ObjectBackup::Restoring {
-  Restoring(Files& source, Files& data, const PackStoreOptions& options)
-      : backup(source), packs(data, options), batch_bytes(options.step_bytes) {}
+// BackupReader reads the data of a backup in batches: first the state's chunks, and then the log's. All methods block.
+struct BackupReader {
+  BackupReader(Files& source, uint64_t bytes) : backup(source), batch_bytes(bytes) {}
 
   absl::Status Open() {
     ImageHeader header;
@@ -168,7 +168,7 @@ struct ObjectBackup::Restoring {
     auto opened = OpenBackupEntries(backup, MachineKind::kSessions);
     if (!opened.ok()) return opened.status();
     read_log = *std::move(opened);
-    return packs.Open({});
+    return absl::OkStatus();
   }
 
   static absl::Status Mismatch() {
@@ -204,18 +204,9 @@ struct ObjectBackup::Restoring {
     return is_complete ? reader->Verify() : absl::OkStatus();
   }
 
-  absl::Status Step() {
-    if (reader == nullptr) return Open();
-    std::vector<Datum> data;
-    if (absl::Status status = next < entries.size() ? ReadChunks(data) : ReadLog(data); !status.ok()) return status;
-    for (const Datum& datum : data) copied_bytes += datum.data.size();
-    // An interrupted restore has stored some entries already.
-    std::erase_if(data, [this](const Datum& datum) { return packs.Contains(datum.reference); });
-    return packs.Put(data);
-  }
+  absl::Status ReadBatch(std::vector<Datum>& data) { return next < entries.size() ? ReadChunks(data) : ReadLog(data); }
 
   Files& backup;
-  PackStore packs;
   const uint64_t batch_bytes;
   std::vector<DataReference> entries;
   size_t next = 0;
@@ -223,8 +214,51 @@ struct ObjectBackup::Restoring {
   std::string buffer;
   size_t taken = 0;  // This many leading bytes of `buffer` have been used.
   ReadBackupEntries read_log;
-  uint64_t copied_bytes = 0;
   bool is_complete = false;
+};
+
+absl::StatusOr<ImageHeader> VerifyGroupBackup(Files& backup) {
+  const auto state = OpenBackup(backup, MachineKind::kSessions);
+  if (!state.ok()) return state.status();
+  if (absl::Status status = state->reader->Verify(); !status.ok()) return status;
+  ImageHeader header;
+  std::vector<DataReference> entries;
+  // The state is intact, so if it lists no chunks, it is not that of an object group.
+  const bool has_objects = ListBackup(backup, header, entries).ok();
+  if (!has_objects && absl::IsNotFound(backup.Open(kChunksName, OpenMode::kRead).status())) return header;
+  BackupReader source(backup, kImageBlockBytes);
+  absl::Status status = source.Open();
+  while (status.ok() && !source.is_complete) {
+    std::vector<Datum> data;
+    status = source.ReadBatch(data);
+    for (const Datum& datum : data) {
+      if (Crc32c(datum.data.view()) != datum.reference.crc32c) return BackupReader::Mismatch();
+    }
+  }
+  if (!status.ok()) return status;
+  return header;
+}
+
+// The replica's own PackStore is opened only when the replica starts, so a restore has another. All methods block.
+struct ObjectBackup::Restoring : BackupReader {
+  Restoring(Files& source, Files& data, const PackStoreOptions& options)
+      : BackupReader(source, options.step_bytes), packs(data, options) {}
+
+  absl::Status Step() {
+    if (reader == nullptr) {
+      const absl::Status opened = Open();
+      return opened.ok() ? packs.Open({}) : opened;
+    }
+    std::vector<Datum> data;
+    if (absl::Status status = ReadBatch(data); !status.ok()) return status;
+    for (const Datum& datum : data) copied_bytes += datum.data.size();
+    // An interrupted restore has stored some entries already.
+    std::erase_if(data, [this](const Datum& datum) { return packs.Contains(datum.reference); });
+    return packs.Put(data);
+  }
+
+  PackStore packs;
+  uint64_t copied_bytes = 0;
 };
 
 void ObjectBackup::Restore(Files& backup, Completion done) {

@@ -13,11 +13,17 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "runtime/multi/replica_machine.h"
 #include "runtime/objects/chunk_fetcher.h"
 #include "runtime/objects/replica_host.h"
+#include "runtime/storage/snapshots/image.h"
 
 namespace lockstep::runtime::objects {
+
+// Reads the whole backup of a group of any kind, including the chunks of an object group, and returns its header. It
+// blocks, and may run on any thread. Errors: NotFound if there is no backup; DataLoss if it is damaged or incomplete.
+absl::StatusOr<ImageHeader> VerifyGroupBackup(Files& backup);
 
 class ObjectBackup final : public BulkBackup {
  public:

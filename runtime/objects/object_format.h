@@ -35,7 +35,7 @@ using UploadId = uint64_t;
 
 struct ObjectInfo {
   std::string key;
-  uint64_t version = 0;  // The version is the log index of the command that created the object, and is never 0.
+  uint64_t version = 0;  // The version is the NameOfEntry of the command that created the object, and is never 0.
   uint64_t length = 0;
   uint32_t crc32c = 0;  // The checksum covers the whole object.
 

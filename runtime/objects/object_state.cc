@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/crc32c.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime::objects {
 namespace {
@@ -129,7 +130,7 @@ absl::StatusOr<ObjectInfo> ObjectState::Commit(const Command& command, const Obj
   if (upload == uploads_.end()) {
     return absl::NotFoundError("the upload is not open: it has expired or ended, or it has no chunk");
   }
-  ObjectInfo info{std::string(request.key), command.index, 0, 0};
+  ObjectInfo info{std::string(request.key), NameOfEntry(command.index, command.term), 0, 0};
   for (const Chunk& chunk : upload->second.chunks) {
     if (chunk.offset != info.length) {
       return absl::FailedPreconditionError(absl::StrCat("the upload lacks the bytes from ", info.length, " to ",
@@ -156,7 +157,7 @@ absl::StatusOr<ObjectInfo> ObjectState::Put(const Command& command, const Object
   const absl::StatusOr<Chunk> chunk = MakeChunk(command, request, 0);
   if (!chunk.ok()) return chunk.status();
   if (absl::Status status = CheckRoom(); !status.ok()) return status;
-  ObjectInfo info{std::string(request.key), command.index, chunk->length, chunk->crc32c};
+  ObjectInfo info{std::string(request.key), NameOfEntry(command.index, command.term), chunk->length, chunk->crc32c};
   Object object(info, {&*chunk, chunk->length > 0 ? size_t{1} : 0});
   CollectEntries(object.chunks(), changes.added);
   Insert(std::move(object), changes);

@@ -8,9 +8,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/group/read_only_files.h"
 #include "runtime/multi/process_directory.h"
 #include "runtime/objects/bare_machine.h"
-#include "runtime/objects/read_only_files.h"
 #include "runtime/storage/packs/pack_store.h"
 
 namespace lockstep::runtime::objects {

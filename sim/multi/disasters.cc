@@ -20,10 +20,12 @@ namespace {
 constexpr int64_t kRelapseTimeouts = 12;
 // The clients go on for at most this many more. They can write faster than a lagging replica receives entries.
 constexpr int64_t kLoadedRepairTimeouts = 100;
+// This many clients open their sessions while the survivor lags, and as many after its forced restart.
+constexpr size_t kLastingClients = 4;
 
 }  // namespace
 
-// All replicas have applied all entries, so no disaster may lose a write.
+// All replicas have applied all entries, so no disaster may lose a write that came before it.
 bool Recovery::SurviveDisaster() {
   Host& host = hosts_[world_.choices.Below(hosts_.size())];
   const auto disaster = context_.Pick<void (Recovery::*)(Host&)>(
@@ -158,6 +160,10 @@ void Recovery::ForceRestart(Host& host) {
     return voter == kNoNode || group->voters.size() == 1 || group->replicas[voter].is_damaged;
   });
   if (groups.empty() || Has(context_.once_damaged, host.number()) || context_.has_fault(Fault::kDamagedBlock)) return;
+  GroupRecord& chosen = *context_.Pick(groups);
+  const bool can_spare_survivor = operator_.CanLose(chosen, chosen.VoterOn(host.number()));
+  const bool lags = can_spare_survivor && !chosen.stores_objects() && world_.choices.Below(3) != 0;
+  if (lags && !LeaveBehind(chosen, host)) return;
   context_.forces_restarts = true;
   for (Host& other : hosts_) {
     other.SetHeldDown(&other != &host);
@@ -167,11 +173,14 @@ void Recovery::ForceRestart(Host& host) {
     Administer("force a restart", group, [survivor] { return client::PlanForceRestart(survivor); });
   };
   for (const GroupRecord* group : groups) force(*group, 0);
+  if (lags) ServeOldAndNewClients(chosen);
   // A former majority that runs beside the forced group can accept writes that are lost.
   AwaitEndOfRelapse();
+  const bool loses_survivor = world_.choices.Below(3) == 2;
+  if (!loses_survivor && can_spare_survivor && world_.choices.Below(2) != 0)
+    StopFormerMembersWithoutSurvivor(chosen, host);
   steps_.Do([this] { std::ranges::for_each(hosts_, [](Host& each) { each.SetHeldDown(false); }); });
   for (const GroupRecord* group : groups) AwaitFormerMembers(*group, host);
-  const bool loses_survivor = world_.choices.Below(3) == 2;
   if (loses_survivor) {
     for (GroupRecord* group : groups) DeleteSurvivor(*group, host);
     if (!Finish("DisasterSurvived")) return;
@@ -194,17 +203,57 @@ void Recovery::ForceRestart(Host& host) {
   }
 }
 
+// Clients open sessions and write while `survivor` is down.
+bool Recovery::LeaveBehind(GroupRecord& group, Host& survivor) {
+  survivor.SetHeldDown(true);
+  if (survivor.process() != nullptr) survivor.Crash();
+  for (size_t program = 0; program < kLastingClients; ++program) {
+    steps_.Retry("a client writes without the survivor", [this, &group, program](StepQueue::Done done) {
+      workload_.WriteUnread(group, program, std::move(done));
+    });
+  }
+  return Finish("Liveness");
+}
+
+// The new clients come first, so that their sessions begin at the indexes that the restart has lost.
+void Recovery::ServeOldAndNewClients(GroupRecord& group) {
+  for (size_t program = 2 * kLastingClients; program-- > 0;) {
+    for (int write = 0; write < 2; ++write) {
+      steps_.Retry("a client writes to the restarted group", [this, &group, program](StepQueue::Done done) {
+        group.is_destroyed ? done(true) : workload_.WriteUnread(group, program, std::move(done));
+      });
+    }
+  }
+  steps_.Do([this] { context_.Reach(Goal::kClientOutlivedItsSession); });
+}
+
+// One server gets a new replica, which no former member knows. Only that one runs when the others return.
+void Recovery::StopFormerMembersWithoutSurvivor(GroupRecord& group, Host& survivor) {
+  const std::vector<NodeId> voters = group.ListVoters();
+  const NodeId replaced = voters[voters.front().number == survivor.number() ? 1 : 0];
+  group.replicas[replaced].may_go = true;
+  steps_.Do([this, replaced] { hosts_[replaced.number - 1].SetHeldDown(false); });
+  Administer("add a voter", group, [replaced] { return client::PlanMove(0, replaced.number, 0); });
+  steps_.Do([this, &group, &survivor] {
+    for (Host& each : hosts_) each.SetHeldDown(&each == &survivor && !group.is_destroyed);
+    if (survivor.process() != nullptr) survivor.Crash();
+  });
+  AwaitFormerMembers(group, survivor);
+  steps_.Do([this] { context_.Reach(Goal::kStoppedByNewMember); });
+}
+
 void Recovery::AwaitFormerMembers(const GroupRecord& group, const Host& survivor) {
   for (const NodeId voter : group.voters) {
     if (voter.number == survivor.number()) continue;
     steps_.Await(absl::StrCat("group ", group.id, ": the former member ", ToString(voter), " stops"),
-                 [&other = hosts_[voter.number - 1], &group] {
-                   return other.groups() != nullptr && other.FindWorking(group.id) == nullptr;
+                 [&other = hosts_[voter.number - 1], &group, voter] {
+                   const runtime::Group* const replica = other.FindWorking(group.id);
+                   return other.groups() != nullptr && (replica == nullptr || replica->state().id != voter);
                  });
   }
 }
 
-// No client has written to the forced group, so the former members have all of its data.
+// No client has written a key of the forced group, so the former members have all of its data.
 void Recovery::DeleteSurvivor(GroupRecord& group, Host& host) {
   ReplicaRecord& survivor = group.replicas[group.VoterOn(host.number())];
   survivor.may_go = survivor.is_expendable = true;
@@ -221,8 +270,8 @@ void Recovery::ReadOffline(Host& host) {
   runtime::MemoryDisk disk = host.disk().Clone();
   runtime::DiskFaults no_faults;
   runtime::MemoryFiles files(disk, context_.tasks, no_faults);
-  runtime::objects::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
-  runtime::objects::ReadOnlyFiles bulk(files, PathOn(context_.tuning, runtime::DiskRole::kData, "") + "/");
+  runtime::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
+  runtime::ReadOnlyFiles bulk(files, PathOn(context_.tuning, runtime::DiskRole::kData, "") + "/");
   const auto log = runtime::SharedLog::Open(own, context_.tasks, MakeLogOptions(host.groups()->options()));
   if (!log.ok()) return world_.Fail("DisasterSurvived", host.id(), log.status().ToString());
   for (GroupRecord* group : context_.OpenGroups()) {

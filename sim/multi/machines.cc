@@ -31,7 +31,8 @@ class Registers final : public runtime::StateMachine {
     map_.Apply(commands, replies);
     if (process_.is_dead()) return;
     for (const runtime::Command& command : commands) {
-      const std::string& text = group_.executed[command.index] = command.bytes;
+      const std::string text(command.bytes);
+      if (group_.replicas[id_].lineage == group_.serving) group_.executed[command.index] = text;
       const bool is_inherited = group_.origin != nullptr && command.index <= group_.first_last_index;
       if (absl::StrContains(text.substr(text.rfind('=') + 1), GroupTag(is_inherited ? group_.origin->id : group_.id)))
         continue;

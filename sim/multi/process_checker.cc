@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
+#include "runtime/group/read_only_files.h"
 #include "runtime/memory/memory_clock.h"
-#include "runtime/objects/read_only_files.h"
 #include "runtime/storage/shared_log/shared_log.h"
 #include "sim/multi/machines.h"
 #include "sim/process/directories.h"
@@ -121,7 +121,7 @@ void ProcessChecker::CheckStoredLogs(runtime::GroupSet& groups) {
     runtime::MemoryClock clock;
     runtime::DiskFaults no_faults;
     runtime::MemoryFiles files(disk, clock, no_faults);
-    runtime::objects::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
+    runtime::ReadOnlyFiles own(files, PathOn(context_.tuning, runtime::DiskRole::kLog, "") + "/");
     const auto log = runtime::SharedLog::Open(own, clock, MakeLogOptions(groups.options()));
     const auto opened = log.ok() ? (*log)->OpenReplica(id) : log.status();
     const auto fail = [&](const std::string& why) {

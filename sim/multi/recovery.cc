@@ -38,6 +38,7 @@ std::string FindMissingChunk(const Context& context, Host& host) {
 }
 
 std::string FindHeldForClients(const Context&, Host& host) {
+  host.process()->network().ExpireKeepAlives();
   const size_t calls = host.groups()->client_calls();
   const size_t bytes = host.groups()->client_buffer_bytes();
   return calls + bytes == 0 ? "" : absl::StrCat("it holds ", calls, " calls and ", bytes, " bytes");

@@ -68,6 +68,9 @@ class Recovery {
   void ReplaceProcess(Host& host);
   void RebuildReplicas(Host& host);
   void ForceRestart(Host& host);
+  bool LeaveBehind(GroupRecord& group, Host& survivor);
+  void ServeOldAndNewClients(GroupRecord& group);
+  void StopFormerMembersWithoutSurvivor(GroupRecord& group, Host& survivor);
   void AwaitFormerMembers(const GroupRecord& group, const Host& survivor);
   void DeleteSurvivor(GroupRecord& group, Host& host);
   void ReadOffline(Host& host);

@@ -1,5 +1,6 @@
 #include "sim/multi/workload.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -129,6 +130,20 @@ void Workload::Write(GroupRecord& group, uint32_t key, Done done) {
 
 void Workload::DeleteObject(GroupRecord& group, uint32_t key, Done done) {
   Begin(group, {.client = next_client_++, .key = key}, std::move(done));
+}
+
+void Workload::WriteUnread(GroupRecord& group, size_t program, Done done) {
+  const std::string request = "burst=" + EncodeRegisterValue(++last_value_, group.id, 0);
+  const auto check = [this, &group, request, done = std::move(done)](const lockstep::Answer& answer) {
+    if (world_.over) return;
+    const auto is_this = [&request](const auto& entry) { return entry.second == request; };
+    if (answer.done() && std::ranges::none_of(group.executed, is_this)) {
+      context_.Fail("Linearizability", group, kNoNode, "a write was acknowledged, but not executed: " + request);
+    }
+    done(answer.done());
+  };
+  ClientProcess& process = lasting_processes_.try_emplace(program, context_, context_.tuning.caller).first->second;
+  process.caller().Call(group.id, client::MultiCaller::CallKind::kPropose, request, check);
 }
 
 void Workload::Begin(GroupRecord& group, const Command& command, Done done) {

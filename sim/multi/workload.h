@@ -37,6 +37,9 @@ class Workload {
   void Read(GroupRecord& group, uint32_t key, Done done);
   void Write(GroupRecord& group, uint32_t key, Done done);
   void DeleteObject(GroupRecord& group, uint32_t key, Done done);
+  // Writes to a register that nobody reads, and checks that the write was executed if it is acknowledged. Each value of
+  // `program` names a client's program that is never restarted. Requires: `group` stores registers.
+  void WriteUnread(GroupRecord& group, size_t program, Done done);
 
   ObjectRequests& objects() { return objects_; }
   // Checks each group's complete operation history for linearizability.
@@ -65,6 +68,7 @@ class Workload {
   uint32_t busy_clients_ = 0;
   bool is_stopped_ = false;
   std::vector<std::unique_ptr<ClientProcess>> processes_;
+  std::map<size_t, ClientProcess> lasting_processes_;
 };
 
 }  // namespace lockstep::sim::multi

@@ -18,17 +18,28 @@ MORE = [
      "...'client' is not an administrator's\n1\n"),
     ('lockstep groups backup 3 ../outside 2>&1 | tail -n 1', '...the name of a backup has...\n'),
     ('lockstep groups backup 3 monday 2>&1 | tail -n 1', '...is not an empty directory...\n'),
+    ('lockstep groups backup 3 tuesday --on=1; lockstep groups backup 1 tuesday 2>&1 | tail -n 1',
+     '...a data group was saved before the names...\n'),
+    ('printf X | dd of=backups/tuesday/3/chunks bs=1 seek=999999 conv=notrunc; '
+     '! lockstep groups verify backups/tuesday/3', '...chunks...\n'),
+    ('rm backups/tuesday/3/chunks; ! lockstep groups verify backups/tuesday/3', '...incomplete...\n'),
     ('lockstep groups restore 8 names monday --from-group=3 --on=1 2>&1 | tail -n 1', "...of the kind 'objects'...\n"),
     ('rm backups/monday/3/kind; lockstep groups restore 8 names monday --from-group=3 --on=1 2>&1 | tail -n 1',
      '...of an object group...\n'),
     ('cp -r backups/monday/{3,8}; lockstep groups restore 8 objects monday --on=1 2>&1 | tail -n 1',
      '...a backup of group 3, not of group 8\n'),
     ('lockstep groups restore 8 objects monday --from-group=3 --on=1; lockstep groups destroy 8 --yes', ''),
+    # A file is overwritten after the names are saved, and a collection runs before its data is.
+    ('lockstep groups backup 1 friday; filestore --tls=tls --cluster=2 put numbers /dev/null', ''),
+    ('for _ in {1..600}; do grep -q "waits for the backup friday" ?.log && break; sleep 0.1; done', ''),
+    ('lockstep groups backup 3 friday; grep -ac ^999999$ backups/friday/3/chunks', '1\n'),
+    ('filestore --tls=tls --cluster=2 abandon friday', ''),
     # Opening a named pipe hangs, as storage does whose server is away. The process must go on serving.
     ('mkfifo backups/monday/3/kind; ! lockstep groups --timeout=2 restore 10 objects monday --from-group=3 --on=1', ''),
     ('await_health && grep -c "^process .* replicas" list.txt', '3\n'),
     ('lockstep groups create 9 objects 1,2; lockstep groups move 9 1 3; lockstep groups remove 9 2 --voters=1', ''),
-    ('lockstep groups status 9 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
+    ('lockstep groups status 9 | tail -n 1', 'group 9 (objects): voters 3, leader 3: only 1 of 3 voters...\n'),
+    ('lockstep groups status 9 --voters=1 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
     ('lockstep groups destroy 9 --yes; lockstep groups status 9 || echo $?', '1\n'),
 ]
 

@@ -2,8 +2,12 @@
 #ifndef LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_OPTIONS_H_
 
+#include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
+
+#include "absl/status/status.h"
 
 namespace lockstep::runtime {
 
@@ -14,6 +18,12 @@ struct AdminOptions {
   // An administrator's backup NAME of a group is in the subdirectory NAME/GROUP of this directory. If the path is
   // empty, administrators can neither take nor restore backups on this process.
   std::string backup_directory;
+  // If these functions are set, they are called before an administrator's backup `name` of `group` begins, and once it
+  // is complete. A program whose groups refer to each other can thus keep their backups consistent. They run on a
+  // thread that may block, and not for a backup at ReadLevel::kStale. An error fails the call, which the
+  // administrator's client repeats after Unavailable.
+  std::function<absl::Status(uint64_t group, const std::string& name)> before_backup = nullptr;
+  std::function<absl::Status(uint64_t group, const std::string& name)> after_backup = nullptr;
 };
 
 }  // namespace lockstep::runtime

@@ -1,5 +1,6 @@
 #include "runtime/multi/admin/admin_protocol.h"
 
+#include <algorithm>
 #include <type_traits>
 
 #include "core/byte_reader.h"
@@ -8,7 +9,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr uint64_t kAdminVersion = 1;
+constexpr uint64_t kRequestVersion = 1;
 constexpr uint64_t kListItemsMax = 4096;
 
 // The Visit functions list the fields of a type, for both an Encoder and a Decoder.
@@ -27,9 +28,13 @@ void Visit(auto& fields, ReplicaReport& r) {
   fields(r.group, r.id, r.kind, r.trouble, r.is_working, r.is_changing, r.leads, r.is_confirmed, r.is_moving,
          r.was_forced, r.has_addresses, r.term, r.last_term, r.last_index, r.applied_index, r.configuration_index,
          r.voters, r.learners, r.copied_bytes, r.lost_keys, r.metrics);
+  if (fields.version >= 2) fields(r.needed_bytes);
 }
 
-void Visit(auto& fields, ProcessReport& r) { fields(r.id, r.peer_address, r.has_destroyed, r.replicas); }
+void Visit(auto& fields, ProcessReport& r) {
+  fields(r.id, r.peer_address, r.has_destroyed, r.replicas);
+  if (fields.version >= 2) fields(r.free_bytes);
+}
 
 struct Encoder {
   void operator()(auto&... fields) { (Put(fields), ...); }
@@ -49,6 +54,7 @@ struct Encoder {
     }
   }
 
+  uint64_t version = 0;
   std::string bytes;
 };
 
@@ -69,29 +75,35 @@ struct Decoder {
   }
 
   ByteReader reader;
+  uint64_t version = 0;
 };
 
-std::string Encode(auto& message) {
-  Encoder encoder;
-  encoder(kAdminVersion, message);
+std::string Encode(auto& message, uint64_t version) {
+  Encoder encoder{version};
+  encoder(version, message);
   return std::move(encoder.bytes);
 }
 
 template <typename Message>
-absl::StatusOr<Message> Decode(std::string_view bytes) {
+absl::StatusOr<Message> Decode(std::string_view bytes, uint64_t version_max) {
   Decoder decoder{ByteReader(bytes)};
-  uint64_t version = 0;
   Message message;
-  decoder(version, message);
-  if (version == kAdminVersion && decoder.reader.done()) return message;
+  decoder(decoder.version, message);
+  if (decoder.version >= 1 && decoder.version <= version_max && decoder.reader.done()) return message;
   return absl::InvalidArgumentError("an administrative message is malformed, or of a later version");
 }
 
 }  // namespace
 
-std::string EncodeAdminRequest(AdminRequest request) { return Encode(request); }
-std::string EncodeProcessReport(ProcessReport report) { return Encode(report); }
-absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes) { return Decode<AdminRequest>(bytes); }
-absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes) { return Decode<ProcessReport>(bytes); }
+std::string EncodeAdminRequest(AdminRequest request) { return Encode(request, kRequestVersion); }
+std::string EncodeProcessReport(ProcessReport report, uint64_t version) {
+  return Encode(report, std::clamp<uint64_t>(version, 1, kReportVersion));
+}
+absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes) {
+  return Decode<AdminRequest>(bytes, kRequestVersion);
+}
+absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes) {
+  return Decode<ProcessReport>(bytes, kReportVersion);
+}
 
 }  // namespace lockstep::runtime

@@ -3,6 +3,8 @@
 //
 // A message is its version (1), followed by its fields in the order of admin_protocol.cc. Numbers and flags are
 // varints, and a string or a list begins with its size. Only kList and kDescribe have a reply, a ProcessReport.
+// Version 2 of that reply adds the free and the needed space. A client asks for it by setting `source` to 2, which
+// earlier releases ignore.
 #ifndef LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 #define LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 
@@ -18,6 +20,7 @@
 namespace lockstep::runtime {
 
 inline constexpr size_t kReplicasPerPage = 500;
+inline constexpr uint64_t kReportVersion = 2;
 
 // The numeric values are part of the wire format.
 enum class AdminVerb : uint8_t {
@@ -33,6 +36,7 @@ enum class AdminVerb : uint8_t {
   kForceRestart = 10,
   kBackup = 11,   // Writes the backup `name`. If `is_stale`, it needs no majority.
   kRestore = 12,  // Restores the backup `name` of the group `source` as a group of `kind`.
+  kForget = 13,   // Forgets the addresses of the process with the number `replica.number`.
 };
 
 struct AdminRequest {
@@ -49,7 +53,7 @@ struct AdminRequest {
 };
 
 std::string EncodeAdminRequest(AdminRequest request);
-std::string EncodeProcessReport(ProcessReport report);
+std::string EncodeProcessReport(ProcessReport report, uint64_t version = 1);
 // These functions return InvalidArgument if `bytes` are malformed or of a later version.
 absl::StatusOr<AdminRequest> DecodeAdminRequest(std::string_view bytes);
 absl::StatusOr<ProcessReport> DecodeProcessReport(std::string_view bytes);

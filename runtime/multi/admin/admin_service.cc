@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/group/backup.h"
+#include "runtime/machine/exceptions.h"
 #include "runtime/storage/snapshots/image.h"
 
 namespace lockstep::runtime {
@@ -67,6 +68,12 @@ absl::Status CheckOrigin(Files& backup, const AdminRequest& request) {
       absl::StrCat("the backup is of the kind '", absl::CHexEscape(*kind), "': name that kind"));
 }
 
+// Calls `before_backup` or `after_backup`, unless it is null or does not apply to `request`.
+absl::Status CallBackupHook(const decltype(AdminOptions::before_backup)& hook, const AdminRequest& request) {
+  if (hook == nullptr || request.is_stale) return absl::OkStatus();
+  return CatchExceptions("the program's function for backups", [&] { return hook(request.group, request.name); });
+}
+
 // Turns the errors that another attempt or another leader may not meet into Unavailable.
 Answer AsRetryable(const Answer& answer) {
   const absl::Status& status = answer.status;
@@ -96,7 +103,7 @@ void AdminService::Handle(const std::string& client, std::string_view bytes, con
   if (request->process != kNoNode && request->process != host_.groups.options().id) {
     return done({absl::UnavailableError("another process has taken this address")});
   }
-  if (request->verb == AdminVerb::kDescribe) return Describe(request->group, done);
+  if (request->verb == AdminVerb::kDescribe) return Describe(request->group, request->source, done);
   if (request->verb == AdminVerb::kList) {
     ProcessReport page;
     for (const GroupId id : host_.groups.groups()) {
@@ -105,7 +112,12 @@ void AdminService::Handle(const std::string& client, std::string_view bytes, con
       replica.lost_keys.clear();
       replica.metrics.clear();
     }
-    return done(Reply(std::move(page)));
+    return done(Reply(std::move(page), request->source));
+  }
+  if (request->verb == AdminVerb::kForget) {
+    host_.log(absl::StrCat("the administrator '", client, "' asks to forget process ", request->replica.number));
+    Forget(request->replica.number);
+    return done({});
   }
   const char* const what = DescribeVerb(request->verb);
   if (what == nullptr) return done({absl::InvalidArgumentError("this release does not know the request")});
@@ -173,6 +185,19 @@ void AdminService::ChangeMembers(const AdminRequest& request, const AnswerDone& 
   members.learners.contains(replica) ? group->Promote(replica, done) : group->AddMember(replica, address, done);
 }
 
+void AdminService::Forget(uint32_t number) {
+  MultiTransport& transport = host_.groups.transport();
+  for (const auto& [process, traffic] : transport.peers().traffic()) {
+    if (process.number == number) transport.Forget(process);
+  }
+}
+
+void AdminService::RunAside(std::function<void()> work, std::function<void()> done) const {
+  if (host_.run_aside != nullptr) return host_.run_aside(std::move(work), std::move(done));
+  work();
+  done();
+}
+
 void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
   if (options_.backup_directory.empty()) {
     return done(
@@ -187,26 +212,28 @@ void AdminService::Copy(const AdminRequest& request, const AnswerDone& done) {
       absl::StrCat(options_.backup_directory, "/", request.name, "/", writes ? request.group : request.source);
   // Backups belong on other storage, which may hang while this process's own disks work.
   const auto place = std::make_shared<absl::StatusOr<BackupPlace>>();
-  const auto origin = std::make_shared<absl::Status>();
-  auto open = [=, open_backup = host_.open_backup] {
+  const auto checked = std::make_shared<absl::Status>();
+  auto open = [=, open_backup = host_.open_backup, before = options_.before_backup] {
     *place = open_backup(path, writes);
-    if (place->ok() && !writes) *origin = CheckOrigin(*(*place)->files, request);
+    if (place->ok()) *checked = writes ? CallBackupHook(before, request) : CheckOrigin(*(*place)->files, request);
   };
-  auto copy = lifetime_.Guard([=, this] {
+  RunAside(std::move(open), lifetime_.Guard([=, this] {
     if (!place->ok()) return done({place->status()});
-    if (origin->ok()) return CopyAt(**place, request, done);
-    (*place)->close({*origin});
-    done({*origin});
-  });
-  if (host_.run_aside != nullptr) return host_.run_aside(std::move(open), std::move(copy));
-  open();
-  copy();
+    if (checked->ok()) return CopyAt(**place, request, done);
+    (*place)->close({*checked});
+    done({*checked});
+  }));
 }
 
 void AdminService::CopyAt(const BackupPlace& place, const AdminRequest& request, const AnswerDone& done) {
-  const auto finish = [close = place.close, done](const Answer& answer) {
+  const auto conclude = lifetime_.Guard([this, request, done] {
+    const auto status = std::make_shared<absl::Status>();
+    RunAside([status, request, after = options_.after_backup] { *status = CallBackupHook(after, request); },
+             lifetime_.Guard([status, done] { done({*status}); }));
+  });
+  const auto finish = [close = place.close, verb = request.verb, conclude, done](const Answer& answer) {
     close(answer);
-    done(answer);
+    answer.ok() && verb == AdminVerb::kBackup ? conclude() : done(answer);
   };
   const ReadLevel level = request.is_stale ? ReadLevel::kStale : ReadLevel::kLinearizable;
   if (request.verb == AdminVerb::kBackup) return host_.groups.Backup(request.group, *place.files, level, finish);
@@ -216,9 +243,9 @@ void AdminService::CopyAt(const BackupPlace& place, const AdminRequest& request,
 
 // ---- Reports -------------------------------------------------------------------------------------------
 
-void AdminService::Describe(GroupId id, const AnswerDone& done) {
+void AdminService::Describe(GroupId id, uint64_t version, const AnswerDone& done) {
   const auto pending = std::make_shared<AnswerDone>(done);
-  const auto answer = lifetime_.Guard([this, id, pending](bool has_majority) {
+  const auto answer = lifetime_.Guard([this, id, version, pending](bool has_majority) {
     if (*pending == nullptr) return;
     ProcessReport report{.has_destroyed = host_.groups.log().Find(id).state == LoggedGroup::State::kDestroyed};
     if (host_.groups.status(id).has_value()) {
@@ -228,7 +255,7 @@ void AdminService::Describe(GroupId id, const AnswerDone& done) {
         replica.is_confirmed = replica.configuration_index <= state.commit_index && !state.configuration().joint();
       }
     }
-    std::exchange(*pending, nullptr)(Reply(std::move(report)));
+    std::exchange(*pending, nullptr)(Reply(std::move(report), version));
   });
   Group* const group = host_.groups.Find(id);
   if (group == nullptr || group->state().role != Role::kLeader) return answer(false);
@@ -258,7 +285,8 @@ ReplicaReport AdminService::ReportOn(GroupId id) const {
       .applied_index = node.applied_index,
       .configuration_index = node.configuration.index,
       .copied_bytes = status.machine.copied_bytes,
-      .lost_keys = std::move(status.machine.lost_keys)};
+      .lost_keys = std::move(status.machine.lost_keys),
+      .needed_bytes = status.machine.needed_bytes};
   for (const NodeId member : members.Members())
     (members.IsVoter(member) ? report.voters : report.learners).push_back(member);
   for (const MachineReport::Metric& metric : status.machine.metrics)
@@ -271,10 +299,11 @@ ReplicaReport AdminService::ReportOn(GroupId id) const {
   return report;
 }
 
-Answer AdminService::Reply(ProcessReport report) const {
+Answer AdminService::Reply(ProcessReport report, uint64_t version) const {
+  report.free_bytes = host_.groups.free_data_bytes();
   report.id = host_.groups.options().id;
   report.peer_address = host_.groups.announced_address();
-  return {.reply = EncodeProcessReport(std::move(report))};
+  return {.reply = EncodeProcessReport(std::move(report), version)};
 }
 
 }  // namespace lockstep::runtime

@@ -45,9 +45,11 @@ class AdminService {
   void ChangeMembers(const AdminRequest& request, const AnswerDone& done);
   void Copy(const AdminRequest& request, const AnswerDone& done);
   void CopyAt(const BackupPlace& place, const AdminRequest& request, const AnswerDone& done);
-  void Describe(GroupId id, const AnswerDone& done);
+  void Forget(uint32_t number);
+  void RunAside(std::function<void()> work, std::function<void()> done) const;
+  void Describe(GroupId id, uint64_t version, const AnswerDone& done);
   ReplicaReport ReportOn(GroupId id) const;
-  Answer Reply(ProcessReport report) const;
+  Answer Reply(ProcessReport report, uint64_t version) const;
 
   const Host host_;
   const AdminOptions options_;

@@ -38,6 +38,7 @@ struct ReplicaReport {
   // A listing leaves the next two fields empty. See MachineReport.
   std::vector<std::string> lost_keys;
   std::vector<std::pair<std::string, uint64_t>> metrics;
+  uint64_t needed_bytes = 0;  // A copy of this replica needs this much free space for bulk data.
 };
 
 struct ProcessReport {
@@ -47,6 +48,7 @@ struct ProcessReport {
   std::string peer_address;
   bool has_destroyed = false;           // The process refuses the id of the group that it was asked about.
   std::vector<ReplicaReport> replicas;  // The replicas are in ascending order of their groups.
+  uint64_t free_bytes = UINT64_MAX;     // This is the free space for bulk data, or UINT64_MAX if it is unknown.
 };
 
 }  // namespace lockstep::runtime

@@ -1,7 +1,8 @@
 // ReadOnlyFiles lets the ordinary recovery code read a directory without changing it. It discards the writes with which
-// that code tidies up, and runs no background work.
-#ifndef LOCKSTEP_RUNTIME_OBJECTS_READ_ONLY_FILES_H_
-#define LOCKSTEP_RUNTIME_OBJECTS_READ_ONLY_FILES_H_
+// that code tidies up, and runs no background work. It has no room for new files, like a full disk, on which that code
+// must work too.
+#ifndef LOCKSTEP_RUNTIME_GROUP_READ_ONLY_FILES_H_
+#define LOCKSTEP_RUNTIME_GROUP_READ_ONLY_FILES_H_
 
 #include <cstdint>
 #include <functional>
@@ -16,7 +17,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/files.h"
 
-namespace lockstep::runtime::objects {
+namespace lockstep::runtime {
 
 class ReadOnlyFiles final : public Files {
  public:
@@ -25,7 +26,7 @@ class ReadOnlyFiles final : public Files {
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
     if (mode == OpenMode::kCreate)
-      return absl::PermissionDeniedError(path + ": the directory is open only for reading");
+      return absl::ResourceExhaustedError(path + ": the directory is open only for reading");
     auto file = below_.Open(prefix_ + path, OpenMode::kRead);
     if (!file.ok()) return file;
     return std::make_unique<ReadOnlyFile>(*std::move(file));
@@ -63,6 +64,6 @@ class ReadOnlyFiles final : public Files {
   const std::string prefix_;
 };
 
-}  // namespace lockstep::runtime::objects
+}  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_OBJECTS_READ_ONLY_FILES_H_
+#endif  // LOCKSTEP_RUNTIME_GROUP_READ_ONLY_FILES_H_
