@@ -11,11 +11,8 @@
 #include "runtime/machine/durable_machine.h"
 
 namespace lockstep::runtime {
-namespace {
 
-// Checks that the current snapshot is readable, because the caller is about to delete the state machine's own files and
-// rely on the snapshot alone.
-absl::Status VerifyCurrent(SnapshotStore& snapshots) {
+absl::Status VerifyCurrentSnapshot(SnapshotStore& snapshots) {
   constexpr size_t kPieceBytes = 1 << 20;
   if (!snapshots.current().has_value()) return absl::OkStatus();
   const auto source = snapshots.OpenCurrent();
@@ -26,7 +23,9 @@ absl::Status VerifyCurrent(SnapshotStore& snapshots) {
   }
 }
 
-}  // namespace
+bool IsAheadOfLog(LogPosition state, const StoredLog& stored) {
+  return state.index > stored.log.last_index() && state.term == stored.term;
+}
 
 absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options, StateMachine& machine) {
   LOCKSTEP_CHECK(machine.durable() != nullptr);
@@ -39,10 +38,13 @@ absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOpt
   if (absl::Status status = CheckClusterNote(notes, options.identity.cluster); !status.ok()) return status;
   const std::optional<Snapshot> current = data->snapshots->current();
   const auto goes_on = GoesOnFrom(*state, current, data->stored.log);
-  if (!goes_on.ok()) return goes_on.status();
+  const bool replaces_log = !goes_on.ok() && options.may_be_refused && IsAheadOfLog(*state, data->stored);
+  if (!goes_on.ok() && !replaces_log) return goes_on.status();
   const bool is_checkpoint = !data->snapshots->checkpoint_form().empty();
   Snapshot snapshot;
-  if (!*goes_on && is_checkpoint) {
+  if (replaces_log) {
+    snapshot = {*state, data->stored.log.configuration(), 0};
+  } else if (!*goes_on && is_checkpoint) {
     // The node received this checkpoint but stopped before its state machine had restored it, so restore it now.
     const auto source = data->snapshots->OpenCurrent();
     if (!source.ok()) return source.status();
@@ -53,9 +55,9 @@ absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOpt
     snapshot = *current;
   } else {
     const bool is_saved = current.has_value() && current->last_included == *state && !is_checkpoint;
-    if (!*goes_on || state->index == 0) return VerifyCurrent(*data->snapshots);
+    if (!*goes_on || state->index == 0) return VerifyCurrentSnapshot(*data->snapshots);
     // A damaged snapshot of this state is written again.
-    if (is_saved && VerifyCurrent(*data->snapshots).ok()) return absl::OkStatus();
+    if (is_saved && VerifyCurrentSnapshot(*data->snapshots).ok()) return absl::OkStatus();
     snapshot = {*state, data->stored.log.ConfigurationAt(state->index), 0};
   }
   absl::Status result = absl::InternalError("the snapshot has not been taken");

@@ -18,6 +18,13 @@ namespace lockstep::runtime {
 // Errors: those of OpenDataDirectory and of the state machine; an error if the state does not match the log.
 absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options, StateMachine& machine);
 
+// Reads the whole current snapshot, if there is one. Errors: DataLoss; those of the disk.
+absl::Status VerifyCurrentSnapshot(SnapshotStore& snapshots);
+
+// Returns true if the state on disk is from a later moment of the same term than the log, as in a copy of a running
+// node. Only a new cluster can begin with that, for which SaveSnapshot accepts it with `may_be_refused`.
+bool IsAheadOfLog(LogPosition state, const StoredLog& stored);
+
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_RUNTIME_GROUP_SAVE_SNAPSHOT_H_

@@ -50,6 +50,17 @@ std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::U
       {url.is_secure, WithBoundPort(url.address, daemon.client_servers().BoundAddress(url.address))});
 }
 
+// Logs why the member ends. A refusal of its files points to the command that finds the way out.
+void LogFailure(const runtime::LogLines& log, const char* what, const absl::Status& why, const std::string& data_dir) {
+  std::vector<runtime::LogLines::Field> fields = {{"why", std::string(why.message())}};
+  if (absl::IsDataLoss(why) || absl::IsFailedPrecondition(why)) {
+    fields.emplace_back("next", "run 'lockstepd inspect' on " + data_dir +
+                                    " and the other members' directories: it says "
+                                    "whether to replace this member, or where to use --force-new-cluster");
+  }
+  log.Write(runtime::LogLevel::kError, what, fields);
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptions& options) {
@@ -160,7 +171,7 @@ void ServerLoop::WatchForStop(int stop_fd) {
 
 void ServerLoop::OnStarted(const absl::Status& status) {
   if (!status.ok()) {
-    log_.Error("this member cannot start", {{"why", std::string(status.message())}});
+    LogFailure(log_, "this member cannot start", status, settings_.data_dir);
     failure_ = status;
     return loop_->Stop();
   }
@@ -221,7 +232,7 @@ void ServerLoop::OnReady() {
 }
 
 void ServerLoop::OnFailure(const absl::Status& why) {
-  log_.Error("this member is stopping", {{"why", std::string(why.message())}});
+  LogFailure(log_, "this member is stopping", why, settings_.data_dir);
   failure_ = why;
   loop_->Stop();
 }

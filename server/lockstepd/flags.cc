@@ -302,7 +302,9 @@ std::string FlagsHelp() {
       "usage: lockstepd [--FLAG=VALUE ...]\n"
       "       lockstepd restore BACKUP [--FLAG=VALUE ...]   prepares a member of a new cluster from a backup of\n"
       "                                                     lockstepd or etcd, or from the data directory of\n"
-      "                                                     etcd or ZooKeeper\n\n"
+      "                                                     etcd or ZooKeeper\n"
+      "       lockstepd inspect DIR...                      describes data directories, and how to bring their\n"
+      "                                                     cluster back\n\n"
       "Every flag can also be set in the environment: --data-dir as ETCD_DATA_DIR.\n\n";
   const auto add = [&help](const auto& is_wanted) {
     for (const Flag& flag : AllFlags()) {

@@ -28,6 +28,7 @@
 #include "server/lockstepd/directory_choice.h"
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/heap_guard.h"
+#include "server/lockstepd/inspect_command.h"
 #include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
 #include "server/lockstepd/zoo_config.h"
@@ -130,6 +131,7 @@ int Main(const std::vector<std::string>& arguments) {
   umask(S_IRWXG | S_IRWXO);
   signal(SIGXFSZ, SIG_IGN);
   ShrinkThreadStacks();
+  if (!arguments.empty() && arguments.front() == "inspect") return RunInspect({arguments.begin() + 1, arguments.end()});
   auto line = ReadCommandLine(arguments, [](const std::string& name) -> std::optional<std::string> {
     const char* value = std::getenv(name.c_str());
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);

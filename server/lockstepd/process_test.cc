@@ -94,7 +94,7 @@ TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
 TEST_F(ProcessTest, ReportsAnUnreadableDirectory) {
   ExpectServes();
   ASSERT_EQ(chmod((directory_ + "/data").c_str(), 0), 0);
-  ExpectRefuses("data/restore.state: cannot be examined: Permission denied", [] {
+  ExpectRefuses("data/member/restored: cannot be examined: Permission denied", [] {
     // Root can read everything unless it drops these capabilities.
     prctl(PR_CAPBSET_DROP, CAP_DAC_OVERRIDE);
     prctl(PR_CAPBSET_DROP, CAP_DAC_READ_SEARCH);

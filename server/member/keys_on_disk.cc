@@ -38,7 +38,7 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   if (!lock.ok()) return lock.status();
   const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
                                      .segment_bytes = settings.segment_bytes,
-                                     .may_be_refused = settings.forces_new_cluster};
+                                     .may_be_refused = settings.forces_new_cluster && !record.was_forced};
   return SaveSnapshot(**files, env.entropy(), options, machine);
 }
 

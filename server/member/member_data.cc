@@ -8,6 +8,7 @@
 #include "runtime/group/data_directory.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
+#include "server/member/stale_files.h"
 #include "server/member/survivor.h"
 #include "server/member/ties.h"
 
@@ -38,7 +39,7 @@ absl::Status SyncDataDirectory(MemberEnvironment& env, const Settings& settings)
 
 // Returns DataLoss if the data directory has lost member.json or `member/`. It would otherwise be mistaken for
 // the directory of a new member.
-absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
+absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings) {
   const auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok()) return record.status();
   const auto node = FindUsedNode(env, settings);
@@ -57,9 +58,25 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, con
     return absl::DataLossError(absl::StrCat(
         settings.data_dir,
         "/member.json says that this member has a log, but member/ or member/identity is missing. No file has been "
-        "changed. Put it back, or replace this member as if it had lost its disk, starting with an empty data "
-        "directory"));
+        "changed. Put it back, or replace this member as if it had lost its disk. To create a new, empty store, empty "
+        "the whole directory"));
   }
+  return absl::OkStatus();
+}
+
+// Returns an error if `record` may be the member that has used the data directory, and has forgotten its votes.
+absl::Status CheckIsNewMember(MemberEnvironment& env, const Settings& settings, const MemberRecord& record) {
+  const auto former = ReadMemberFile(env, settings.data_dir);
+  if (!former.ok()) return absl::IsDataLoss(former.status()) ? absl::OkStatus() : former.status();
+  if (!former->has_value() || (*former)->cluster_id != record.cluster_id || (*former)->self < record.self)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError("the cluster still lists the former member: remove it, and add it again");
+}
+
+// Returns DataLoss if `keys/` has outlasted `member/`, and the member file does not show that.
+absl::Status CheckKeysHaveNode(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
+  const auto node = FindUsedNode(env, settings);
+  if (!node.ok() || node->has_value()) return node.status();
   const auto has_keys = HasKeys(env, settings, log);
   if (!has_keys.ok() || !*has_keys) return has_keys.status();
   return absl::DataLossError(absl::StrCat(
@@ -70,6 +87,14 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, con
 
 }  // namespace
 
+absl::Status CheckMemberFiles(MemberEnvironment& env, const Settings& settings) {
+  absl::Status status = CheckComplete(env, settings);
+  if (status.ok()) status = CheckTies(env, settings.data_dir);
+  if (!status.ok()) return status;
+  const auto record = ReadMemberFile(env, settings.data_dir);
+  return record.ok() && record->has_value() ? CheckNotRemoved(env, settings.data_dir, **record) : record.status();
+}
+
 absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& env, const Settings& settings,
                                                              const LogLines& log) {
   std::unique_ptr<MemberData> data(new MemberData(env, settings, log));
@@ -77,8 +102,17 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
   if (!lock.ok()) return lock.status();
   data->lock_ = *std::move(lock);
   absl::Status status = SyncDataDirectory(env, settings);
-  if (status.ok()) status = CheckComplete(env, settings, log);
-  if (status.ok()) status = CheckTies(env, settings.data_dir);
+  if (status.ok()) status = CheckMemberFiles(env, settings);
+  if (status.ok()) status = CheckKeysHaveNode(env, settings, log);
+  const bool is_refused = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status) || absl::IsCancelled(status);
+  if (is_refused && settings.joins && !settings.forces_new_cluster && CheckInitialCluster(settings).ok()) {
+    const auto has_node = env.HasContent(settings.data_dir + "/member");
+    if (!has_node.ok()) return has_node.status();
+    if (!*has_node) {
+      data->unless_new_ = status;
+      return data;
+    }
+  }
   if (status.ok()) status = data->LoadIdentity();
   if (!status.ok()) return status;
   return data;
@@ -91,8 +125,17 @@ MemberData::~MemberData() {
   if (has_created_keys_) RemoveKeys(env_, settings_).IgnoreError();
 }
 
-absl::Status MemberData::SetIdentity(const MemberRecord& record) {
-  record_ = record;
+absl::Status MemberData::SetIdentity(const absl::StatusOr<MemberRecord>& record) {
+  if (!unless_new_.ok()) {
+    absl::Status status = record.ok() ? CheckIsNewMember(env_, settings_, *record) : record.status();
+    if (!status.ok()) {
+      return {status.code(),
+              absl::StrCat(unless_new_.message(), ". It cannot join as a new member either: ", status.message())};
+    }
+    if (status = MoveStaleFilesAside(env_, settings_.data_dir, log_); !status.ok()) return status;
+  }
+  if (!record.ok()) return record.status();
+  record_ = *record;
   has_identity_ = true;
   return WriteMemberFile(env_, settings_.data_dir, record_);
 }
@@ -103,7 +146,6 @@ absl::Status MemberData::LoadIdentity() {
   if (!remembered->has_value()) return ForceNewCluster(env_, settings_, log_, /*has_started=*/false, record_);
   record_ = **remembered;
   has_identity_ = true;
-  if (absl::Status status = CheckNotRemoved(env_, settings_.data_dir, record_); !status.ok()) return status;
   if (absl::Status status = CheckOwnDirectory(settings_, record_); !status.ok()) return status;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
@@ -118,7 +160,7 @@ absl::Status MemberData::LoadIdentity() {
   const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
   if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
-    // Save a snapshot only if the Raft node has ever voted or stored entries. If it has not, CheckComplete has
+    // Save a snapshot only if the Raft node has ever voted or stored entries. If it has not, CheckKeysHaveNode has
     // verified that `keys/` is empty, and `member/` may not exist yet.
     const auto node = FindUsedNode(env_, settings_);
     absl::Status status =

@@ -22,6 +22,10 @@
 
 namespace lockstep::runtime {
 
+// Returns an error if the parts of the data directory do not belong together, or its member has been removed. It
+// neither opens `keys/` nor changes a file.
+absl::Status CheckMemberFiles(MemberEnvironment& env, const Settings& settings);
+
 class MemberData {
  public:
   // Locks the directory, reads the member's identity if it has one, and carries out --force-new-cluster. `env` and
@@ -34,7 +38,9 @@ class MemberData {
 
   // Returns false for a new member, until SetIdentity has stored its cluster id and member id.
   bool has_identity() const { return has_identity_; }
-  absl::Status SetIdentity(const MemberRecord& record);
+  // Takes the result of the Introduction. If `member/` was deleted, and the cluster has added this server anew, the
+  // former member's other files are moved aside.
+  absl::Status SetIdentity(const absl::StatusOr<MemberRecord>& record);
   // Opens the storage engine. Requires: has_identity().
   absl::Status OpenEngine();
 
@@ -59,6 +65,7 @@ class MemberData {
   Settings settings_;
   MemberRecord record_;
   std::shared_ptr<kvsm::Storage> storage_;
+  absl::Status unless_new_;  // This refusal holds unless the cluster gives this server a new identity.
   bool has_identity_ = false;
   bool has_created_keys_ = false;
   bool has_saved_keys_ = false;  // If true, the database in `keys/` has been saved as a Raft snapshot.

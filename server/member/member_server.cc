@@ -51,12 +51,12 @@ absl::Status MemberServer::OpenData() {
   resources.data = *std::move(data);
   if (resources.data->has_identity()) return StartDaemon();
 
-  auto introduction = Introduction::Start(
-      env_, *resources.peers.network, settings_, [this](const absl::StatusOr<MemberRecord>& record) {
-        const absl::Status status = record.ok() ? startup_->resources.data->SetIdentity(*record) : record.status();
-        startup_->introduction.reset();
-        AfterStep(status.ok() ? StartDaemon() : status);
-      });
+  auto introduction = Introduction::Start(env_, *resources.peers.network, settings_,
+                                          [this](const absl::StatusOr<MemberRecord>& record) {
+                                            const absl::Status status = startup_->resources.data->SetIdentity(record);
+                                            startup_->introduction.reset();
+                                            AfterStep(status.ok() ? StartDaemon() : status);
+                                          });
   if (!introduction.ok()) return introduction.status();
   startup_->introduction = *std::move(introduction);
   return absl::OkStatus();

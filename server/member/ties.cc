@@ -1,15 +1,19 @@
 #include "server/member/ties.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 
 namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kTiePrefix = "tie-";
 constexpr const char* kTop = "";  // This path names the data directory itself.
+constexpr const char* kFormerTiesPath = "member/former-ties";
+constexpr size_t kFormerTiesBytesMax = 16 << 10;  // This holds the ties of 780 starts.
 
 std::vector<std::string> TiedParts(bool has_keys) {
   std::vector<std::string> parts = {"member/log", "member/snapshots"};
@@ -48,6 +52,26 @@ absl::Status RemoveOrphanedTies(Files& files) {
   return status.ok() ? files.SyncDirectory(kTop) : status;
 }
 
+// Puts `ties` first in the list, which needs no sync: without it, a mix of two copies is merely refused.
+absl::Status RecordFormerTies(Files& files, const std::vector<std::string>& ties) {
+  const absl::StatusOr<std::string> older = ReadWholeFile(files, kFormerTiesPath, kFormerTiesBytesMax);
+  const auto file = files.Open(kFormerTiesPath, older.ok() ? OpenMode::kReadWrite : OpenMode::kCreate);
+  // A copy from before the list existed would not overwrite it, so its tie must stay unlisted.
+  if (!file.ok() || !older.ok()) return file.status();
+  std::string text;
+  for (const std::string& tie : ties) absl::StrAppend(&text, tie, "\n");
+  return (*file)->Write(0, (text + *older).substr(0, kFormerTiesBytesMax));
+}
+
+absl::Status UnfinishedCopyError(const std::string& data_dir, const std::string& part) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      data_dir, "/", part, " is older than member/, as after a copy that was interrupted. No file has been changed. ",
+      part == "keys" ? "If the member has since switched to the memory engine, move keys/ away. Otherwise put" : "Put",
+      " one whole copy in place, or replace this member as if it had lost its disk. If you accept the loss of writes, "
+      "delete ",
+      kFormerTiesPath, " instead"));
+}
+
 absl::Status OtherCopyError(const std::string& data_dir, const std::string& part, const std::string& tie) {
   std::string remedy =
       "If no other copy survives and you accept the loss of writes, create that empty file, and move keys/ away if it "
@@ -78,11 +102,13 @@ absl::Status CheckMemberFileKept(MemberEnvironment& env, const std::string& data
 }
 
 // RenewTies leaves one tie in the log before it gives the snapshots a new one, so no crash leaves two ties in both.
-absl::Status CheckOneCopy(Files& files, const std::string& data_dir) {
+absl::Status CheckOneCopy(Files& files, const std::string& data_dir, const std::set<std::string>& former) {
   auto shared = ListTies(files, "member/log");
   const auto of_snapshots = ListTies(files, "member/snapshots");
   if (!shared.ok() || !of_snapshots.ok()) return shared.ok() ? of_snapshots.status() : shared.status();
-  std::erase_if(*shared, [&](const std::string& tie) { return std::ranges::count(*of_snapshots, tie) == 0; });
+  std::erase_if(*shared, [&](const std::string& tie) {
+    return std::ranges::count(*of_snapshots, tie) == 0 || former.contains(tie);
+  });
   if (shared->size() < 2) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       data_dir, "/member has the files of two copies, because its log and its snapshots have both ", (*shared)[0],
@@ -99,6 +125,10 @@ absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir) {
   if (!files.ok()) return files.status();
   const auto own = ListTies(**files, "member");
   if (!own.ok()) return own.status();
+  const auto list = ReadWholeFile(**files, kFormerTiesPath, kFormerTiesBytesMax);
+  if (!list.ok() && !absl::IsNotFound(list.status())) return list.status();
+  const std::set<std::string> former = absl::StrSplit(list.value_or(""), '\n');
+  const auto is_former = [&former](const std::string& tie) { return former.contains(tie); };
   for (const std::string& part : TiedParts(/*has_keys=*/true)) {
     const auto ties = ListTies(**files, part);
     if (!ties.ok()) return ties.status();
@@ -106,8 +136,10 @@ absl::Status CheckTies(MemberEnvironment& env, const std::string& data_dir) {
     const auto foreign =
         std::ranges::find_if(*ties, [&own](const std::string& tie) { return std::ranges::count(*own, tie) == 0; });
     if (foreign != ties->end()) return OtherCopyError(data_dir, part, *foreign);
+    if (part != kTop && !ties->empty() && std::ranges::all_of(*ties, is_former))
+      return UnfinishedCopyError(data_dir, part);
   }
-  return CheckOneCopy(**files, data_dir);
+  return CheckOneCopy(**files, data_dir, former);
 }
 
 absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool has_keys) {
@@ -115,7 +147,8 @@ absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
   const std::string name = absl::StrCat(kTiePrefix, absl::Hex(env.entropy().Draw(), absl::kZeroPad16));
-  absl::Status status = RemoveOrphanedTies(files);
+  const auto former = ListTies(files, "member");
+  absl::Status status = former.ok() ? RemoveOrphanedTies(files) : former.status();
   if (status.ok()) status = files.Open("member/" + name, OpenMode::kCreate).status();
   if (status.ok()) status = files.SyncDirectory("member");
   for (const std::string& part : TiedParts(has_keys)) {
@@ -123,7 +156,18 @@ absl::Status RenewTies(MemberEnvironment& env, const std::string& data_dir, bool
     if (status.ok()) status = RemoveOtherTies(files, part, name);
     if (status.ok()) status = files.SyncDirectory(part);
   }
-  return status.ok() ? RemoveOtherTies(files, "member", name) : status;
+  if (!status.ok()) return status;
+  status = RecordFormerTies(files, *former);
+  // A full disk has no room for the list, but its ties are renewed.
+  if (absl::IsResourceExhausted(status)) status = absl::OkStatus();
+  status.Update(RemoveOtherTies(files, "member", name));
+  return status;
+}
+
+absl::StatusOr<bool> HasTie(Files& data_directory) {
+  const auto ties = ListTies(data_directory, "member");
+  if (!ties.ok()) return ties.status();
+  return !ties->empty();
 }
 
 absl::Status RemoveTie(MemberEnvironment& env, const std::string& data_dir, const char* directory) {

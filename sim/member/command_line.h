@@ -12,6 +12,7 @@
 namespace lockstep::sim::member {
 
 inline constexpr const char* kDataDirectory = "data";
+inline constexpr const char* kNodeDirectory = "data/member";
 inline constexpr const char* kLogPath = "data/member/log";
 inline constexpr const char* kRosterPath = "data/member/testimonies";
 inline constexpr const char* kRefusalPath = "data/member/refused";

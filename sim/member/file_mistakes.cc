@@ -13,6 +13,26 @@ constexpr int kStartsWithDamage = 2;
 
 }  // namespace
 
+bool CopyOntoOlder(runtime::MemoryDisk& disk, const runtime::MemoryDisk& older) {
+  const auto read = [](const runtime::MemoryDisk& from, const std::string& path) {
+    return from.Exists(path) ? from.Content(path) : "";
+  };
+  // The database has been replaced since the older copy.
+  const std::string database = read(older, "data/keys/IDENTITY");
+  if (older.IsDirectory("data/keys") && (database.empty() || database != read(disk, "data/keys/IDENTITY")))
+    return false;
+  std::vector<std::string> deleted = FilesAt(older, kDataDirectory);
+  std::erase_if(deleted, [&disk](const std::string& path) { return disk.Exists(path); });
+  // A fault has kept a start from listing its predecessor.
+  for (const std::string& path : deleted) {
+    const size_t tie = path.find("tie-");
+    if (tie != std::string::npos && !absl::StrContains(read(disk, "data/member/former-ties"), path.substr(tie) + "\n"))
+      return false;
+  }
+  for (const std::string& path : deleted) Copy(older, disk, path);
+  return true;
+}
+
 void FileMistakes::Clear() {
   next_damage_ = nullptr;
   damage_.reset();

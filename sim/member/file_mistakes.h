@@ -18,6 +18,10 @@
 
 namespace lockstep::sim::member {
 
+// Turns `disk` into the result of copying it onto `older`, which is an earlier copy of it. The member must start on
+// that. Returns false and changes nothing in the cases for which the manual promises only a refusal.
+bool CopyOntoOlder(runtime::MemoryDisk& disk, const runtime::MemoryDisk& older);
+
 class FileMistakes {
  public:
   using DamageMaker = std::function<std::optional<Damage>(runtime::MemoryDisk&)>;

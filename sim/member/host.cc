@@ -10,6 +10,7 @@
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/process.h"
+#include "sim/process/directories.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
@@ -43,11 +44,16 @@ Host::~Host() { Retire(); }
 // ---- The operator's actions.
 
 void Host::Retire() {
+  const bool leaves_files = was_ready_ && !world_.over && !is_forgetful() && !mistakes_.damage().has_value();
   cluster_ = nullptr;
   mistakes_.Clear();
   if (process_ != nullptr) Crash();
   CancelStart();
   ++generation_;
+  if (leaves_files) {
+    leftovers_ = disk_->Clone();
+    Erase(leftovers_, kNodeDirectory);
+  }
   disk_ = std::make_shared<MemoryDisk>();
   restore_.End();
   expectation_ = Expectation::kNone;
@@ -62,6 +68,11 @@ void Host::Install(ClusterRecord& cluster, CommandLine line, std::optional<Backu
   cluster_ = &cluster;
   line_ = std::move(line);
   if (backup.has_value()) restore_.Begin(*std::move(backup));
+  if (line_.joins && !leftovers_.Paths().empty() && world_.choices.Below(2) != 0) {
+    context_.Log(number_, "only member/ is deleted");
+    context_.Reach(Goal::kJoinBesideLeftovers);
+    *disk_ = std::exchange(leftovers_, {});
+  }
   StartSoon(world_.NetworkDelay());
 }
 
@@ -113,7 +124,15 @@ Host::Guest* Host::guest() const { return program_->guest.get(); }
 
 // ---- Starting and ending processes.
 
+void Host::MoveRestoredMember() {
+  context_.Log(number_, "only the restored member/ is moved into the data directory");
+  context_.Reach(Goal::kRestoredMemberMoved);
+  Copy(*disk_, leftovers_, kNodeDirectory);
+  disk_ = std::make_shared<MemoryDisk>(std::exchange(leftovers_, {}));
+}
+
 void Host::Start() {
+  if (restore_.TakeSuccess() && world_.choices.Below(2) != 0) MoveRestoredMember();
   // A member may start without a snapshot that its log replaces. OnStarted checks that no entry is lost.
   if (mistakes_.BeforeStart(*disk_)) context_.checks[cluster_->id].monitor.DiskLost(world_.step, node_id_);
   restore_.DrawRepetition(*disk_);

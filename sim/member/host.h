@@ -125,6 +125,7 @@ class Host final : public Supervisor {
   void Start() override;
   void StopProgram() override;
   bool OnEnded(bool has_crashed) override;
+  void MoveRestoredMember();
   void RunServer();
   void OnStarted();
   void OnReady();
@@ -146,6 +147,8 @@ class Host final : public Supervisor {
   CommandLine line_;
   RestoreCommand restore_;
   FileMistakes mistakes_;
+  // This is what the last member has left if an operator deletes only its `member/`, as etcd's runbooks do.
+  runtime::MemoryDisk leftovers_;
   Expectation expectation_ = Expectation::kNone;
   bool has_exited_as_expected_ = false;
   std::optional<bool> used_disk_engine_;  // The first successful start sets this.

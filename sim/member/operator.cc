@@ -44,6 +44,17 @@ bool HasStored(const Host& host, const NodeSet& voters) {
          entry.configuration.learners.empty() && !entry.configuration.joint();
 }
 
+// The latest configuration may not have reached the disk yet.
+bool MayStartAsSoleVoter(const State& state) {
+  const Index stored = std::max(state.storage.durable_index, state.log.base_index());
+  return state.configuration().voters.size() == 1 || state.log.ConfigurationAt(stored).configuration.voters.size() == 1;
+}
+
+// A sole voter knows no other member, so it can only wait for an election timeout to be reached (docs/limits.md).
+bool ReachesSoleVoterInTime(const Scenario& scenario) {
+  return 8 * scenario.steady_link_micros <= scenario.election_timeout_micros;
+}
+
 bool ListsUnstartedMember(const HttpResult& members_page, const std::string& peer_url) {
   const auto page = runtime::DecodeMembersPage(members_page.body);
   return page.ok() && std::ranges::any_of(page->members, [&peer_url](const runtime::ListedMember& member) {
@@ -104,7 +115,46 @@ void Operator::Settle() {
   });
 }
 
+// On slow disks, a start takes longer than the later checks wait for a response.
+void Operator::AwaitRestarts() {
+  for (const Host* host : fleet_.Members()) {
+    procedure_.Await(absl::StrCat("server ", host->number(), " is ready again"), [host] { return host->is_ready(); });
+  }
+}
+
 // ---- Membership.
+
+void Operator::RiskQuorum() {
+  std::vector<Host*> running = fleet_.Members();
+  if (running.size() < 3 || running.size() % 2 == 0) return;
+  for (size_t spare = running.size() / 2; spare > 0; --spare) {
+    Host* const host = context_.Pick(running);
+    std::erase(running, host);
+    procedure_.Await("a member stays down", [host] {
+      host->SetHeldDown(true);
+      host->Stop();
+      return host->process() == nullptr;
+    });
+  }
+  const auto expect_refusal = [this, &asked = *context_.Pick(running)](const Method& method, const auto& request) {
+    procedure_.Retry(absl::StrCat(method.json_path, " is refused"), [=, this, &asked](Procedure::Done done) {
+      procedure_.Call<etcdserverpb::MemberListResponse>(
+          asked, method, request, Error::kUnhealthy, std::move(done), [this](const auto&) {
+            world_.Fail("Liveness", kNoNode, "the cluster has accepted a change that costs its quorum");
+          });
+    });
+  };
+  etcdserverpb::MemberRemoveRequest remove;
+  remove.set_id(runtime::MemberOf(context_.Pick(running)->node_id()));
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls(PeerUrl(kServersMax + 2));
+  world_.choices.Below(2) == 0 ? expect_refusal(kMemberRemove, remove) : expect_refusal(kMemberAdd, add);
+  procedure_.Do([this] {
+    context_.Reach(Goal::kQuorumProtected);
+    for (Host& host : fleet_.all()) host.SetHeldDown(false);
+  });
+  AwaitRestarts();
+}
 
 void Operator::ChangeMembership() {
   BeginProcedure();
@@ -356,6 +406,7 @@ void Operator::CopyDirectory() {
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
   if (host == nullptr || HasCopy(*host)) return;
   copies_[host->number()] = {host, host->generation(), host->state()->log.last_index(),
+                             MayStartAsSoleVoter(*host->state()),
                              std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
   context_.Log(host->number(), "the directory is copied");
 }
@@ -367,7 +418,12 @@ void Operator::RollBackPart() {
   // The whole directory and the roster are drawn more often, because only a peer can tell that they are older.
   const std::string any = DrawPath(context_, FilesAt(*older, kDataDirectory), 1);
   const auto path = context_.Pick<std::string>({any, any, kDataDirectory, kRosterPath});
-  const auto roll_back = [this, path, older](runtime::MemoryDisk& disk) {
+  const auto roll_back = [this, path, older, host](runtime::MemoryDisk& disk) -> std::optional<Damage> {
+    if (world_.choices.Below(3) == 2 && CopyOntoOlder(disk, *older)) {
+      context_.Log(host->number(), "the directory is copied onto its older copy, which takes its place");
+      context_.Reach(Goal::kCopiedOntoOlder);
+      return std::nullopt;
+    }
     return Damage::CopyFrom(context_, Fault::kOlderCopy, path, disk, *older);
   };
   host->mistakes().Plan(roll_back, /*must_be_refused=*/false);
@@ -392,7 +448,7 @@ void Operator::TryOlderCopy() {
   const Host* const chosen = fleet_.Pick([this](const Host& any) { return HasCopy(any); });
   if (chosen == nullptr) return;
   const OlderCopy& copy = copies_[chosen->number()];
-  if (!LeaderKnowsNewerState(copy)) return;
+  if (!LeaderKnowsNewerState(copy) || (copy.has_one_voter && !ReachesSoleVoterInTime(world_.scenario))) return;
   const Term term = chosen->state() == nullptr ? 0 : chosen->state()->current_term;
   procedure_.Sleep(kPositionSampleMicros);
   procedure_.Do([this, &copy, term] {
@@ -410,6 +466,7 @@ void Operator::TryOlderCopy() {
     procedure_.Do([this] {
       for (Host& other : fleet_.all()) other.SetHeldDown(false);
     });
+    AwaitRestarts();
   });
 }
 
@@ -419,12 +476,12 @@ void Operator::EmptySoleFounder() {
            host.command_line().initial_cluster.size() == 1;
   });
   if (founder == nullptr || fleet_.Members().size() == 1) return;
-  // The founder knows no other member, so it can only wait for an election timeout to be reached (docs/limits.md).
-  if (8 * world_.scenario.steady_link_micros > world_.scenario.election_timeout_micros) return;
+  if (!ReachesSoleVoterInTime(world_.scenario)) return;
   procedure_.Sleep(kPositionSampleMicros);
   procedure_.Do([this, founder] {
     context_.Log(founder->number(), "the directory is emptied");
     ExpectRefusal(*founder, std::make_shared<runtime::MemoryDisk>(), Goal::kEmptyFounderKeptOut);
+    AwaitRestarts();
   });
 }
 

@@ -51,6 +51,8 @@ class Operator {
   void TryOlderCopy();
   // Does the same with an empty directory, for the only founder of a cluster that has grown.
   void EmptySoleFounder();
+  // Stops a minority, and asks for changes of the members that would cost the quorum. The cluster must refuse them.
+  void RiskQuorum();
 
   Procedure& procedure() { return procedure_; }
   // Returns the steps that save a backup beside procedure(). The last one begins the restore.
@@ -61,6 +63,7 @@ class Operator {
     Host* host = nullptr;
     uint64_t generation = 0;
     Index last_index = 0;
+    bool has_one_voter = false;
     std::shared_ptr<runtime::MemoryDisk> disk;
   };
 
@@ -86,6 +89,7 @@ class Operator {
   // Waits until each current member of the cluster has become ready at least once, and has stored a committed
   // configuration whose voters are exactly the current members.
   void Settle();
+  void AwaitRestarts();
   // Starts `host` on `disk`, waits until it has stopped, and puts its own disk back.
   void ExpectRefusal(Host& host, std::shared_ptr<runtime::MemoryDisk> disk, Goal goal);
   bool HasCopy(const Host& host);

@@ -77,6 +77,7 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
     // The restore is finished. A repeated restore that is refused with FailedPrecondition also counts as finished: the
     // refusal means that the interrupted attempt had already written enough for the server to start.
     End();
+    has_succeeded_ = !is_repeated;
   } else if (!process.has_failed_stat() && !process.IsInjectedIoError(status) &&
              !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {
     world.Fail("UnexpectedExit", {server_, 0}, "the restore failed: " + status.ToString());

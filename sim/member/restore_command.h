@@ -43,7 +43,12 @@ class RestoreCommand {
   }
   // Makes the next process run the restore again, after a server has refused the directory of an interrupted restore.
   void Repeat() { stage_ = Stage::kDue; }
-  void End() { stage_ = Stage::kDone; }
+  void End() {
+    stage_ = Stage::kDone;
+    has_succeeded_ = false;
+  }
+  // Returns true, once, if the command has just succeeded in an empty directory.
+  bool TakeSuccess() { return std::exchange(has_succeeded_, false); }
   // Decides at random whether the operator repeats an interrupted restore, or starts the server on the partly restored
   // `disk`.
   void DrawRepetition(const runtime::MemoryDisk& disk);
@@ -63,6 +68,7 @@ class RestoreCommand {
   const uint32_t server_;
   Backup backup_;
   Stage stage_ = Stage::kDone;
+  bool has_succeeded_ = false;
 };
 
 }  // namespace lockstep::sim::member

@@ -132,6 +132,11 @@ class Simulation {
       AwaitCalm();
       if (finish(recovery_)) steady_load_->MeasureAfter();
     }
+    if (world_.choices.Below(4) == 3) {
+      AwaitCalm();
+      if (finish(recovery_)) operator_.RiskQuorum();
+      if (!finish(operators)) return;
+    }
     if (context_.has_fault(Fault::kOlderCopy) && world_.choices.Below(3) != 0) PlanRecentCopy();
     if (!finish(recovery_)) return;
     operator_.TryOlderCopy();

@@ -142,11 +142,9 @@ class IdentityTest(MemberTest):
             shutil.rmtree(member.directory)
             for copy in newest, older, last:
                 shutil.copytree(copy, member.directory, dirs_exist_ok=True)
-            self.assertFalse(member.try_start())
-            self.assertIn('has the files of two copies', member.log())
-        for tie in member.directory.glob('member/log/tie-*'):
-            tie.unlink()
-        self.assertEqual(member.start().count(), 20)
+            self.assertEqual(member.try_start(), last == newest)
+            self.assertTrue(last == newest or 'has the files of two copies' in member.log())
+        self.assertEqual(member.count(), 20)
 
     def test_a_directory_of_another_cluster_with_the_same_flags_is_refused(self):
         member = self.member('memory').start()

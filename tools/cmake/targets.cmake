@@ -201,9 +201,9 @@ lockstep_library(lockstep.runtime.storage.shared_log.shared_log
     lockstep.runtime.storage.wal.wal)
 lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
-  SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
-    replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc replica_table.cc
-    restart_fence.cc rival_watch.cc tick_scheduler.cc
+  SOURCES ancestry.cc bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc
+    process_directory.cc replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc
+    replica_table.cc restart_fence.cc rival_watch.cc tick_scheduler.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -248,7 +248,7 @@ lockstep_library(lockstep.runtime.rocks.rocks
   DIRECTORY runtime/rocks
   SOURCES deferring_file_system.cc disk_tables.cc manifest_tail.cc options_file_system.cc rocksdb_options.cc
     sorted_files.cc state_copy.cc state_files.cc state_files_writes.cc state_folders.cc storage_environment.cc
-    verifying_file_system.cc
+    table_scrub.cc verifying_file_system.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.descriptors.descriptors lockstep.runtime.machine.machine lockstep.runtime.runtime pkg:rocksdb)
@@ -434,12 +434,13 @@ lockstep_library(lockstep.server.zookeeper.files.files
 lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
   SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc former_sessions.cc
-    full_disk_batch.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc member_file.cc
-    member_file_writer.cc member_monitor.cc member_server.cc members_page.cc monitoring/bootstrap_monitor.cc
-    monitoring/certificate_monitor.cc monitoring/health_pages.cc monitoring/metrics_page.cc monitoring/node_monitor.cc
-    monitoring/pages.cc monitoring/service_monitor.cc networks.cc publication.cc refusals.cc restore/backup_file.cc
-    restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc
-    restore/zookeeper_import.cc service_options.cc space_guard.cc survivor.cc ties.cc zookeeper_port.cc
+    full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc
+    member_file.cc member_file_writer.cc member_monitor.cc member_server.cc members_page.cc
+    monitoring/bootstrap_monitor.cc monitoring/certificate_monitor.cc monitoring/health_pages.cc
+    monitoring/metrics_page.cc monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc
+    networks.cc publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc
+    restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc restore/restored_member.cc
+    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc survivor.cc ties.cc zookeeper_port.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -487,7 +488,7 @@ lockstep_library(lockstep.client.caller
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_library(lockstep.client.admin.admin
   DIRECTORY client/admin
-  SOURCES admin_caller.cc plans.cc survey.cc
+  SOURCES admin_caller.cc assignments.cc plans.cc survey.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.multi.admin.admin_protocol
     lockstep.runtime.runtime)
@@ -629,21 +630,22 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/group_admin.cc
     client/group_admin.h client/member_connection.h client/multi_caller.cc client/multi_caller.h
     client/port_connection.cc client/port_connection.h client/progress_clock.h client/admin/admin_caller.cc
-    client/admin/admin_caller.h client/admin/plans.cc client/admin/plans.h client/admin/survey.cc
-    client/admin/survey.h client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
-    client/objects/object_channel.cc client/objects/object_channel.h client/objects/object_client.cc
-    client/objects/object_client.h client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc
-    core/action.cc core/action.h core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc
-    core/check.h core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc
-    core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
-    core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
-    core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
-    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc
-    core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc
-    core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h
-    core/varint.h kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc
-    kvsm/command.h kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h
-    kvsm/engine.h kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
+    client/admin/admin_caller.h client/admin/assignments.cc client/admin/assignments.h client/admin/plans.cc
+    client/admin/plans.h client/admin/survey.cc client/admin/survey.h client/objects/download.cc
+    client/objects/object_caller.cc client/objects/object_caller.h client/objects/object_channel.cc
+    client/objects/object_channel.h client/objects/object_client.cc client/objects/object_client.h
+    client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc core/action.cc core/action.h
+    core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc core/check.h core/configuration.cc
+    core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc
+    core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h
+    core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
+    core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc
+    core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc core/snapshot.h
+    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
+    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h
+    kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h
+    kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h
+    kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
     kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
     kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h
     kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/revocation.cc
@@ -701,7 +703,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
     runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
     runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
-    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h
+    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h runtime/group/read_only_files.h
     runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
     runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
     runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
@@ -713,15 +715,16 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/clients/call_admission.h runtime/group/clients/client_addresses.cc
     runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
     runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
-    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
-    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
-    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
-    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
-    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
-    runtime/memory/memory_clock.cc runtime/memory/memory_clock.h runtime/memory/memory_entropy.h
-    runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
-    runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
-    runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
+    runtime/machine/epoch.h runtime/machine/exceptions.h runtime/machine/file_machine.cc
+    runtime/machine/file_machine.h runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc
+    runtime/machine/map_machine.h runtime/machine/position_row.h runtime/machine/rest_of_source.h
+    runtime/machine/retired.h runtime/machine/session_format.cc runtime/machine/session_format.h
+    runtime/machine/sessions.cc runtime/machine/sessions.h runtime/machine/state_machine.h
+    runtime/machine/text_source.h runtime/memory/memory_clock.cc runtime/memory/memory_clock.h
+    runtime/memory/memory_entropy.h runtime/memory/memory_files.cc runtime/memory/memory_files.h
+    runtime/memory/memory_log.cc runtime/memory/memory_log.h runtime/memory/memory_messages.h
+    runtime/memory/memory_network.cc runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc
+    runtime/memory/memory_snapshots.h runtime/multi/ancestry.cc runtime/multi/ancestry.h
     runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h runtime/multi/data_disk.h runtime/multi/environment.h
     runtime/multi/forwarding_transport.h runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h
     runtime/multi/group_set_options.cc runtime/multi/group_set_options.h runtime/multi/kind_guard.cc
@@ -754,8 +757,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/objects/object_report.cc runtime/objects/object_report.h runtime/objects/object_snapshots.cc
     runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
     runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/pack_label.cc
-    runtime/objects/pack_label.h runtime/objects/read_only_files.h runtime/objects/reclaimer.cc
-    runtime/objects/reclaimer.h runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
+    runtime/objects/pack_label.h runtime/objects/reclaimer.cc runtime/objects/reclaimer.h
+    runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
     runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
     runtime/objects/stored_objects.cc runtime/objects/stored_objects.h runtime/peers/group_transport.h
     runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
@@ -768,13 +771,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
     runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
     runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
-    runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc
-    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
-    runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc
-    runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h
-    runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc
-    runtime/storage/packs/pack_writer.h runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h
-    runtime/storage/segments/blocks.h runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
+    runtime/rocks/table_scrub.cc runtime/rocks/table_scrub.h runtime/rocks/verifying_file_system.cc
+    runtime/rocks/verifying_file_system.h runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h
+    runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc
+    runtime/storage/packs/catalog.h runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h
+    runtime/storage/packs/pack_format.cc runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc
+    runtime/storage/packs/pack_store.h runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h
+    runtime/storage/packs/scrub_mark.cc runtime/storage/packs/scrub_mark.h runtime/storage/segments/blocks.h
+    runtime/storage/segments/segment_pool.cc runtime/storage/segments/segment_pool.h
     runtime/storage/shared_log/committer.cc runtime/storage/shared_log/committer.h
     runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
     runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
@@ -855,28 +859,31 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/auto_compaction.h server/member/client_servers.cc server/member/client_servers.h
     server/member/corrupt_leader.cc server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h
     server/member/environment.h server/member/former_sessions.cc server/member/former_sessions.h
-    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/introduction.cc
-    server/member/introduction.h server/member/join.cc server/member/join.h server/member/keys_on_disk.cc
-    server/member/keys_on_disk.h server/member/member_book.cc server/member/member_book.h server/member/member_data.cc
-    server/member/member_data.h server/member/member_file.cc server/member/member_file.h
-    server/member/member_file_writer.cc server/member/member_file_writer.h server/member/member_monitor.cc
-    server/member/member_monitor.h server/member/member_server.cc server/member/member_server.h
-    server/member/members_page.cc server/member/members_page.h server/member/monitoring/bootstrap_monitor.cc
-    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/certificate_monitor.cc
-    server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
-    server/member/monitoring/health_pages.h server/member/monitoring/metrics_page.cc
-    server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
-    server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
-    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h server/member/networks.cc
-    server/member/networks.h server/member/publication.cc server/member/publication.h server/member/refusals.cc
-    server/member/refusals.h server/member/restore/backup_file.cc server/member/restore/backup_file.h
-    server/member/restore/etcd_advice.cc server/member/restore/etcd_advice.h server/member/restore/etcd_replay.cc
-    server/member/restore/etcd_replay.h server/member/restore/restore.cc server/member/restore/restore.h
-    server/member/restore/restore_finish.cc server/member/restore/restore_finish.h
-    server/member/restore/restore_progress.h server/member/restore/zookeeper_import.cc
-    server/member/restore/zookeeper_import.h server/member/restore_options.h server/member/service_options.cc
-    server/member/service_options.h server/member/settings.cc server/member/settings.h server/member/space_guard.cc
-    server/member/space_guard.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
+    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/inspection.cc
+    server/member/inspection.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
+    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
+    server/member/member_file.h server/member/member_file_writer.cc server/member/member_file_writer.h
+    server/member/member_monitor.cc server/member/member_monitor.h server/member/member_server.cc
+    server/member/member_server.h server/member/members_page.cc server/member/members_page.h
+    server/member/monitoring/bootstrap_monitor.cc server/member/monitoring/bootstrap_monitor.h
+    server/member/monitoring/certificate_monitor.cc server/member/monitoring/certificate_monitor.h
+    server/member/monitoring/health_pages.cc server/member/monitoring/health_pages.h
+    server/member/monitoring/metrics_page.cc server/member/monitoring/metrics_page.h
+    server/member/monitoring/node_monitor.cc server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc
+    server/member/monitoring/pages.h server/member/monitoring/service_monitor.cc
+    server/member/monitoring/service_monitor.h server/member/networks.cc server/member/networks.h
+    server/member/publication.cc server/member/publication.h server/member/recovery_plan.cc
+    server/member/recovery_plan.h server/member/refusals.cc server/member/refusals.h
+    server/member/restore/backup_file.cc server/member/restore/backup_file.h server/member/restore/etcd_advice.cc
+    server/member/restore/etcd_advice.h server/member/restore/etcd_replay.cc server/member/restore/etcd_replay.h
+    server/member/restore/restore.cc server/member/restore/restore.h server/member/restore/restore_finish.cc
+    server/member/restore/restore_finish.h server/member/restore/restore_progress.h
+    server/member/restore/restored_member.cc server/member/restore/restored_member.h
+    server/member/restore/zookeeper_import.cc server/member/restore/zookeeper_import.h server/member/restore_options.h
+    server/member/service_options.cc server/member/service_options.h server/member/settings.cc
+    server/member/settings.h server/member/space_guard.cc server/member/space_guard.h server/member/stale_files.cc
+    server/member/stale_files.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
     server/member/ties.h server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h
     server/rpc/health.cc server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc
     server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc
@@ -1422,8 +1429,9 @@ lockstep_program(lockstep-check
   LINKS lockstep.cli.check.check lockstep.cli.console)
 lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc jaas_file.cc
-    java_properties.cc log_file.cc plain_text.cc restore_flags.cc zoo_config.cc zookeeper_flags.cc
+  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc
+    inspect_command.cc jaas_file.cc java_properties.cc log_file.cc plain_text.cc restore_flags.cc zoo_config.cc
+    zookeeper_flags.cc
   PARTS 1
   LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member

@@ -245,6 +245,26 @@ TEST_F(LogTest, SegmentsAreLeftBehindAndFreed) {
   EXPECT_EQ(Read(80, 80), std::vector<std::string>{std::string(400, 'z')});
 }
 
+TEST_F(LogTest, AnEarlierCopyOfASegmentIsRefusedOnlyWhileItsEntriesAreNeeded) {
+  const std::string first = "log/" + SegmentName(1);
+  const std::string early = disk.Content(first);
+  Index last = 0;
+  while (log->segment_count() == 1) {
+    Append(++last, 1, {std::string(500, 'x')});
+    ASSERT_TRUE(Commit().ok());
+  }
+  const auto replay_with_early_copy = [&] {
+    MemoryDisk copy = disk.Clone();
+    copy.SetContent(first, early);
+    MemoryFiles copied(copy, clock, faults);
+    return ReplayLog(copied, "log", options.identity);
+  };
+  EXPECT_EQ(replay_with_early_copy().status().code(), absl::StatusCode::kDataLoss);
+  log->Compact({last - 1, 1}, {0, Members(3)});
+  ASSERT_TRUE(Commit().ok());
+  EXPECT_EQ(replay_with_early_copy().value().index.last().index, last);
+}
+
 TEST_F(LogTest, ALargeBatchGetsALargeSegment) {
   Append(1, 1, {std::string(20'000, 'x'), std::string(30'000, 'y')});
   ASSERT_TRUE(Commit().ok());

@@ -46,14 +46,19 @@ struct Behind {
 
 class Replayer {
  public:
-  Replayer(Files& files, const std::string& directory, const LogIdentity& identity)
-      : files_(files), directory_(directory), identity_(identity) {}
+  // The segments up to `skipped` count as obsolete.
+  Replayer(Files& files, const std::string& directory, const LogIdentity& identity, uint32_t skipped)
+      : files_(files), directory_(directory), identity_(identity), skipped_(skipped) {}
+
+  // Returns the segment in which Run has failed, or 0 if that was the last one or none.
+  uint32_t failed_segment() const { return reading_ < last_ ? reading_ : 0; }
 
   absl::StatusOr<Replayed> Run() {
     if (absl::Status status = FindSegments(); !status.ok()) return status;
     if (absl::Status status = ReadOpenings(); !status.ok()) return status;
     for (const uint32_t segment : numbers_) {
       if (segment > last_) break;
+      reading_ = segment;
       if (absl::Status status = ReadSegment(segment); !status.ok()) return status;
     }
     if (absl::Status status = LookBehindTheEnd(); !status.ok()) return status;
@@ -89,7 +94,7 @@ class Replayer {
     std::sort(numbers_.begin(), numbers_.end());
     // What lies before a gap was to be removed; whether something is missing shows in the end.
     size_t first = numbers_.size() - 1;
-    while (first > 0 && numbers_[first - 1] + 1 == numbers_[first]) --first;
+    while (first > 0 && numbers_[first - 1] + 1 == numbers_[first] && numbers_[first - 1] > skipped_) --first;
     for (size_t i = 0; i < first; ++i) result_.garbage.push_back(SegmentName(numbers_[i]));
     numbers_.erase(numbers_.begin(), numbers_.begin() + static_cast<ptrdiff_t>(first));
     return absl::OkStatus();
@@ -315,6 +320,8 @@ class Replayer {
   Files& files_;
   const std::string directory_;
   const LogIdentity identity_;
+  const uint32_t skipped_;
+  uint32_t reading_ = 0;
   std::vector<uint32_t> numbers_;         // Of all segments in an unbroken row, ascending.
   std::map<uint32_t, Opening> openings_;  // Of those that have been begun.
   uint32_t last_ = 0;                     // The last of those.
@@ -338,7 +345,18 @@ std::string SpareName(uint32_t number) {
 }
 
 absl::StatusOr<Replayed> ReplayLog(Files& files, const std::string& directory, const LogIdentity& identity) {
-  return Replayer(files, directory, identity).Run();
+  // Damage does not matter in a segment that the log no longer needs. A second copy onto a backup leaves such segments,
+  // as they were at the first.
+  absl::Status first_error;
+  uint32_t skipped = 0;
+  while (true) {
+    Replayer replayer(files, directory, identity, skipped);
+    absl::StatusOr<Replayed> replayed = replayer.Run();
+    if (replayed.ok()) return replayed;
+    first_error.Update(replayed.status());
+    if (!absl::IsDataLoss(replayed.status()) || replayer.failed_segment() <= skipped) return first_error;
+    skipped = replayer.failed_segment();
+  }
 }
 
 }  // namespace lockstep::runtime

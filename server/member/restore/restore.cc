@@ -8,6 +8,8 @@
 #include "server/etcd/restore/staging.h"
 #include "server/member/restore/etcd_advice.h"
 #include "server/member/restore/restore_finish.h"
+#include "server/member/restore/restored_member.h"
+#include "server/member/stale_files.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -37,6 +39,14 @@ absl::StatusOr<bool> CheckDirectory(MemberEnvironment& env, Files& files, const 
     }
   }
   return is_interrupted;
+}
+
+// Makes room for a restore in a directory whose `member/` an operator has deleted.
+absl::Status MoveFormerMemberAside(MemberEnvironment& env, const std::string& directory, const LogLines& log) {
+  const auto has_node = env.HasContent(directory + "/member");
+  if (!has_node.ok() || *has_node) return has_node.status();
+  const auto was_member = env.Exists(absl::StrCat(directory, "/", kMemberFile));
+  return was_member.ok() && *was_member ? MoveStaleFilesAside(env, directory, log) : was_member.status();
 }
 
 // Removes the member file that an interrupted restore may have written. This must precede BeginRestore.
@@ -90,6 +100,9 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   const auto opened = env.OpenDirectory(directory);
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
+  if (absl::Status status = MoveFormerMemberAside(env, directory, log); !status.ok()) return status;
+  const auto had_node_directory = env.Exists(directory + "/member");
+  if (!had_node_directory.ok()) return had_node_directory.status();
   const auto was_interrupted = CheckDirectory(env, files, directory);
   if (!was_interrupted.ok()) return was_interrupted.status();
   if (*was_interrupted) {
@@ -126,6 +139,11 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
     }
   } else {
     fields.emplace_back("next", "restore the same backup on the other members, and start all of them");
+  }
+  if (absl::Status status = PackRestoredMember(files, plan->founding.formed); !status.ok()) {
+    // A `member/` that was there before may be on another file system.
+    if (!*had_node_directory) return status;
+    log.Warn("member/ needs the files beside it: do not move it alone", {{"why", std::string(status.message())}});
   }
   if (options.bump_revision <= 0 && !is_complete) {
     log.Warn(

@@ -11,6 +11,7 @@
 #include "server/etcd/restore/staging.h"
 #include "server/member/member_file.h"
 #include "server/member/networks.h"
+#include "server/member/restore/restored_member.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -147,6 +148,7 @@ absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::stri
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
                                                               const LogLines& log, Completion done) {
   const std::string& directory = settings.data_dir;
+  if (absl::Status status = UnpackRestoredMember(env, directory, log); !status.ok()) return status;
   const auto is_restoring = env.HasContent(absl::StrCat(directory, "/", kRestoreStateFile));
   if (!is_restoring.ok()) return is_restoring.status();
   if (!*is_restoring) return Finished(CheckNothingStaged(env, directory));

@@ -1,0 +1,177 @@
+#include "server/lockstepd/inspect_command.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <iostream>
+#include <system_error>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/shell_word.h"
+#include "server/etcd/service/member_id.h"
+#include "server/member/posix/posix_environment.h"
+#include "server/member/recovery_plan.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr const char* kInspectUsage = R"(usage: lockstepd inspect DIR...
+
+Says whose each data directory is, how far it got, and whether its member would start. It then prints the commands that
+bring the cluster back with the least loss. Give it the directories of all members, or copies of them. It changes nothing.
+
+Exit status: 0 each directory has a member that would start; 1 not so; 2 invalid arguments.
+)";
+
+// Prints a line. Names and paths may contain control characters, which must not reach the terminal.
+void Say(const auto&... parts) {
+  for (const char& c : absl::StrCat(parts...))
+    std::cout << (absl::ascii_iscntrl(c) ? absl::CEscape({&c, 1}) : std::string(1, c));
+  std::cout << "\n";
+}
+
+// Returns true if the engine would open or refuse `keys/`, instead of creating a database there.
+bool HasDatabase(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(directory + "/keys", error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (name == "CURRENT" || name.starts_with("state-") || name.ends_with(".sst")) return true;
+  }
+  return false;
+}
+
+std::string HexId(NodeId member) { return absl::StrCat(absl::Hex(MemberOf(member))); }
+
+void Describe(const Inspection& found) {
+  Say(found.directory);
+  if (found.record.has_value()) {
+    Say("  member ", found.record->name, " (", HexId(found.record->self), ") of cluster ",
+        absl::Hex(found.record->cluster_id));
+  }
+  if (found.has_data)
+    Say("  in term ", found.term, ", with entries up to ", found.last.index, " of term ", found.last.term);
+  if (!found.refusal.ok()) return Say("  would not start: ", found.refusal.message());
+  switch (found.stage) {
+    case Inspection::Stage::kUnused:
+      return Say("  has no data: a member would start here as a new one");
+    case Inspection::Stage::kRestored:
+      return Say("  holds a restore, and would start once all restored members run");
+    case Inspection::Stage::kRunning:
+      return Say("  is in use: stop its member to learn more");
+    case Inspection::Stage::kStopped:
+      return Say("  would start");
+  }
+}
+
+std::string PeerUrlOf(const Inspection& member) {
+  const auto address = member.record->addresses.find(member.record->self);
+  return address == member.record->addresses.end() ? "PEER-URL" : FormatUrl({false, address->second});
+}
+
+void SayStart(const Inspection& member, const std::string& flags) {
+  Say("    lockstepd $FLAGS --name=", ShellWord(member.record->name), " --data-dir=", ShellWord(member.directory),
+      flags);
+}
+
+// Prints how `member` joins as a new member. `peer` runs by then, or is null if no such member is known.
+void SayJoin(const Inspection& member, const Inspection* peer) {
+  std::error_code error;
+  if (const std::string node = member.directory + "/member"; std::filesystem::exists(node, error)) {
+    Say("    mv -T --backup=numbered ", ShellWord(node), " ", ShellWord(node + ".old"));
+  }
+  const auto entry = [](const Inspection& each) { return each.record->name + "=" + PeerUrlOf(each); };
+  Say("    etcdctl member add ", ShellWord(member.record->name), " --peer-urls=", ShellWord(PeerUrlOf(member)));
+  SayStart(member, " --initial-cluster-state=existing" +
+                       (peer == nullptr ? "" : " --initial-cluster=" + ShellWord(entry(*peer) + "," + entry(member))));
+}
+
+void SayRepair(const RecoveryPlan& plan) {
+  for (const Inspection* member : plan.usable) {
+    if (member->stage != Inspection::Stage::kRunning) SayStart(*member, "");
+  }
+  for (const Inspection* member : plan.unusable) Say("    etcdctl member remove ", HexId(member->record->self));
+  for (const Inspection* member : plan.unusable) SayJoin(*member, plan.usable.empty() ? nullptr : plan.usable.front());
+}
+
+void SayForcedStart(const RecoveryPlan& plan) {
+  if (std::ranges::count(plan.usable, Inspection::Stage::kRunning, &Inspection::stage) != 0) {
+    return Say("  Stop the members that run, and inspect all directories again.");
+  }
+  if (plan.newest == nullptr) {
+    return Say("  Repair a directory as its error says, or restore a backup with 'lockstepd restore'.");
+  }
+  Say("  Continue as a new cluster, without any writes after entry ", plan.newest->last.index,
+      ". Keep all former members stopped.");
+  if (plan.newest->record->was_forced)
+    Say("  First start ", plan.newest->directory,
+        " without --force-new-cluster, and stop it, because its last start had that flag.");
+  SayStart(*plan.newest, " --force-new-cluster");
+  for (const auto* members : {&plan.usable, &plan.unusable}) {
+    for (const Inspection* member : *members) {
+      if (member != plan.newest) SayJoin(*member, plan.newest);
+    }
+  }
+}
+
+void SayPlan(const RecoveryPlan& plan) {
+  Say("");
+  Say("cluster ", absl::Hex(plan.cluster_id));
+  if (plan.newest != nullptr) Say("  The newest directory that could be read is ", plan.newest->directory, ".");
+  for (const NodeId member : plan.unseen) {
+    Say("  No directory here is known to be that of member ", HexId(member),
+        ". If its data is lost, replace that member afterwards.");
+  }
+  if (plan.has_majority_with_unseen) {
+    Say(plan.has_majority ? "  A majority is usable, so the cluster can go on."
+                          : "  If the other members are usable, start them, and the cluster can go on.");
+    SayRepair(plan);
+  }
+  if (plan.has_majority) return;
+  Say(plan.has_majority_with_unseen ? "  Only if the other members are lost for good:" : "  No majority is usable.");
+  if (!plan.has_majority_with_unseen && !plan.unseen.empty())
+    Say("  Inspect the other members' directories too, if they exist: they may be newer.");
+  SayForcedStart(plan);
+}
+
+}  // namespace
+
+int RunInspect(const std::vector<std::string>& arguments) {
+  if (arguments.empty() || std::ranges::any_of(arguments, [](const auto& each) { return each.starts_with('-'); })) {
+    const bool asks = arguments.size() == 1 && (arguments.front() == "--help" || arguments.front() == "-h");
+    (asks ? std::cout : std::cerr) << kInspectUsage;
+    return asks ? 0 : 2;
+  }
+  const LogLines log(LogLevel::kError, [](std::string_view line) { std::cerr << line << "\n"; });
+  EventLoop loop;
+  std::vector<Inspection> inspections;
+  for (const std::string& directory : arguments) {
+    std::error_code error;
+    const bool is_inner = std::filesystem::exists(directory + "/identity", error);
+    if (is_inner || !std::filesystem::is_directory(directory, error)) {
+      std::cerr << "lockstepd: '" << absl::Utf8SafeCEscape(directory)
+                << "' is not a data directory: name a member's --data-dir\n";
+      return 2;
+    }
+    PosixEnvironment env(loop, log);
+    inspections.push_back(InspectDirectory(env, directory, HasDatabase(directory), log));
+  }
+  const std::vector<RecoveryPlan> plans = PlanRecovery(inspections);
+  std::ranges::for_each(inspections, Describe);
+  std::ranges::for_each(plans, SayPlan);
+  if (!plans.empty()) {
+    Say("");
+    if (plans.size() > 1)
+      Say("These are different clusters. If one was forced or restored from another, start only the later one.");
+    Say("$FLAGS are that member's usual flags. Write https in peer URLs if the peers use TLS. Repeat an etcdctl "
+        "command that");
+    Say("answers 'unhealthy cluster' after a few seconds.");
+  }
+  const auto starts = [](const Inspection& each) {
+    return each.refusal.ok() && each.stage != Inspection::Stage::kUnused;
+  };
+  return std::ranges::all_of(inspections, starts) && std::cout.flush() ? 0 : 1;
+}
+
+}  // namespace lockstep::runtime

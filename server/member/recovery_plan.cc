@@ -1,0 +1,77 @@
+#include "server/member/recovery_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Returns true if the handshake with `witness` would stop `member`.
+bool HasForgotten(const Inspection& member, const Inspection& witness) {
+  if (!member.has_data || !witness.has_data || member.record->self == witness.record->self) return false;
+  const roster::Extent extent{member.term, member.last.index};
+  roster::Roster own = member.roster;
+  roster::BeginRun(own, /*series=*/1, extent);
+  return absl::IsDataLoss(
+      roster::Compare(member.record->self, own, extent, extent, witness.record->self, witness.roster));
+}
+
+bool IsMajorityOf(const Configuration& members, const NodeSet& working) {
+  return members.QuorumValue([&working](NodeId voter) -> uint64_t { return working.contains(voter) ? 1 : 0; }) == 1;
+}
+
+RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
+  std::ranges::stable_sort(directories, std::greater(), [](const Inspection* each) {
+    return std::tuple(each->stage == Inspection::Stage::kRunning, each->has_data, each->last.term, each->last.index,
+                      each->term, each->refusal.ok());
+  });
+  RecoveryPlan plan{.cluster_id = directories.front()->record->cluster_id};
+  const auto newest = std::ranges::find(directories, true, &Inspection::has_data);
+  if (newest != directories.end()) plan.newest = *newest;
+  Configuration members = plan.newest != nullptr ? plan.newest->members : Configuration();
+  if (members.voters.empty()) {
+    for (const auto& [id, address] : directories.front()->record->addresses) members.voters.insert(id);
+  }
+  NodeSet seen;
+  NodeSet working;
+  for (Inspection* directory : directories) {
+    for (const Inspection* witness : directories) {
+      if (!directory->refusal.ok() || !HasForgotten(*directory, *witness)) continue;
+      directory->refusal = absl::DataLossError(
+          absl::StrCat("it is an older copy: ", witness->directory, " has seen this member with newer files"));
+    }
+    const NodeId id = directory->record->self;
+    if (seen.contains(id)) continue;
+    seen.insert(id);
+    // A member that has left needs nothing.
+    if (!members.IsMember(id) && directory->stage != Inspection::Stage::kRunning) continue;
+    (directory->refusal.ok() ? plan.usable : plan.unusable).push_back(directory);
+    if (directory->refusal.ok()) working.insert(id);
+  }
+  plan.has_majority = IsMajorityOf(members, working);
+  for (const NodeId id : members.Members()) {
+    if (seen.contains(id)) continue;
+    plan.unseen.push_back(id);
+    working.insert(id);
+  }
+  plan.has_majority_with_unseen = IsMajorityOf(members, working);
+  return plan;
+}
+
+}  // namespace
+
+std::vector<RecoveryPlan> PlanRecovery(std::vector<Inspection>& inspections) {
+  std::map<uint64_t, std::vector<Inspection*>> clusters;
+  for (Inspection& inspection : inspections) {
+    if (inspection.record.has_value()) clusters[inspection.record->cluster_id].push_back(&inspection);
+  }
+  std::vector<RecoveryPlan> plans;
+  plans.reserve(clusters.size());
+  for (auto& [id, directories] : clusters) plans.push_back(PlanCluster(directories));
+  return plans;
+}
+
+}  // namespace lockstep::runtime

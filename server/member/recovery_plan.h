@@ -1,0 +1,30 @@
+// A RecoveryPlan says how to bring a cluster back from its data directories with the least loss.
+#ifndef LOCKSTEP_SERVER_MEMBER_RECOVERY_PLAN_H_
+#define LOCKSTEP_SERVER_MEMBER_RECOVERY_PLAN_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "server/member/inspection.h"
+
+namespace lockstep::runtime {
+
+// The pointers refer to the inspections from which the plan was made. Each of those has a member file.
+struct RecoveryPlan {
+  uint64_t cluster_id = 0;
+  const Inspection* newest = nullptr;  // This is null if no stopped directory has complete data.
+  // These two hold the best directory of each member.
+  std::vector<const Inspection*> usable;
+  std::vector<const Inspection*> unusable;
+  std::vector<NodeId> unseen;  // No directory of these members was inspected.
+  // Without a majority, --force-new-cluster on `newest` is the only way back.
+  bool has_majority = false;
+  bool has_majority_with_unseen = false;
+};
+
+// Sets the refusal of each directory that another one proves to be an older copy, and returns a plan for each cluster.
+std::vector<RecoveryPlan> PlanRecovery(std::vector<Inspection>& inspections);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_RECOVERY_PLAN_H_

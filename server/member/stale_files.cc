@@ -1,0 +1,56 @@
+#include "server/member/stale_files.h"
+
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "server/etcd/restore/staging.h"
+#include "server/member/ties.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// The member file, with its markers, keeps a start from using the files before it, and the tie does so for the rest.
+constexpr const char* kStaleNames[] = {"keys",      "keys.gone",   kRestoreDirectory, kRestoreStateFile,
+                                       "has-users", "member.json", "has-log",         "removed"};
+constexpr int kStaleDirectoriesMax = 1000;
+
+absl::StatusOr<std::string> ChooseStaleDirectory(MemberEnvironment& env, const std::string& data_dir) {
+  for (int number = 1; number <= kStaleDirectoriesMax; ++number) {
+    const auto is_used = env.HasContent(absl::StrCat(data_dir, "/stale-", number));
+    if (!is_used.ok()) return is_used.status();
+    if (!*is_used) return absl::StrCat("stale-", number);
+  }
+  return absl::FailedPreconditionError(data_dir + " has too many directories stale-*: delete some");
+}
+
+}  // namespace
+
+absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data_dir, const LogLines& log) {
+  std::vector<std::string> names;
+  for (const char* name : kStaleNames) {
+    const auto exists = env.HasContent(absl::StrCat(data_dir, "/", name));
+    if (!exists.ok()) return exists.status();
+    if (*exists) names.emplace_back(name);
+  }
+  const auto opened = env.OpenDirectory(data_dir);
+  if (!opened.ok()) return opened.status();
+  Files& files = **opened;
+  if (!names.empty()) {
+    const auto aside = ChooseStaleDirectory(env, data_dir);
+    if (!aside.ok()) return aside.status();
+    log.Warn(
+        "member/ was deleted or replaced, so the former member's other files are moved aside: delete them once the "
+        "cluster is healthy",
+        {{"directory", absl::StrCat(data_dir, "/", *aside)}});
+    absl::Status status = files.MakeDirectory(*aside);
+    for (const std::string& name : names) {
+      if (status.ok()) status = files.Rename(name, absl::StrCat(*aside, "/", name));
+      if (status.ok()) status = files.SyncDirectory(*aside);
+    }
+    if (!status.ok()) return status;
+  }
+  const absl::Status status = RemoveTie(env, data_dir, "");
+  return status.ok() ? files.SyncDirectory("") : status;
+}
+
+}  // namespace lockstep::runtime

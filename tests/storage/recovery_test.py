@@ -1,0 +1,159 @@
+#!/usr/bin/env -S python3 -B
+"""etcd's runbooks work, and the commands that `lockstepd inspect` prints bring a cluster back."""
+import shlex
+import shutil
+import subprocess
+import unittest
+
+from members import HOST, PROGRAM, MemberTest, digests, wait_for
+
+THREE = [1, 2, 3]
+
+
+def etcdctl(member, *arguments):
+    return subprocess.run(['etcdctl', f'--endpoints={HOST}:{member.port}', '--command-timeout=60s', *arguments],
+                          capture_output=True, text=True)
+
+
+def copy(source, destination):
+    subprocess.run(['cp', '-aT', source, destination], check=True)
+
+
+class RecoveryTest(MemberTest):
+    def cluster(self):
+        members = [self.member(engine, n, THREE) for n, engine in zip(THREE, ('disk', 'memory', 'disk'))]
+        self.start_all(members).fill(10)
+        return members
+
+    def inspect(self, members):
+        def files():
+            return [(sorted(member.directory.rglob('*')), digests(member.directory))
+                    for member in members if not member.is_running()]
+        before = files()
+        result = subprocess.run([PROGRAM, 'inspect', *(member.directory for member in members)],
+                                capture_output=True, text=True)
+        self.assertEqual(files(), before)
+        self.assertEqual(result.returncode, int('would not start' in result.stdout), result)
+        return result.stdout
+
+    def follow(self, advice, members):
+        """Runs the commands in `advice`, and nothing else."""
+        for words in (shlex.split(line) for line in advice.splitlines() if line.startswith('    ')):
+            if words[0] == 'lockstepd':
+                member = next(member for member in members if f'--name={member.name}' in words)
+                member.flags = words[2:]
+                member.launch()
+            elif words[0] == 'etcdctl':
+                running = [member for member in members if member.is_running()]
+                self.assertTrue(all(member.settle() for member in running), advice)
+                wait_for(lambda: etcdctl(running[0], *words[1:]).returncode == 0, shlex.join(words))
+            else:
+                subprocess.run(words, check=True)
+
+    def assert_serve(self, members, count):
+        for member in members:
+            self.assertTrue(member.settle(), member.log())
+            wait_for(lambda: member.count() == count, f'{count} keys on {member}')
+
+    def restore(self, member, directory):
+        flags = [flag for flag in member.command() if flag.startswith(('--name', '--initial-'))]
+        subprocess.run([PROGRAM, 'snapshot', 'restore', self.scratch / 'backup', f'--data-dir={directory}', *flags],
+                       check=True)
+
+    def test_file_backups_that_were_taken_one_after_another(self):
+        members = self.cluster()
+        for member in members:
+            member.fill(1, member.name)
+            member.stop()
+            copy(member.directory, self.scratch / f'{member}.copy')
+            member.start().fill(1, f'after {member}')
+        for member in members:
+            member.stop()
+        self.assertNotIn('--force-new-cluster', self.inspect(members))
+        for member in members:
+            shutil.rmtree(member.directory)
+            (self.scratch / f'{member}.copy').rename(member.directory)
+        self.follow(self.inspect(members), members)
+        self.assert_serve(members, 15)
+
+    def test_a_damaged_minority_is_replaced(self):
+        members = self.cluster()
+        members[2].stop()
+        (members[2].directory / 'keys/CURRENT').unlink()
+        self.assertFalse(members[2].try_start())
+        self.assertIn('lockstepd inspect', members[2].log())
+        advice = self.inspect(members)
+        self.assertNotIn('--force-new-cluster', advice)
+        self.follow(advice, members)
+        self.assert_serve(members, 10)
+        self.assertTrue((members[2].directory / 'stale-1/keys').is_dir())
+
+    def test_nothing_is_moved_unless_the_member_was_added_anew(self):
+        member = self.cluster()[2]
+        member.stop()
+        (member.directory / 'member').rename(self.scratch / 'saved')
+        member.flags = ['--initial-cluster-state=existing']
+        self.assertFalse(member.try_start())
+        (self.scratch / 'saved').rename(member.directory / 'member')
+        self.assert_serve([member.start()], 10)
+
+    def test_only_the_restored_node_directory_is_moved(self):
+        members = self.cluster()
+        self.assertEqual(etcdctl(members[0], 'snapshot', 'save', self.scratch / 'backup').returncode, 0)
+        for restored in members, members[:1]:
+            members[0].fill(1, 'later')
+            for member in members:
+                member.stop()
+            for member in restored:
+                member.cluster = THREE[:len(restored)]
+                shutil.rmtree(member.directory / 'member')
+                if member.number == 3:
+                    self.restore(member, member.directory)
+                else:
+                    self.restore(member, member.directory / 'tmp')
+                    (member.directory / 'tmp/member').rename(member.directory / 'member')
+                    (member.directory / 'tmp').rmdir()
+            self.assertIn('holds a restore', self.inspect(restored))
+            self.start_all(restored)
+            self.assert_serve(restored, 10)
+
+    def test_a_restore_that_is_copied_onto_a_member_deletes_nothing(self):
+        member = self.member('disk').start()
+        member.fill(10)
+        self.assertEqual(etcdctl(member, 'snapshot', 'save', self.scratch / 'backup').returncode, 0)
+        member.stop()
+        member.cluster = THREE
+        self.restore(member, self.scratch / 'restored')
+        copy(self.scratch / 'restored', member.directory)
+        before = digests(member.directory)
+        self.assertFalse(member.try_start())
+        self.assertEqual(digests(member.directory), before)
+
+    def test_an_archive_that_has_read_the_log_first(self):
+        for number, engine in enumerate(('memory', 'disk'), 1):
+            member = self.member(engine, number).start()
+            member.fill(5)
+            copy(member.directory / 'member/log', self.scratch / engine)
+            member.fill(20)
+            member.stop()
+            copy(self.scratch / engine, member.directory / 'member/log')
+            self.assertIn('would not start', self.inspect([member]))
+            self.assertFalse(member.try_start())
+            self.follow(self.inspect([member]), [member])
+            self.assert_serve([member], {'memory': 5, 'disk': 20}[engine])
+
+    def test_a_second_copy_that_was_interrupted_is_refused(self):
+        member = self.member('memory').start()
+        member.stop()
+        copy(member.directory, self.scratch / 'copy')
+        member.start().fill(5)
+        member.stop()
+        shutil.rmtree(member.directory / 'member/log')
+        copy(member.directory, self.scratch / 'copy')
+        member.directory = self.scratch / 'copy'
+        self.assertFalse(member.try_start())
+        self.assertIn('is older than member/', member.log())
+
+
+if __name__ == '__main__':
+    unittest.main()
