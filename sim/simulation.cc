@@ -48,7 +48,7 @@ Simulation::Simulation(World& world, Cluster& cluster)
 }
 
 RunResult Simulation::Run() {
-  PortableWatch portable(world_);
+  PortableWatch portable(world_, world_.monitor);
   world_.portable = &portable;
   try {
     const InvariantScope scope;

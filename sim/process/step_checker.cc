@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/fingerprint.h"
+#include "sim/portable_watch.h"
 
 namespace lockstep::sim {
 
@@ -49,6 +50,11 @@ void StepChecker::OnStarted(const DurableState& durable, const State& state, con
     const spec::DiskView disk{durable.term, durable.voted_for, durable.snapshot, durable.log};
     checks_->monitor.Started(world_.step, disk, state, effects);
     Report(checks_->refinement.Started(state));
+    if (checks_->portable == nullptr) {
+      checks_->portable =
+          std::make_shared<PortableWatch>(world_, checks_->monitor, absl::StrCat("group ", checks_->id, ": "));
+    }
+    checks_->portable->Check(state, /*starts=*/true);
     process_.Announce(Moment::kStarted);
   }
   ForwardingObserver::OnStarted(durable, state, effects);
@@ -90,6 +96,7 @@ void StepChecker::Check(const Input& input, const State& state, const EffectSink
   }
   checks_->monitor.Stepped(world_.step, input, state, effects);
   Report(checks_->refinement.Stepped(input, effects, state));
+  checks_->portable->Check(state, /*starts=*/false);
 }
 
 void StepChecker::Send(runtime::Envelope envelope) {

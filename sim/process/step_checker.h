@@ -4,6 +4,7 @@
 #define LOCKSTEP_SIM_PROCESS_STEP_CHECKER_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -25,6 +26,7 @@ struct GroupChecks {
   uint64_t id = 0;  // Traces and violations name the group by this number.
   spec::Monitor monitor;
   spec::RefinementChecker refinement;
+  std::shared_ptr<PortableWatch> portable;  // This is null until the first node starts.
   uint64_t messages = 0;
   absl::flat_hash_map<uint64_t, uint64_t> sent;  // Maps the fingerprint of each sent message to its number.
 };
