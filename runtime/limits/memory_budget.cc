@@ -21,7 +21,7 @@ constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
 // A buffer with this many unsent bytes gets no more, so that an unread stream does not congest its connection.
 constexpr size_t kBacklogBytes = 4 << 20;
-// Reservations may take this fraction of an account, and one more.
+// Even in a short account, reservations may take this fraction, and one more.
 constexpr size_t kReservedDivisor = 4;
 // A connection's share is this fraction of an account, and a message that may pass others takes at most the next.
 constexpr size_t kShareDivisor = 8;
@@ -61,9 +61,12 @@ bool MemoryBudget::is_short(Account account) const {
 }
 
 size_t MemoryBudget::passing_bytes(Account account) const {
-  const bool has_room = used_[account] - excess_[account] < limits_.bytes[account] / 2 &&
-                        used_[account] < free_bytes() && (limits_.is_short == nullptr || !limits_.is_short());
-  return has_room ? limits_.bytes[account] / kPassingDivisor : 0;
+  if (used_[account] >= free_bytes() || (limits_.is_short != nullptr && limits_.is_short())) return 0;
+  const size_t limit = limits_.bytes[account];
+  if (account == Account::kResponses) return Beyond(limit, used_[account] - excess_[account]) / kPassingDivisor;
+  // Requests leave one quarter to the reservations, and another to what cannot wait.
+  const size_t large = std::max(excess_[account], std::min(reserved_[account], limit / kReservedDivisor));
+  return Beyond(limit, 2 * Beyond(used_[account], large)) / kPassingDivisor;
 }
 
 size_t MemoryBudget::Excess(Account account, size_t held_bytes) const {
@@ -267,15 +270,23 @@ bool MemoryCharge::Admits(size_t bytes) {
 
 bool MemoryCharge::Allows(Wish wish) const {
   if (holder_ != nullptr && holder_->is_evicted_) return false;
+  const size_t limit = budget_->limits_.bytes[account_];
   // Reservations get their part of the account even while it is short, because what fills it may be waiting for them.
   if (wish == Wish::kReserve) {
-    return budget_->reserved_[account_] < budget_->limits_.bytes[account_] / kReservedDivisor &&
-           budget_->room(account_) > 0;
+    if (holder_ != nullptr && !budget_->is_short(account_)) return true;
+    return budget_->reserved_[account_] < limit / kReservedDivisor && budget_->room(account_) > 0;
   }
   if (bytes_ >= kBacklogBytes) return false;
+  // A stream can pause at no cost, so unread streams share what is left before the account is short.
+  const size_t left = Beyond(budget_->room(account_), budget_->used_[account_]);
+  if (wish == Wish::kProduce && holder_ != nullptr &&
+      bytes_ > std::max(left / kPassingDivisor, MemoryBudget::kAllowanceBytes))
+    return false;
   if (!budget_->is_short(account_)) return true;
   if (holder_ == nullptr) return wish == Wish::kStart;
-  return !holder_->is_congested(account_) && (wish == Wish::kStart || budget_->passing_bytes(account_) > 0);
+  // The message may have any size, so it passes only while a few connections alone make the account short.
+  const bool passes = budget_->passing_bytes(account_) > limit / kPassingDivisor / 2;
+  return !holder_->is_congested(account_) && (wish == Wish::kStart || passes);
 }
 
 bool MemoryCharge::Await(Wish wish) {

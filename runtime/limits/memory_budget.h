@@ -4,7 +4,7 @@
 // One policy applies to every account. An account is *short* while at least half of it is used. Then:
 //
 // 1. Whatever can wait does. Large messages are neither read nor built, and a connection that holds more than its
-//    allowance starts no requests. A few large transfers over slow links do not hold up the other connections' medium
+//    allowance starts no requests. Large transfers over slow links do not hold up the other connections' smaller
 //    messages, however.
 // 2. While something waits, the connections that have stalled are closed, the largest first.
 // 3. Whatever cannot wait is refused once it would leave too little for the others.
@@ -84,8 +84,8 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   // Returns by how many bytes `account` may grow.
   size_t room(Account account) const;
   bool is_short(Account account) const;
-  // Returns the size up to which a message may pass the large ones that wait. It is 0 if `account` is short even
-  // without the excess of its few largest connections.
+  // Returns the size up to which a message may pass the large ones that wait. It shrinks as messages pass, so
+  // that a flood of one size leaves room for smaller ones.
   size_t passing_bytes(Account account) const;
   bool has_room_for_connection() const {
     return used_[Account::kConnections] + kConnectionBytes <= limits_.bytes[Account::kConnections];

@@ -103,7 +103,7 @@ TEST_F(MemoryBudgetTest, OneLargeResponseOnASlowLinkHoldsUpOnlyOtherLargeOnes) {
   Client& slow = Connect();
   slow.output.Set(100 * kMiB);
   EXPECT_TRUE(Connect().output.MayProduce());
-  EXPECT_GT(budget->passing_bytes(Account::kResponses), kMiB);
+  EXPECT_GT(budget->passing_bytes(Account::kResponses), kMiB * 7 / 8);
   EXPECT_FALSE(MemoryCharge(slow.holder, Account::kResponses).MayProduce());
   EXPECT_FALSE(MemoryCharge(budget, Account::kResponses).MayProduce());
   for (int i = 0; i < 3; ++i) Connect().output.Set(10 * kMiB);
@@ -114,11 +114,33 @@ TEST_F(MemoryBudgetTest, SlowUploadsDoNotHoldUpAMediumRequest) {
   while (Connect().Reserve(4 * kMiB)) continue;
   Client& waiting = clients.back();
   Client& quick = Connect();
-  EXPECT_TRUE(quick.Reserve(kMiB));
-  EXPECT_FALSE(quick.Reserve(kMiB));
+  EXPECT_GE(budget->used(Account::kRequests), 35 * kMiB);
+  EXPECT_TRUE(quick.Reserve(kMiB / 2));
+  EXPECT_FALSE(quick.Reserve(kMiB / 2));
   clients.front().input.Set(0);
   clock.Advance(0);
   EXPECT_TRUE(waiting.has_reserved);
+}
+
+TEST_F(MemoryBudgetTest, AFloodOfOneSizeLeavesRoomForSmallerMessages) {
+  for (const size_t bytes : {kMiB / 8, kMiB / 2, kMiB, 4 * kMiB}) {
+    clients.clear();
+    while (Connect().Reserve(bytes)) continue;
+    EXPECT_TRUE(Connect().Reserve(kMiB / 16)) << bytes;
+    while (Connect().output.MayProduce()) clients.back().output.Set(bytes);
+    EXPECT_GT(budget->passing_bytes(Account::kResponses), kMiB / 4) << bytes;
+  }
+}
+
+TEST_F(MemoryBudgetTest, UnreadStreamsPauseBeforeTheAccountIsShort) {
+  for (int i = 0; i < 100; ++i) Connect();
+  for (int event = 0; event < 100; ++event) {
+    for (Client& client : clients) {
+      if (client.output.MayProduce()) client.output.Set(client.output.bytes() + 100'000);
+    }
+  }
+  EXPECT_FALSE(budget->is_short(Account::kResponses));
+  EXPECT_GT(clients.back().output.bytes(), 100'000U);
 }
 
 TEST_F(MemoryBudgetTest, ResponsesThatExceedTheBudgetCloseTheLargestConnectionAtOnce) {

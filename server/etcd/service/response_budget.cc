@@ -67,6 +67,11 @@ kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
   return admission_.is_idle() && !memory_->is_short(Account::kResponses) ? slice : slice.Part(small_units());
 }
 
+bool ResponseBudget::MayAnswerAtOnce(size_t bytes) const {
+  return bytes <= std::max(small_bytes_, memory_->passing_bytes(Account::kResponses)) ||
+         !memory_->is_short(Account::kResponses);
+}
+
 // ---- Responses that are being built.
 
 void ResponseBudget::Build(Response response) {

@@ -62,7 +62,7 @@ class ResponseBudget {
   // Returns the part of `slice` that a new read may use at once. A read that needs more, or whose response of `bytes`
   // may not be sent at once, must begin again through Build.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
-  bool MayAnswerAtOnce(size_t bytes) const { return bytes <= small_bytes_ || !memory_->is_short(Account::kResponses); }
+  bool MayAnswerAtOnce(size_t bytes) const;
 
   // Response describes a response that is built over several event loop iterations.
   struct Response {

@@ -205,6 +205,27 @@ TEST_F(ResponseBudgetTest, ConcurrentReadsWaitForEachOtherAndAllSucceed) {
   EXPECT_TRUE(calls.empty());
 }
 
+TEST_F(ResponseBudgetTest, ABurstOfTransactionsWaitsForRoomForItsReplies) {
+  Start();
+  TxnRequest txn = PutAndRead(0);
+  for (int i = 0; i < 10; ++i) txn.add_success()->mutable_request_range()->set_key("k1");
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 100; ++i) {
+    calls.push_back(cluster.Begin(leader, kTxn));
+    calls.back()->window_bytes = 0;
+    calls.back()->Write(txn.SerializeAsString());
+  }
+  for (int round = 0; round < 100 && !calls.empty(); ++round) {
+    cluster.clock().Advance(200'000);
+    std::erase_if(calls, [](const auto& call) {
+      if (!call->ended()) return false;
+      EXPECT_TRUE(call->Take().has_value());
+      return true;
+    });
+  }
+  EXPECT_TRUE(calls.empty());
+}
+
 TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   Start();
   auto stalled = BeginReads(2);
