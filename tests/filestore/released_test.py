@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""The directories that commit 77c0248 wrote open whole, and get their identities.
+"""The directories that released commits wrote open whole, and get their identities.
 
-The archive has a store with three servers, and one bulk directory of another store. Never record it again.
+Each archive has a store with three servers. That of 77c0248 also has one bulk directory of another store. In that of
+ef9bbf2, all groups were restarted by force on server 1 after half of the files. Never record them again.
 """
 import pathlib
 import shutil
@@ -50,6 +51,19 @@ class ReleasedTest(ClusterTest):
             wait_for(lambda: len(list(cluster.bulk(1).rglob('owner-*'))) == 4, 'the labels of the packs')
             cluster.stop(1, 2, 3, how=signal.SIGTERM)
             self.assertEqual((cluster.state(1) / 'store').read_text(), (cluster.bulk(1) / 'data/store').read_text())
+
+    def test_groups_that_were_restarted_by_force_go_on(self):
+        with tarfile.open(ARCHIVE.with_name('ef9bbf2-forced.tar.xz')) as archive:
+            archive.extractall(self.scratch)
+        cluster = Cluster(self.scratch, 3, [])
+        self.addCleanup(cluster.close)
+        cluster.start(1)
+        cluster.must('put', 'new', '-', data=b'new')
+        self.assertEqual({name: cluster.must('get', name, '-') for name in FILES}, FILES)
+        cluster.start(2, 3)
+        for number in 2, 3:
+            wait_for(lambda: sum(cluster.metric(number, 'replica_failed').values()) == 5, 'the former members to stop')
+        self.assertEqual(cluster.must('get', 'new', '-'), b'new')
 
 
 if __name__ == '__main__':

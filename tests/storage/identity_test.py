@@ -212,6 +212,9 @@ class IdentityTest(MemberTest):
         member = self.check_migration('77c0248-joiner', 2, 'disk', 20)
         self.assertIn('member 1 0 0 0 3 36 36', roster_of(member))
 
+    def test_a_restore_of_the_fourth_release_that_has_never_started(self):
+        self.check_migration('ef9bbf2-restored', 1, 'disk', 20)
+
 
 if __name__ == '__main__':
     unittest.main()

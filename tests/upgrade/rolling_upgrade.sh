@@ -107,6 +107,22 @@ count_agreeing() {
   echo "[$(cat "$cluster_folder"/m?/member/testimonies | grep -cxF "$(roster_of 1 | grep '^group [1-9]')")]"
 }
 
+# Restores the cluster with a released daemon, and starts it with the current one.
+restore_with() { # PROGRAM
+  local number
+  expect 'a backup is saved' 'Snapshot saved' ctl 1 snapshot save "$cluster_folder/backup"
+  stop_cluster
+  cluster_program="$current"
+  for number in 1 2 3; do
+    rm -r "$cluster_folder/m$number"
+    expect "m$number is restored" '"restored"' "$1" restore "$cluster_folder/backup" --name="m$number" \
+      --data-dir="$cluster_folder/m$number" --initial-cluster="$cluster_initial" --initial-cluster-token=test \
+      --initial-advertise-peer-urls="${peer_url[$number]}"
+    start_member "$number"
+  done
+  write_and_verify 'after the restore'
+}
+
 # This release has the current cluster version, so a rollback needs no downgrade.
 for engine in memory disk; do
   begin "from-ef9bbf2-$engine" "$fourth" --storage-engine="$engine" --bcrypt-cost=4
@@ -115,6 +131,7 @@ for engine in memory disk; do
   roll upgraded "$current" 3
   expect_upgraded
   roll 'rolled back' "$fourth" 1 2 3
+  restore_with "$fourth"
 done
 
 for engine in memory disk; do
