@@ -198,7 +198,9 @@ void AdminCaller::MoveNext(const std::shared_ptr<Moving>& moving) {
   }
   const Assignment next = moving->assignments[moving->begun++];
   const Plan refusal = [](const Survey&) {
-    return Decision{absl::FailedPreconditionError("every process that responds has a voter of it: start another one")};
+    return Decision{
+        absl::FailedPreconditionError("every process that responds has a voter or a stopped replica of it: start "
+                                      "another one, or `remove` such a replica")};
   };
   const Plan move = next.to != 0 ? PlanMove(moving->from, next.to, moving->voters) : refusal;
   // A replica that is rebuilt on its own process stays as it is if it works.
@@ -230,7 +232,9 @@ void AdminCaller::Forget(uint32_t process, Done done) {
       return done(absl::FailedPreconditionError(absl::StrCat("group ", left.front().group, " has a member on process ",
                                                              process, ": first `replace` that process")));
     }
-    const auto result = std::make_shared<absl::Status>(CheckListsAllGroups(*listing, process));
+    if (!CheckListsAllGroups(*listing, process).ok())
+      Report("other processes do not respond either: repeat the call if they return");
+    const auto result = std::make_shared<absl::Status>();
     const auto pending = std::make_shared<size_t>(0);
     for (const runtime::ProcessReport& other : listing->processes) {
       if (!other.status.ok()) continue;

@@ -505,6 +505,9 @@ TEST_F(AdminCallerTest, EveryMemberStopsTheFormerMajorityBeforeItElectsALeader) 
   }
   clock_.Advance(options_.replica.driver.election_timeout_micros / 2);
   for (const uint32_t at : {2, 3}) EXPECT_TRUE(absl::StrContains(At(at).status(7)->health().message(), "by force"));
+  Serve(1);
+  EXPECT_FALSE(Call([](auto& admin, const auto& done) { admin.Replicate(4, done); }).ok());
+  EXPECT_EQ(Voters(), (Numbers{1, 4, 5})) << "The former members keep their data.";
 }
 
 TEST_F(AdminCallerTest, ARefusalIsLogged) {

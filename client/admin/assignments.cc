@@ -21,7 +21,7 @@ class Layout {
     for (const runtime::ProcessReport& process : listing.processes) {
       if (process.status.ok()) loads_[process.id.number] = {process.replicas.size(), process.free_bytes};
       for (const runtime::ReplicaReport& replica : process.replicas) {
-        if (replica.is_working) hosted_.emplace(replica.group, process.id.number);
+        (replica.is_working ? hosted_ : stopped_).emplace(replica.group, process.id.number);
         const runtime::ReplicaReport*& view = views_[replica.group];
         if (view == nullptr ||
             std::tie(replica.last_term, replica.last_index) > std::tie(view->last_term, view->last_index))
@@ -33,17 +33,20 @@ class Layout {
   // Returns the most recent replica of each group.
   const std::map<uint64_t, const runtime::ReplicaReport*>& views() const { return views_; }
 
-  // Assigns a new member of `view`'s group to a process other than `except`.
+  // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there,
+  // which may hold writes that a forced restart has lost. So such a process comes last, and only if a member leaves.
   Assignment Assign(const runtime::ReplicaReport& view, uint32_t except) {
     // A replica that is no voter comes first, because an earlier attempt has begun to fill it.
-    std::set<std::tuple<bool, uint64_t, size_t, uint32_t>> candidates;
+    std::set<std::tuple<bool, bool, uint64_t, size_t, uint32_t>> candidates;
     for (const auto& [number, load] : loads_) {
       if (number == except || IsOnProcess(view.voters, number) || assigned_.contains({view.group, number})) continue;
+      const bool deletes = stopped_.contains({view.group, number});
+      if (deletes && except == 0) continue;
       const uint64_t lacking_bytes = view.needed_bytes - std::min(view.needed_bytes, load.free_bytes);
-      candidates.emplace(!hosted_.contains({view.group, number}), lacking_bytes, load.replicas, number);
+      candidates.emplace(deletes, !hosted_.contains({view.group, number}), lacking_bytes, load.replicas, number);
     }
     if (candidates.empty()) return {view.group, 0};
-    const uint32_t choice = std::get<3>(*candidates.begin());
+    const uint32_t choice = std::get<4>(*candidates.begin());
     Load& load = loads_[choice];
     ++load.replicas;
     load.free_bytes -= std::min(load.free_bytes, view.needed_bytes);
@@ -59,8 +62,9 @@ class Layout {
 
   std::map<uint32_t, Load> loads_;
   std::map<uint64_t, const runtime::ReplicaReport*> views_;
-  // These two sets hold pairs of a group and a process.
+  // These sets hold pairs of a group and a process.
   std::set<std::pair<uint64_t, uint32_t>> hosted_;
+  std::set<std::pair<uint64_t, uint32_t>> stopped_;
   std::set<std::pair<uint64_t, uint32_t>> assigned_;
 };
 

@@ -170,13 +170,8 @@ class MovePlan {
     if (survey.FindProcess(to_) == nullptr) return Unreachable(survey, to_);
     if (std::optional<Decision> objection = Check(survey, *leader)) return *objection;
     const ReplicaReport* const target = survey.FindReplica(to_);
+    if (std::optional<Decision> refusal = CheckSpace(survey, *leader, target)) return *refusal;
     if (target == nullptr) {
-      // A full disk would stop the writes of all groups on that process. A rebuild takes the place of the old replica.
-      if (const uint64_t free = survey.FindProcess(to_)->free_bytes; free < leader->needed_bytes && from_ != to_) {
-        return {
-            absl::ResourceExhaustedError(absl::StrCat("it needs ", leader->needed_bytes, " free bytes, and process ",
-                                                      to_, " has ", free, ": choose another process, or add space"))};
-      }
       return Step(survey, to_, absl::StrCat("creating a replica on process ", to_),
                   {.verb = AdminVerb::kAddReplica, .kind = leader->kind});
     }
@@ -209,6 +204,19 @@ class MovePlan {
     }
     voters_ = wanted;
     return std::nullopt;
+  }
+
+  // A full disk would stop the writes of all groups on that process. A rebuild takes the place of the old replica.
+  std::optional<Decision> CheckSpace(const Survey& survey, const ReplicaReport& leader,
+                                     const ReplicaReport* target) const {
+    const bool has_begun = target != nullptr && (target->last_index != 0 || IsMember(leader, target->id));
+    // The new replica may keep a larger reserve than the leader.
+    const uint64_t needed = std::max(leader.needed_bytes, target != nullptr ? target->needed_bytes : 0);
+    const uint64_t free = survey.FindProcess(to_)->free_bytes;
+    if (has_begun || from_ == to_ || free >= needed) return std::nullopt;
+    return Decision{absl::ResourceExhaustedError(absl::StrCat("it needs ", needed, " free bytes, and process ", to_,
+                                                              " has ", free, ": choose another process, or add space",
+                                                              DescribeUnused(survey, leader, to_)))};
   }
 
   Decision Advance(const Survey& survey, const ReplicaReport& leader, const ReplicaReport& target) {

@@ -45,12 +45,19 @@ std::string BackupTable::End(const std::string& name, uint64_t group, int64_t no
   Backup& backup = at->second;
   backup.ended |= BitOf(group);
   backup.deadline_millis = now_millis + kBackupIdleMillisMax;
-  if (backup.ended == (kNamesBit | kDataBits)) backups_.erase(at);
+  if (backup.ended == (kNamesBit | kDataBits)) backup.deadline_millis = 0;
   return "ok";
 }
 
+bool BackupTable::Abandon(const std::string& name) {
+  const auto at = backups_.find(name);
+  if (at != backups_.end()) at->second.deadline_millis = 0;
+  return at != backups_.end();
+}
+
 void BackupTable::SetEpoch(uint64_t epoch) {
-  if (std::exchange(epoch_, epoch) != epoch) backups_.clear();
+  if (std::exchange(epoch_, epoch) == epoch) return;
+  for (auto& [name, backup] : backups_) backup.deadline_millis = 0;
 }
 
 std::string BackupTable::FindHolder(int64_t now_millis) const {

@@ -16,22 +16,22 @@ class BackupTable {
   // These two record that the backup `name` of `group` begins or is complete. names.h lists the responses.
   std::string Begin(const std::string& name, uint64_t group, int64_t now_millis);
   std::string End(const std::string& name, uint64_t group, int64_t now_millis);
-  // Returns false if no such backup is unfinished.
-  bool Abandon(const std::string& name) { return backups_.erase(name) != 0; }
+  // Returns false if there is no such backup.
+  bool Abandon(const std::string& name);
   // Abandons all backups that began in another epoch. Otherwise a restored store would wait for its own backup.
   void SetEpoch(uint64_t epoch);
 
   // Returns the name of a backup that still needs the dead objects, or an empty string.
   std::string FindHolder(int64_t now_millis) const;
 
-  // Appends a line to `text` for each unfinished backup.
+  // Appends a line to `text` for each backup.
   void Encode(std::string& text) const;
   // Returns false unless `line` comes from Encode.
   bool DecodeLine(const std::string& line);
 
  private:
   struct Backup {
-    int64_t deadline_millis = 0;
+    int64_t deadline_millis = 0;  // This is 0 once the backup is complete or abandoned, so that it gets no more groups.
     // These two have one bit for each group.
     uint64_t begun = 0;
     uint64_t ended = 0;

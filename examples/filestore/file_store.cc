@@ -147,7 +147,7 @@ absl::Status FileStore::TrackBackup(const std::string& verb, uint64_t group, con
   if (!answer.ok() && verb == "begin") return absl::UnavailableError(answer.why.message());
   std::string why = answer.ok() ? "the names group runs an earlier release" : std::string(answer.why.message());
   if (answer.reply == "late") why = "a data group was saved before the names";
-  if (answer.reply == "expired") why = "it was abandoned, or idle for a day";
+  if (answer.reply == "expired") why = "it was completed or abandoned before, or was idle for a day";
   return absl::FailedPreconditionError(absl::StrCat("the backup ", name, " may lack the data of some files (", why,
                                                     "): begin again with group 1, under another name"));
 }
@@ -155,7 +155,7 @@ absl::Status FileStore::TrackBackup(const std::string& verb, uint64_t group, con
 absl::Status FileStore::AbandonBackup(const std::string& name) {
   const lockstep::Answer answer = names_.Propose("abandon " + name);
   if (!answer.ok()) return ToStatus(answer);
-  if (answer.reply == "none") return absl::NotFoundError("no such backup is unfinished: " + absl::CEscape(name));
+  if (answer.reply == "none") return absl::NotFoundError("no such backup: " + absl::CEscape(name));
   return answer.reply == "ok" ? absl::OkStatus() : Unexpected(answer.reply);
 }
 

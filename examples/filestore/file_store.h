@@ -42,6 +42,8 @@ class FileStore {
   // Deletes the objects of a data group that no name refers to or ever will, and ends early once `cancelled` returns
   // true. It is safe to run at any time and in any number of processes.
   absl::Status CollectGarbage(uint64_t group, const std::function<bool()>& cancelled);
+  // Lets garbage collection delete the objects whose names a forced restart or a restore has lost.
+  absl::Status Sweep() { return names_.Propose("sweep").why; }
 
   // The servers call these two around the backup `name` of each group (backup_table.h). They fail if that backup of the
   // store would not be consistent.

@@ -42,6 +42,7 @@ constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
   delete NAME      deletes a file
   status [GROUP]   counts the objects of the data groups, including garbage that is not collected yet
   abandon BACKUP   lets garbage collection go on without the rest of an unfinished backup
+  sweep            lets it delete the objects whose names a forced restart or a restore has lost
 
   --servers=HOST:PORT,...   the client addresses of some servers (default: $FILESTORE_SERVERS, or 127.0.0.1:7401-7403)
   --tls=DIRECTORY           connects with client.pem, client.key and ca.pem in that directory
@@ -123,6 +124,7 @@ std::function<absl::Status(FileStore&)> ParseCommand(Arguments& arguments) {
     return [=](FileStore& store) { return List(store, words.size() == 2 ? words[1] : "", exact, with_objects); };
   }
   if (verb == "delete" && words.size() == 2) return [=](FileStore& store) { return store.Delete(words[1]); };
+  if (verb == "sweep" && words.size() == 1) return &FileStore::Sweep;
   if (verb == "abandon" && words.size() == 2) return [=](FileStore& store) { return store.AbandonBackup(words[1]); };
   if (verb == "status" && words.size() == 1) {
     return [](FileStore& store) { return PrintStatus(store, kFirstDataGroup, kLastDataGroup); };

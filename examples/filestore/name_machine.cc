@@ -34,13 +34,6 @@ int64_t Deadline(int64_t now_millis, uint64_t millis) {
   return now_millis + static_cast<int64_t>(std::min(millis, kReservationMillisMax));
 }
 
-// Returns a bound on the ids that may have been reserved before the last recovery, which may have lost them.
-uint64_t LastObjectBefore(uint64_t term) {
-  if (lockstep::EpochOf(term) != 0) return lockstep::NameOfEntry(0, term);
-  // A forced restart by release 0.3.0 has skipped a million terms instead, and its log must keep its ids.
-  return term / 1'000'000 * 1'000'000'000'000;
-}
-
 }  // namespace
 
 void NameMachine::Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) {
@@ -52,6 +45,11 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   backups_.SetEpoch(lockstep::EpochOf(command.term));
   if (verb == "begin" || verb == "end") return TrackBackup(verb == "begin", arguments, command.log_millis);
   if (verb == "abandon") return backups_.Abandon(arguments) ? "ok" : "none";
+  if (verb == "sweep") {
+    SkipLostIds(command.term);
+    skipped_.clear();
+    return "ok";
+  }
   if (verb == "publish") {
     const std::optional<File> file = ParseFile(arguments);
     return file.has_value() ? Publish(*file) : "invalid";
@@ -60,7 +58,7 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   const auto numbers = ParseNumbers(arguments);
   if (!numbers.has_value()) return "invalid";
   if (verb == "reserve" && numbers->size() == 1) {
-    last_object_ = std::max(last_object_, LastObjectBefore(command.term));
+    SkipLostIds(command.term);
     reserved_[++last_object_] = Deadline(command.log_millis, numbers->back());
     return absl::StrCat(last_object_);
   }
@@ -71,6 +69,15 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
     return "ok";
   }
   return verb == "dead" ? SelectDead(*numbers, command.log_millis) : "invalid";
+}
+
+// A recovery may have lost reservations, whose ids must not be used again.
+void NameMachine::SkipLostIds(uint64_t term) {
+  if (const uint64_t last = lockstep::NameOfEntry(0, term); last > last_object_)
+    skipped_[last] = std::exchange(last_object_, last);
+  // A forced restart by release 0.3.0 has skipped a million terms instead, and its log must keep its ids.
+  if (lockstep::EpochOf(term) == 0)
+    last_object_ = std::max<uint64_t>(last_object_, term / 1'000'000 * 1'000'000'000'000);
 }
 
 std::string NameMachine::TrackBackup(bool begins, const std::string& arguments, int64_t now_millis) {
@@ -105,6 +112,7 @@ std::string NameMachine::SelectDead(const std::vector<uint64_t>& objects, int64_
   std::erase_if(reserved_, [now_millis](const auto& reservation) { return reservation.second <= now_millis; });
   std::vector<uint64_t> dead;
   for (const uint64_t object : objects) {
+    if (const auto range = skipped_.lower_bound(object); range != skipped_.end() && object > range->second) continue;
     if (object <= last_object_ && !reserved_.contains(object) && !named_.contains(object)) dead.push_back(object);
   }
   const std::string holder = backups_.FindHolder(now_millis);
@@ -124,12 +132,13 @@ absl::StatusOr<std::string> NameMachine::Lookup(std::string_view query) {
   return page;
 }
 
-// A snapshot has a line with the last object id and the reservations, and then a line for each file and each
-// unfinished backup.
+// A snapshot has a line with the last object id and the reservations, and then a line for each file, skipped range
+// and backup.
 std::unique_ptr<lockstep::SnapshotSource> NameMachine::Freeze() {
   std::string text = absl::StrCat(last_object_);
   for (const auto& [object, deadline] : reserved_) absl::StrAppend(&text, " ", object, " ", deadline);
   for (const auto& [name, file] : files_) absl::StrAppend(&text, "\n", FormatFile(file));
+  for (const auto& [last, before] : skipped_) absl::StrAppend(&text, "\nskipped ", before, " ", last);
   backups_.Encode(text);
   return std::make_unique<lockstep::TextSource>(std::move(text));
 }
@@ -147,9 +156,15 @@ absl::Status NameMachine::Restore(lockstep::SnapshotSource& source) {
   files_.clear();
   named_.clear();
   backups_ = {};
+  skipped_.clear();
   for (size_t i = 1; i < numbers->size(); i += 2) reserved_[(*numbers)[i]] = static_cast<int64_t>((*numbers)[i + 1]);
   while (std::getline(lines, line)) {
     if (backups_.DecodeLine(line)) continue;
+    const auto range = line.starts_with("skipped ") ? ParseNumbers(SplitVerb(line).second) : std::nullopt;
+    if (range.has_value() && range->size() == 2) {
+      skipped_[range->back()] = range->front();
+      continue;
+    }
     const std::optional<File> file = ParseFile(line);
     if (!file.has_value()) return absl::DataLossError("the snapshot has a malformed file entry");
     files_[file->name] = *file;

@@ -32,6 +32,7 @@ class NameMachine final : public lockstep::StateMachine {
 
  private:
   std::string ApplyOne(const lockstep::Command& command);
+  void SkipLostIds(uint64_t term);
   std::string TrackBackup(bool begins, const std::string& arguments, int64_t now_millis);
   std::string Publish(const File& file);
   std::string Remove(const std::string& name);
@@ -44,6 +45,9 @@ class NameMachine final : public lockstep::StateMachine {
   std::map<std::string, File> files_;
   std::set<uint64_t> named_;  // Holds the ids of the objects that `files_` refers to.
   BackupTable backups_;
+  // Maps the last id of each range that a recovery has skipped to the id before that range. Its objects may hold lost
+  // writes, or the files of another copy of this group, so only an operator may declare them dead.
+  std::map<uint64_t, uint64_t> skipped_;
 };
 
 }  // namespace filestore

@@ -59,6 +59,20 @@ TEST(NameMachineTest, NothingIsCollectedUntilABackupHasAllGroups) {
     EXPECT_EQ(Apply(machine, absl::StrCat("end ", group, " monday")), "ok");
   }
   EXPECT_EQ(Apply(machine, "dead 1"), "1");
+  EXPECT_EQ(Apply(machine, "begin 3 monday"), "expired");
+  EXPECT_EQ(Apply(machine, "begin 1 monday"), "ok");
+}
+
+TEST(NameMachineTest, TheObjectsOfAnotherHistoryStayUntilASweep) {
+  constexpr uint64_t kTerm = 1'800'000'000'000'001;
+  const std::string all = "1 2 1799999999000000001 1800000000000000001";
+  NameMachine machine;
+  Apply(machine, "reserve 0");
+  Apply(machine, "reserve 0", 0, kTerm);
+  ASSERT_TRUE(machine.Restore(*machine.Freeze()).ok());
+  EXPECT_EQ(Apply(machine, "dead " + all, 0, kTerm), "1 1800000000000000001");
+  Apply(machine, "sweep", 0, kTerm);
+  EXPECT_EQ(Apply(machine, "dead " + all, 0, kTerm), all);
 }
 
 TEST(NameMachineTest, AnUnfinishedBackupDoesNotKeepGarbageForEver) {
@@ -67,6 +81,7 @@ TEST(NameMachineTest, AnUnfinishedBackupDoesNotKeepGarbageForEver) {
   Apply(machine, "reserve 0");
   Apply(machine, "begin 1 abandoned");
   EXPECT_EQ(Apply(machine, "abandon abandoned"), "ok");
+  EXPECT_EQ(Apply(machine, "begin 2 abandoned"), "expired");
   EXPECT_EQ(Apply(machine, "dead 1"), "1");
   Apply(machine, "begin 1 idle");
   EXPECT_EQ(Apply(machine, "dead 1", kDayMillis), "1");

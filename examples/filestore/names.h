@@ -10,9 +10,10 @@
 //     dead OBJECT...        the given objects that are garbage: no name refers to them, and none ever will;
 //                           "held BACKUP" while a backup needs them
 //     begin GROUP BACKUP    "ok"; "late" for the names after a data group; "early" for a data group while the names
-//                           are being saved; "expired" if the backup has been idle for a day
+//                           are being saved; "expired" if the backup is complete or abandoned, or was idle for a day
 //     end GROUP BACKUP      "ok", or "expired"
 //     abandon BACKUP        "ok", or "none"
+//     sweep                 "ok"; the ids that forced restarts and restores have skipped become dead
 //
 //     query                 response
 //     stat NAME             the FILE, or "none"

@@ -39,7 +39,7 @@ absl::Status HealthOf(const ObjectStatus& status, const ObjectOptions& options) 
 MachineReport ReportOf(const ObjectStatus& status, const ObjectOptions& options) {
   const PackStoreStats& packs = status.packs;
   MachineReport report{HealthOf(status, options), status.disk.ok(), status.lost_keys, status.fetched_bytes};
-  if (status.object_bytes != 0) report.needed_bytes = status.object_bytes + options.free_bytes_min;
+  report.needed_bytes = status.object_bytes + options.free_bytes_min;
   report.metrics = {
       {"objects", "The objects in the group.", status.objects},
       {"object_bytes", "The size of those objects.", status.object_bytes},

@@ -19,9 +19,9 @@ namespace {
 constexpr const char* kInspectUsage = R"(usage: lockstepd inspect DIR...
 
 Says whose each data directory is, how far it got, and whether its member would start. It then prints the commands that
-bring the cluster back with the least loss. Give it the directories of all members, or copies of them. It changes nothing.
+bring the cluster back with the least loss. Give it the directories of all members, or copies of them. It changes no data.
 
-Exit status: 0 each directory has a member that would start; 1 not so; 2 invalid arguments.
+Exit status: 0 all would start, as members of one cluster; 1 otherwise; 2 invalid arguments.
 )";
 
 // Prints a line. Names and paths may contain control characters, which must not reach the terminal.
@@ -95,15 +95,19 @@ void SayRepair(const RecoveryPlan& plan) {
   for (const Inspection* member : plan.unusable) SayJoin(*member, plan.usable.empty() ? nullptr : plan.usable.front());
 }
 
-void SayForcedStart(const RecoveryPlan& plan) {
+void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
   if (std::ranges::count(plan.usable, Inspection::Stage::kRunning, &Inspection::stage) != 0) {
     return Say("  Stop the members that run, and inspect all directories again.");
   }
   if (plan.newest == nullptr) {
     return Say("  Repair a directory as its error says, or restore a backup with 'lockstepd restore'.");
   }
-  Say("  Continue as a new cluster, without any writes after entry ", plan.newest->last.index,
-      ". Keep all former members stopped.");
+  for (const Inspection& each : all) {
+    if (!each.has_data && !each.refusal.ok())
+      Say("  ", each.directory, " may be newer: if you can, first repair it as its error says, and inspect again.");
+  }
+  Say("  Continue as a new cluster, without the writes that ", plan.newest->directory,
+      " lacks. Keep all former members stopped.");
   if (plan.newest->record->was_forced)
     Say("  First start ", plan.newest->directory,
         " without --force-new-cluster, and stop it, because its last start had that flag.");
@@ -115,10 +119,13 @@ void SayForcedStart(const RecoveryPlan& plan) {
   }
 }
 
-void SayPlan(const RecoveryPlan& plan) {
+void SayPlan(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
   Say("");
   Say("cluster ", absl::Hex(plan.cluster_id));
   if (plan.newest != nullptr) Say("  The newest directory that could be read is ", plan.newest->directory, ".");
+  for (const Inspection* other : plan.diverged) {
+    Say("  ", other->directory, " has a different history, and may hold other acknowledged writes: keep a copy of it.");
+  }
   for (const NodeId member : plan.unseen) {
     Say("  No directory here is known to be that of member ", HexId(member),
         ". If its data is lost, replace that member afterwards.");
@@ -132,7 +139,7 @@ void SayPlan(const RecoveryPlan& plan) {
   Say(plan.has_majority_with_unseen ? "  Only if the other members are lost for good:" : "  No majority is usable.");
   if (!plan.has_majority_with_unseen && !plan.unseen.empty())
     Say("  Inspect the other members' directories too, if they exist: they may be newer.");
-  SayForcedStart(plan);
+  SayForcedStart(plan, all);
 }
 
 }  // namespace
@@ -159,11 +166,16 @@ int RunInspect(const std::vector<std::string>& arguments) {
   }
   const std::vector<RecoveryPlan> plans = PlanRecovery(inspections);
   std::ranges::for_each(inspections, Describe);
-  std::ranges::for_each(plans, SayPlan);
-  if (!plans.empty()) {
+  if (plans.size() > 1) {
     Say("");
-    if (plans.size() > 1)
-      Say("These are different clusters. If one was forced or restored from another, start only the later one.");
+    Say("These directories belong to ", plans.size(),
+        " clusters, as after a restore or --force-new-cluster. Each may have writes that");
+    Say("another lacks. Choose one, keep the others stopped, and inspect only its directories.");
+    return 1;
+  }
+  if (!plans.empty()) {
+    SayPlan(plans.front(), inspections);
+    Say("");
     Say("$FLAGS are that member's usual flags. Write https in peer URLs if the peers use TLS. Repeat an etcdctl "
         "command that");
     Say("answers 'unhealthy cluster' after a few seconds.");

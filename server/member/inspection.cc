@@ -87,6 +87,7 @@ class Inspector {
     const Snapshot snapshot = data->snapshots->current().value_or(Snapshot());
     const bool replaces_log = snapshot.last_included.index > log.base_index() && !log.Matches(snapshot.last_included);
     result_.has_data = true;
+    result_.log = log;
     result_.term = data->stored.term;
     result_.last = replaces_log ? snapshot.last_included : LogPosition{log.last_index(), log.last_term()};
     if (!goes_on.ok()) result_.last = *state;
@@ -111,10 +112,11 @@ class Inspector {
   absl::Status ReadRoster(NodeId self) {
     const std::string node = result_.directory + "/member/";
     result_.roster = roster::Decode(env_.ReadFile(node + "testimonies").value_or("")).value_or(roster::Roster());
+    if (result_.roster.owner == self) result_.committed = result_.roster.Find(self).heard.committed;
     if (const auto why = env_.ReadFile(node + "refused"); why.ok()) return absl::DataLossError(*why);
-    const Index committed = result_.roster.owner == self ? result_.roster.Find(self).heard.committed : 0;
-    if (result_.last.index >= committed) return absl::OkStatus();
-    return absl::DataLossError(absl::StrCat("the log is an older copy: this member had committed entry ", committed));
+    if (result_.last.index >= result_.committed) return absl::OkStatus();
+    return absl::DataLossError(
+        absl::StrCat("the log is an older copy: this member had committed entry ", result_.committed));
   }
 
   MemberEnvironment& env_;

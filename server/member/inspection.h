@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "core/configuration.h"
+#include "core/log.h"
 #include "runtime/group/bootstrap/roster.h"
 #include "server/member/environment.h"
 #include "server/member/member_file.h"
@@ -31,6 +32,8 @@ struct Inspection {
   bool has_data = false;
   Term term = 0;
   LogPosition last;
+  Log log;
+  Index committed = 0;  // The member had committed at least this entry.
   Configuration members;
   roster::Roster roster;
 };

@@ -45,11 +45,15 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings) {
   const auto node = FindUsedNode(env, settings);
   if (!node.ok()) return node.status();
   if (node->has_value()) {
-    if (record->has_value()) return absl::OkStatus();
     const LogIdentity& identity = **node;
+    if (!record->has_value() || (*record)->cluster_id != identity.cluster || (*record)->self != identity.node) {
+      if (absl::Status status = CheckNotMovedAside(env, settings.data_dir, identity); !status.ok()) return status;
+    }
+    if (record->has_value()) return absl::OkStatus();
     return absl::DataLossError(absl::StrFormat(
         "%s/member.json is missing, but the directory holds a member's log. No file has been changed. Put the file "
-        "back, or replace this member as if it had lost its disk. If it is the cluster's only member, create the file "
+        "back, or replace this member as if it had lost its disk. If it is the cluster's only member, or you will "
+        "force a new cluster from it, create the file "
         R"(with the content {"cluster_id":%d,"member":[%d,%d],"name":"","founder":false,)"
         R"("has_users":true,"addresses":[]})",
         settings.data_dir, identity.cluster, identity.node.number, identity.node.incarnation));

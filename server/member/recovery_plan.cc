@@ -19,6 +19,15 @@ bool HasForgotten(const Inspection& member, const Inspection& witness) {
       roster::Compare(member.record->self, own, extent, extent, witness.record->self, witness.roster));
 }
 
+// Returns true if the two logs have different committed entries, as far as terms, kinds and sizes show.
+bool HaveDiverged(const Inspection& a, const Inspection& b) {
+  const Index last = std::min({a.committed, b.committed, a.log.last_index(), b.log.last_index()});
+  for (Index index = std::max(a.log.first_index(), b.log.first_index()); index <= last; ++index) {
+    if (a.log.At(index) != b.log.At(index)) return true;
+  }
+  return false;
+}
+
 bool IsMajorityOf(const Configuration& members, const NodeSet& working) {
   return members.QuorumValue([&working](NodeId voter) -> uint64_t { return working.contains(voter) ? 1 : 0; }) == 1;
 }
@@ -31,6 +40,14 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
   RecoveryPlan plan{.cluster_id = directories.front()->record->cluster_id};
   const auto newest = std::ranges::find(directories, true, &Inspection::has_data);
   if (newest != directories.end()) plan.newest = *newest;
+  // Members that have run on older copies may have reached a higher term than the one that has forgotten nothing.
+  const auto original = std::ranges::find_if(directories, [&plan](const Inspection* each) {
+    return each->has_data && HaveDiverged(*plan.newest, *each) && HasForgotten(*plan.newest, *each);
+  });
+  if (original != directories.end()) plan.newest = *original;
+  for (const Inspection* each : directories) {
+    if (each->has_data && HaveDiverged(*plan.newest, *each)) plan.diverged.push_back(each);
+  }
   Configuration members = plan.newest != nullptr ? plan.newest->members : Configuration();
   if (members.voters.empty()) {
     for (const auto& [id, address] : directories.front()->record->addresses) members.voters.insert(id);

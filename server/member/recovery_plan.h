@@ -13,6 +13,8 @@ namespace lockstep::runtime {
 struct RecoveryPlan {
   uint64_t cluster_id = 0;
   const Inspection* newest = nullptr;  // This is null if no stopped directory has complete data.
+  // These have committed other entries than `newest`, because they have run on older copies.
+  std::vector<const Inspection*> diverged;
   // These two hold the best directory of each member.
   std::vector<const Inspection*> usable;
   std::vector<const Inspection*> unusable;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/etcd/restore/staging.h"
+#include "server/member/member_file.h"
 #include "server/member/ties.h"
 
 namespace lockstep::runtime {
@@ -39,8 +40,8 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
     const auto aside = ChooseStaleDirectory(env, data_dir);
     if (!aside.ok()) return aside.status();
     log.Warn(
-        "member/ was deleted or replaced, so the former member's other files are moved aside: delete them once the "
-        "cluster is healthy",
+        "member/ was deleted or replaced, so the former member's other files are moved aside: keep them as long as you "
+        "keep that member/",
         {{"directory", absl::StrCat(data_dir, "/", *aside)}});
     absl::Status status = files.MakeDirectory(*aside);
     for (const std::string& name : names) {
@@ -51,6 +52,20 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
   }
   const absl::Status status = RemoveTie(env, data_dir, "");
   return status.ok() ? files.SyncDirectory("") : status;
+}
+
+absl::Status CheckNotMovedAside(MemberEnvironment& env, const std::string& data_dir, const LogIdentity& identity) {
+  for (int number = kStaleDirectoriesMax; number > 0; --number) {
+    const std::string aside = absl::StrCat(data_dir, "/stale-", number);
+    const std::optional<MemberRecord> record = ReadMemberFile(env, aside).value_or(std::nullopt);
+    if (!record.has_value() || record->cluster_id != identity.cluster || record->self != identity.node) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(data_dir, "/member is that of a former member, whose other files are in ", aside,
+                     ". No file has been changed. To go back to that member, move member.json, keys/, has-* and tie-* "
+                     "out of the data directory, and move the contents of ",
+                     aside, " into it"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace lockstep::runtime

@@ -1,5 +1,6 @@
 #!/usr/bin/env -S python3 -B
 """etcd's runbooks work, and the commands that `lockstepd inspect` prints bring a cluster back."""
+import re
 import shlex
 import shutil
 import subprocess
@@ -17,6 +18,12 @@ def etcdctl(member, *arguments):
 
 def copy(source, destination):
     subprocess.run(['cp', '-aT', source, destination], check=True)
+
+
+def committed_on(member):
+    """Returns the entry that all members have committed, according to the roster that `member` has stored."""
+    roster = (member.directory / 'member/testimonies').read_text()
+    return min(map(int, re.findall(r'^member .* (\d+)$', roster, re.MULTILINE)))
 
 
 class RecoveryTest(MemberTest):
@@ -75,6 +82,42 @@ class RecoveryTest(MemberTest):
             (self.scratch / f'{member}.copy').rename(member.directory)
         self.follow(self.inspect(members), members)
         self.assert_serve(members, 15)
+
+    def test_a_higher_term_does_not_make_an_older_copy_the_newest(self):
+        members = self.cluster()
+        for member in members:
+            member.stop()
+            copy(member.directory, self.scratch / f'{member}.copy')
+        self.start_all(members).fill(30)
+        self.assert_serve(members, 30)
+        wait_for(lambda: committed_on(members[0]) > 40, 'the roster to have all writes')
+        for member in members:
+            member.stop()
+        for member in members[1:]:
+            shutil.rmtree(member.directory)
+            (self.scratch / f'{member}.copy').rename(member.directory)
+        for _ in range(2):
+            self.start_all(members[1:]).fill(1, 'another history')
+            for member in members[1:]:
+                member.stop()
+        advice = self.inspect(members)
+        self.assertIn('has a different history', advice)
+        self.follow(advice, members)
+        self.assert_serve(members, 30)
+
+    def test_a_restore_can_be_undone(self):
+        member = self.member('disk').start()
+        self.assertEqual(etcdctl(member, 'snapshot', 'save', self.scratch / 'backup').returncode, 0)
+        member.fill(10)
+        member.stop()
+        (member.directory / 'member').rename(self.scratch / 'saved')
+        self.restore(member, member.directory)
+        member.start().stop()
+        shutil.rmtree(member.directory / 'member')
+        (self.scratch / 'saved').rename(member.directory / 'member')
+        self.assertIn('stale-1 into it', self.inspect([member]))
+        subprocess.run('rm -rf member.json keys has-* tie-*; mv stale-1/* .', shell=True, cwd=member.directory)
+        self.assert_serve([member.start()], 10)
 
     def test_a_damaged_minority_is_replaced(self):
         members = self.cluster()
