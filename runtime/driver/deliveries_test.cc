@@ -54,7 +54,10 @@ TEST_F(DeliveriesTest, AMessageIsNotRepeatedOnItsWay) {
 }
 
 TEST_F(DeliveriesTest, AChunkIsNotRepeatedOnItsWay) {
-  Envelope first{0, {kLeader, kFollower, 1, InstallSnapshot{.last_included = {5, 1}, .bytes = 10}}, {}};
+  Envelope first{0, {kLeader, kFollower, 1, {}}, {}};
+  InstallSnapshot& chunk = first.message.body.emplace<InstallSnapshot>();
+  chunk.last_included = {5, 1};
+  chunk.bytes = 10;
   Envelope copy = first;
   ASSERT_TRUE(deliveries_.Track(first));
   EXPECT_FALSE(deliveries_.Track(copy));
