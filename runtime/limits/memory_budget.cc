@@ -273,7 +273,9 @@ bool MemoryCharge::Allows(Wish wish) const {
   const size_t limit = budget_->limits_.bytes[account_];
   // Reservations get their part of the account even while it is short, because what fills it may be waiting for them.
   if (wish == Wish::kReserve) {
-    if (holder_ != nullptr && !budget_->is_short(account_)) return true;
+    // One connection gets no more than that part, because the beginnings of its other requests cannot wait.
+    if (holder_ != nullptr && budget_->Excess(account_, holder_->held_[account_]) == 0 && !budget_->is_short(account_))
+      return true;
     return budget_->reserved_[account_] < limit / kReservedDivisor && budget_->room(account_) > 0;
   }
   if (bytes_ >= kBacklogBytes) return false;

@@ -122,6 +122,12 @@ TEST_F(MemoryBudgetTest, SlowUploadsDoNotHoldUpAMediumRequest) {
   EXPECT_TRUE(waiting.has_reserved);
 }
 
+TEST_F(MemoryBudgetTest, OneConnectionsUploadsLeaveRoomForTheBeginningsOfItsOthers) {
+  Client& client = Connect();
+  while (client.Reserve(kMiB)) continue;
+  EXPECT_TRUE(client.input.Admits(budget->limits().bytes[Account::kRequests] / 2));
+}
+
 TEST_F(MemoryBudgetTest, AFloodOfOneSizeLeavesRoomForSmallerMessages) {
   for (const size_t bytes : {kMiB / 8, kMiB / 2, kMiB, 4 * kMiB}) {
     clients.clear();
