@@ -21,7 +21,7 @@ constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
 // A buffer with this many unsent bytes gets no more, so that an unread stream does not congest its connection.
 constexpr size_t kBacklogBytes = 4 << 20;
-// Even in a short account, reservations may take this fraction, and one more.
+// Reservations may take this fraction of an account, and one more. The beginnings of other requests need the rest.
 constexpr size_t kReservedDivisor = 4;
 // A connection's share is this fraction of an account, and a message that may pass others takes at most the next.
 constexpr size_t kShareDivisor = 8;
@@ -273,9 +273,6 @@ bool MemoryCharge::Allows(Wish wish) const {
   const size_t limit = budget_->limits_.bytes[account_];
   // Reservations get their part of the account even while it is short, because what fills it may be waiting for them.
   if (wish == Wish::kReserve) {
-    // One connection gets no more than that part, because the beginnings of its other requests cannot wait.
-    if (holder_ != nullptr && budget_->Excess(account_, holder_->held_[account_]) == 0 && !budget_->is_short(account_))
-      return true;
     return budget_->reserved_[account_] < limit / kReservedDivisor && budget_->room(account_) > 0;
   }
   if (bytes_ >= kBacklogBytes) return false;

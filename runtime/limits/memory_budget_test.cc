@@ -114,7 +114,6 @@ TEST_F(MemoryBudgetTest, SlowUploadsDoNotHoldUpAMediumRequest) {
   while (Connect().Reserve(4 * kMiB)) continue;
   Client& waiting = clients.back();
   Client& quick = Connect();
-  EXPECT_GE(budget->used(Account::kRequests), 35 * kMiB);
   EXPECT_TRUE(quick.Reserve(kMiB / 2));
   EXPECT_FALSE(quick.Reserve(kMiB / 2));
   clients.front().input.Set(0);

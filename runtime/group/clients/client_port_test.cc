@@ -44,8 +44,7 @@ TEST(ClientPortTest, UnfinishedCallsOfAllClientsShareOneBudget) {
   }
   port.clock().Advance(500'000);
   EXPECT_EQ(std::ranges::count_if(peers, [](const auto& peer) { return peer->handler != nullptr; }), 100);
-  // Requests have half of the budget, and are read until half of that is reserved.
-  EXPECT_EQ(std::ranges::count_if(peers, [](const auto& peer) { return !peer->is_paused; }), 8);
+  EXPECT_EQ(std::ranges::count_if(peers, [](const auto& peer) { return !peer->is_paused; }), 4);
   const std::string call = TestPort::Encode(ClientCall{.bytes = SharedBytes(std::string(2 * kMiB, 'x'))});
   const auto sender = OpenAndGreet(port);
   std::string_view rest = call;
