@@ -114,8 +114,8 @@ TEST_F(MemoryBudgetTest, SlowUploadsDoNotHoldUpAMediumRequest) {
   while (Connect().Reserve(4 * kMiB)) continue;
   Client& waiting = clients.back();
   Client& quick = Connect();
-  EXPECT_TRUE(quick.Reserve(kMiB / 2));
-  EXPECT_FALSE(quick.Reserve(kMiB / 2));
+  EXPECT_TRUE(quick.Reserve(kMiB));
+  EXPECT_FALSE(quick.Reserve(kMiB));
   clients.front().input.Set(0);
   clock.Advance(0);
   EXPECT_TRUE(waiting.has_reserved);
