@@ -277,11 +277,13 @@ void Line::Waiter::CheckTurn() {
 // held and released it, so that call's clean-up has deleted it.
 bool Line::Waiter::WasWithdrawn() const {
   const kvsm::Machine& keys = context().keys();
+  kvsm::VersionView own;
+  // A compaction may have removed the evidence. Claiming again is safe, because the call could have arrived later.
+  if (keys.compact_revision() > claim_ && !keys.Find(place_.key, keys.compact_revision(), own)) return true;
   kvsm::Revision written = claim_;
   // This is a binary search for the last revision at which the key existed.
   for (kvsm::Revision low = std::max(claim_, keys.compact_revision()), high = keys.revision(); low < high;) {
     const kvsm::Revision middle = low + (high - low) / 2;
-    kvsm::VersionView own;
     if (keys.Find(place_.key, middle, own) && own.create_revision == place_.created) {
       written = own.mod_revision;
       low = middle + 1;

@@ -222,6 +222,31 @@ TEST_P(SharedLeaseTest, AWaiterWhoseKeyIsDeletedFails) {
 
 INSTANTIATE_TEST_SUITE_P(ElectionAndOtherMember, SharedLeaseTest, testing::Combine(testing::Bool(), testing::Bool()));
 
+TEST_F(LockServiceTest, AWaiterClaimsAgainIfACompactionHidesWhyItsKeyIsGone) {
+  v3lockpb::LockResponse held;
+  ASSERT_TRUE(cluster.Await(*Lock(leader, Grant(600)), &held).ok());
+  const int64_t lease = Grant(600);
+  const auto waiter = Lock(leader, lease);
+
+  // Another call's claim, its clean-up and a compaction are applied in one batch.
+  etcdserverpb::PutRequest claim;
+  claim.set_key(absl::StrCat("l/", absl::Hex(lease)));
+  etcdserverpb::DeleteRangeRequest withdrawal;
+  withdrawal.set_key(claim.key());
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(cluster.keys(leader).revision() + 2);
+  const std::array calls = {cluster.Begin(leader, "/etcdserverpb.KV/Put"),
+                            cluster.Begin(leader, "/etcdserverpb.KV/DeleteRange"),
+                            cluster.Begin(leader, "/etcdserverpb.KV/Compact")};
+  calls[0]->Write(claim.SerializeAsString());
+  calls[1]->Write(withdrawal.SerializeAsString());
+  calls[2]->Write(compaction.SerializeAsString());
+  cluster.clock().Advance(1'000'000);
+  ASSERT_TRUE(Unlock(held.key()).ok());
+  ASSERT_TRUE(cluster.Await(*waiter, &held).ok());
+  EXPECT_EQ(held.key(), claim.key());
+}
+
 TEST_F(LockServiceTest, WaitingGoesOnUnderTheNextLeader) {
   v3lockpb::LockResponse held;
   const auto first = Lock(follower, Grant(60));
