@@ -212,6 +212,17 @@ void Excerpt::AddCue(const Happened& happened) {
     const bool is_first = !server.is_running && cue.node.incarnation == 0 &&
                           std::ranges::none_of(cues_, [&](const Cue& other) { return other.node == cue.node; });
     if (is_first && state.current_term <= term_ && (restarts || !server.has_run)) BeginServer(state);
+    // A server that has campaigned in the next term while it was not recorded had its older entries at the start.
+    if (is_first && restarts && leader_ == 0 && state.current_term == term_ + 1 && state.voted_for == state.id) {
+      Index last = state.log.FirstIndexFrom(state.current_term) - 1;
+      if (state.log.base().term > term_) {
+        last = 0;
+        for (const auto& [member, other] : servers_) last = std::max(last, other.first.value_or(Standing()).last.index);
+      }
+      server.log = state.log;
+      server.first = Standing{.term = term_, .last = {last, TermAt(server, last)}, .durable_index = last};
+      kept_.insert(last);
+    }
   }
   server.has_run = true;
   if (recorded.kind != RecordedEventKind::kNote) KeepIndexes(happened);
