@@ -306,20 +306,21 @@ void Caller::OnSession(const ClientReply& reply) {
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
   if (!session.ok()) return BackOff(session.status());
   std::from_chars(session->data(), session->data() + session->size(), session_);
-  last_sequence_ = 0;
+  // A group that was rolled back, or created again, can give this id to a second client. With random numbers, neither
+  // gets the other's replies: the one with the lower numbers finds its commands forgotten.
+  last_sequence_ = host_.entropy.Draw() >> 2;
   sequences_.clear();
 }
 
 void Caller::OnCommandDone(uint64_t id, Open& open, const ClientReply& reply) {
   auto inner = runtime::DecodeSessionReply(reply.bytes.view());
   if (inner.ok()) return End(id, {Outcome::kDone, absl::OkStatus(), *std::move(inner)});
-  if (absl::IsNotFound(inner.status())) {
-    // The session no longer exists on the server. This attempt to send the command had no effect, but earlier
+  if (absl::IsNotFound(inner.status()) || absl::IsAlreadyExists(inner.status())) {
+    // The session has ended, or is another client's by now. This attempt to send the command had no effect, but earlier
     // attempts may have taken effect.
     if (open.session == session_) session_ = 0;
     return Requeue(id, open, false);
   }
-  if (absl::IsAlreadyExists(inner.status())) open.may_have_happened = true;
   GiveUp(id, inner.status());
 }
 

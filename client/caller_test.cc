@@ -307,6 +307,24 @@ TEST(CallerTest, ASessionThatEndedIsReplacedByAnother) {
   EXPECT_EQ(Await(members, idle.caller, ClientCallKind::kPropose, "c").reply, "3");
 }
 
+TEST(CallerTest, TwoClientsWithOneSessionIdDoNotGetEachOthersReplies) {
+  for (const uint64_t number : {1, 2}) {
+    Members members(1);
+    Process before(members, number, {Members::AddressOf(1)}, {});
+    EXPECT_EQ(Await(members, before.caller, ClientCallKind::kPropose, "a").reply, "1");
+    for (uint32_t member = 1; member <= Members::kCount; ++member) {
+      members.Stop(member, false);
+      members.cluster().content(member) = runtime::MemoryDisk();
+    }
+    members.StartAll();
+    Process after(members, 3 - number, {Members::AddressOf(1)}, {});
+    EXPECT_EQ(Await(members, after.caller, ClientCallKind::kPropose, "b").reply, "1");
+    EXPECT_EQ(Await(members, after.caller, ClientCallKind::kPropose, "c").reply, "2");
+    EXPECT_EQ(Await(members, before.caller, ClientCallKind::kPropose, "d").reply, "3");
+    EXPECT_EQ(Await(members, after.caller, ClientCallKind::kPropose, "e").reply, "4");
+  }
+}
+
 // ---- Under faults --------------------------------------------------------------------------------------
 
 // A Load is a client that keeps several requests in flight. Each request appends a word to the replicated list that the
