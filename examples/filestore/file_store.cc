@@ -138,11 +138,21 @@ absl::Status FileStore::CollectGarbage(uint64_t group, const std::function<bool(
   });
 }
 
+absl::Status FileStore::Sweep() {
+  const lockstep::Answer answer = names_.Propose("sweep");
+  if (!answer.ok()) return ToStatus(answer);
+  return answer.reply == "ok" ? absl::OkStatus() : Unexpected(answer.reply);
+}
+
 absl::Status FileStore::TrackBackup(const std::string& verb, uint64_t group, const std::string& name) {
   if (group > kLastDataGroup) return absl::OkStatus();
   const lockstep::Answer answer = names_.Propose(absl::StrCat(verb, " ", group, " ", name));
-  // The data must be saved even if the names are lost. Nothing is collected without them.
-  if (answer.ok() ? answer.reply == "ok" : group != kNamesGroup) return absl::OkStatus();
+  // The data must be saved even if the names are lost, but the call must not pass for a consistent backup.
+  if (answer.ok() ? answer.reply == "ok" : group != kNamesGroup && verb == "begin") return absl::OkStatus();
+  if (!answer.ok() && group != kNamesGroup) {
+    return absl::FailedPreconditionError(absl::StrCat("the group is saved, but group 1 cannot confirm that the backup ",
+                                                      name, " has the data of all files: ", answer.why.message()));
+  }
   if (answer.reply == "early") return absl::UnavailableError("the backup of the names (group 1) is not complete yet");
   if (!answer.ok() && verb == "begin") return absl::UnavailableError(answer.why.message());
   std::string why = answer.ok() ? "the names group runs an earlier release" : std::string(answer.why.message());

@@ -43,7 +43,7 @@ class FileStore {
   // true. It is safe to run at any time and in any number of processes.
   absl::Status CollectGarbage(uint64_t group, const std::function<bool()>& cancelled);
   // Lets garbage collection delete the objects whose names a forced restart or a restore has lost.
-  absl::Status Sweep() { return names_.Propose("sweep").why; }
+  absl::Status Sweep();
 
   // The servers call these two around the backup `name` of each group (backup_table.h). They fail if that backup of the
   // store would not be consistent.

@@ -44,8 +44,9 @@ rocksdb::Status TableScrub::RunPass() {
   db_.GetLiveFilesMetaData(&tables);
   for (const rocksdb::LiveFileMetaData& table : tables) {
     if (is_ending_ || !IsDamaged(table)) continue;
-    return rocksdb::Status::Corruption(table.relative_filename +
-                                       " does not match its checksum: replace this node as if it had lost its disk");
+    return rocksdb::Status::Corruption(
+        table.relative_filename +
+        " is unreadable or does not match its checksum: replace this node as if it had lost its disk");
   }
   const uint64_t end = MonotonicMicros(*environment_);
   due_micros_ = end + std::max(rest_micros_, kRestsPerPass * (end - begin));
@@ -53,7 +54,7 @@ rocksdb::Status TableScrub::RunPass() {
   return rocksdb::Status::OK();
 }
 
-// A compaction may delete the file at any time, and RocksDB reports the errors of its own reads.
+// A compaction may delete the file at any time, and the process may be short of descriptors.
 bool TableScrub::IsDamaged(const rocksdb::LiveFileMetaData& table) const {
   constexpr size_t kPieceBytes = 256 << 10;
   if (table.file_checksum_func_name != "FileChecksumCrc32c" || table.file_checksum.size() != 4) return false;
@@ -64,7 +65,9 @@ bool TableScrub::IsDamaged(const rocksdb::LiveFileMetaData& table) const {
   uint32_t crc = 0;
   rocksdb::Slice piece;
   for (uint64_t offset = 0; offset < table.size; offset += piece.size()) {
-    if (is_ending_ || !file->Read(offset, buffer.size(), &piece, buffer.data()).ok() || piece.empty()) return false;
+    if (is_ending_) return false;
+    if (!file->Read(offset, buffer.size(), &piece, buffer.data()).ok() || piece.empty())
+      return environment_->env().FileExists(path).ok();
     crc = ExtendCrc32c(crc, {piece.data(), piece.size()});
   }
   return crc != LoadBig<uint32_t>(table.file_checksum);
