@@ -26,6 +26,7 @@
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/prefetcher.h"
 #include "server/etcd/service/quota.h"
+#include "server/etcd/service/reservation_line.h"
 #include "server/etcd/service/response_budget.h"
 #include "server/etcd/service/service_call.h"
 #include "server/etcd/service/slice_scheduler.h"
@@ -86,6 +87,7 @@ struct ServiceContext {
   GarbageCollector collection;
   Access access;
   Quota quota{*this};
+  ReservationLine parsing{options.memory, Account::kWork};
 
  private:
   std::string identity_;  // The header's first fields, encoded.

@@ -234,38 +234,11 @@ void KvService::WriteTxn(const std::shared_ptr<const TxnRequest>& request, std::
   const size_t reply_bytes = EstimateReplyBytes(context_, *request);
   if (WriteAndReadLater(context_, request, call, reply_bytes)) return;
   if (reply_bytes <= context_.responses.small_bytes()) return Write(CommandKind::kTxn, bytes, call, reply_bytes);
-  // The budget for requests bounds only the calls that have not ended.
-  std::erase_if(large_txns_, [](const LargeTxn& txn) { return txn.call->ended(); });
-  const std::shared_ptr<MemoryBudget>& memory = context_.options.memory;
-  const auto is_own = [&call](const LargeTxn& txn) {
-    return txn.call->metadata().connection == call->metadata().connection;
-  };
-  const bool would_wait = !large_txns_.empty() || memory->room(Account::kResponses) == 0;
-  if (would_wait && reply_bytes <= memory->passing_bytes(Account::kResponses) &&
-      std::ranges::none_of(large_txns_, is_own)) {
-    // Neither other connections' floods nor their large responses may hold up this one.
-    const auto room = std::make_shared<MemoryCharge>(memory, Account::kResponses);
-    room->Set(reply_bytes);
-    return Write(CommandKind::kTxn, bytes, std::move(call), reply_bytes, room);
-  }
-  large_txns_.push_back({std::string(bytes), std::move(call), reply_bytes});
-  if (large_txns_.size() == 1) WriteLargeTxns();
-}
-
-void KvService::WriteLargeTxns() {
-  const std::shared_ptr<MemoryBudget>& memory = context_.options.memory;
-  while (!large_txns_.empty()) {
-    if (next_reply_room_ == nullptr) {
-      next_reply_room_ = std::make_shared<MemoryCharge>(memory, Account::kResponses, [this] { WriteLargeTxns(); });
-    }
-    // A reservation that took more of the account would leave too little room for the reply itself.
-    const size_t bytes = std::min(large_txns_.front().reply_bytes, memory->limits().bytes[Account::kResponses] / 4);
-    if (!next_reply_room_->Reserve(bytes)) return;
-    const std::shared_ptr<MemoryCharge> room = std::exchange(next_reply_room_, nullptr);
-    const LargeTxn txn = std::move(large_txns_.front());
-    large_txns_.pop_front();
-    if (!txn.call->ended()) Write(CommandKind::kTxn, txn.request, txn.call, txn.reply_bytes, room);
-  }
+  // A reservation that took more of the account would leave too little room for the reply itself.
+  const size_t room_bytes = std::min(reply_bytes, context_.options.memory->limits().bytes[Account::kResponses] / 4);
+  large_txns_.Await(call, bytes, room_bytes, [this, call, reply_bytes](std::string_view kept, auto room) {
+    Write(CommandKind::kTxn, kept, call, reply_bytes, std::move(room));
+  });
 }
 
 void KvService::Compact(std::string_view bytes, Call call) {

@@ -7,7 +7,6 @@
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KV_SERVICE_H_
 
 #include <array>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,11 +27,6 @@ class KvService {
 
  private:
   using Call = std::shared_ptr<ServiceCall>;
-  struct LargeTxn {
-    std::string request;
-    Call call;
-    size_t reply_bytes = 0;
-  };
 
   void Range(std::string_view bytes, Call call);
   void Put(std::string_view bytes, Call call);
@@ -58,7 +52,6 @@ class KvService {
   void WriteTxn(const std::shared_ptr<const etcdserverpb::TxnRequest>& request, std::string_view bytes, Call call);
   void Write(kvsm::CommandKind kind, std::string_view bytes, Call call, size_t reply_bytes = 0,
              std::shared_ptr<MemoryCharge> reply_room = nullptr);
-  void WriteLargeTxns();
 
   ServiceContext& context_;
   ClusterVersions& versions_;
@@ -67,8 +60,7 @@ class KvService {
   AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   // A reply cannot wait once its write is in the log, so transactions with large replies wait here for their room.
-  std::deque<LargeTxn> large_txns_;
-  std::shared_ptr<MemoryCharge> next_reply_room_;
+  ReservationLine large_txns_{context_.options.memory, Account::kResponses};
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 

@@ -100,8 +100,7 @@ bool ResponseBudget::WaitsForConnection(const Building& building) const {
 }
 
 bool ResponseBudget::WaitsForBudget(uint64_t id, const Building& building) const {
-  const size_t passing_bytes = std::max(small_bytes_, memory_->passing_bytes(Account::kResponses));
-  return (building.draft.charged_bytes() >= passing_bytes || building.response.is_large) && !MayGrow(id);
+  return (!MayAnswerAtOnce(building.draft.charged_bytes() + 1) || building.response.is_large) && !MayGrow(id);
 }
 
 bool ResponseBudget::GivesWay(uint64_t id, const Building& building) const {

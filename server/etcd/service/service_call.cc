@@ -1,7 +1,6 @@
 #include "server/etcd/service/service_call.h"
 
 #include <algorithm>
-#include <map>
 #include <vector>
 
 #include "core/check.h"
@@ -22,27 +21,6 @@ const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
   LOCKSTEP_CHECK(method != nullptr);
   return *method->input_type();
 }
-
-// Overtakers lets one call of each connection take memory for parsing out of turn, so that a flood delays no quiet
-// client.
-class Overtakers {
- public:
-  // Returns a charge of `bytes`, or an empty one if `call` has to wait.
-  MemoryCharge Charge(const std::shared_ptr<MemoryBudget>& memory, const std::shared_ptr<ServiceCall>& call,
-                      size_t bytes) {
-    MemoryCharge charge(memory, Account::kWork);
-    if (charge.Reserve(bytes) || 2 * bytes > memory->room(Account::kWork)) return charge;
-    const uint64_t connection = call->metadata().connection;
-    if (const auto at = calls_.find(connection); at != calls_.end() && !at->second.expired()) return charge;
-    std::erase_if(calls_, [](const auto& entry) { return entry.second.expired(); });
-    calls_[connection] = call;
-    charge.Set(bytes);
-    return charge;
-  }
-
- private:
-  std::map<uint64_t, std::weak_ptr<ServiceCall>> calls_;
-};
 
 }  // namespace
 
@@ -131,36 +109,31 @@ class ServiceMethods::Stream final : public RpcStream {
   const std::shared_ptr<RpcStream> stream_;
 };
 
-bool ServiceMethods::TryDeliver(const ServiceUnary& method, std::string_view request, size_t parsed_bytes,
-                                const std::shared_ptr<ServiceCall>& call) {
-  if (parsed_bytes > call->parsed_.bytes() && !call->parsed_.Reserve(parsed_bytes)) return false;
+void ServiceMethods::Deliver(const ServiceUnary& method, std::string_view request,
+                             const std::shared_ptr<ServiceCall>& call, std::shared_ptr<std::string> kept) {
   call->may_postpone_ = true;
   method(request, call);
-  return std::exchange(call->may_postpone_, false);
-}
-
-void ServiceMethods::DeliverLater(const ServiceUnary& method, std::string request, size_t parsed_bytes,
-                                  std::shared_ptr<ServiceCall> call) {
-  Scheduler& scheduler = call->context_.scheduler;
-  scheduler.RunAfter(kPostponeMicros,
-                     [method, request = std::move(request), parsed_bytes, call = std::move(call)]() mutable {
-                       if (call->ended() || TryDeliver(method, request, parsed_bytes, call)) return;
-                       DeliverLater(method, std::move(request), parsed_bytes, std::move(call));
-                     });
+  if (std::exchange(call->may_postpone_, false)) return;
+  if (kept == nullptr) kept = std::make_shared<std::string>(request);
+  call->context_.scheduler.RunAfter(kPostponeMicros, [method, kept, call] {
+    if (!call->ended()) Deliver(method, *kept, call, kept);
+  });
 }
 
 void ServiceMethods::Add(const std::string& name, ServiceUnary method) {
-  methods_.Add(name, RpcUnary([method = std::move(method), &context = context_, &type = RequestTypeOf(name),
-                               overtakers = std::make_shared<Overtakers>()](std::string_view request,
-                                                                            std::shared_ptr<RpcCall> call) {
-                 size_t parsed_bytes = 0;
-                 RpcStatus status = EstimateParsedBytes(type, request, *context.options.memory, parsed_bytes);
-                 if (!status.ok()) return call->Finish(std::move(status));
-                 auto own = std::make_shared<ServiceCall>(context, std::move(call), request.size());
-                 if (parsed_bytes > 0) own->parsed_ = overtakers->Charge(context.options.memory, own, parsed_bytes);
-                 if (TryDeliver(method, request, parsed_bytes, own)) return;
-                 DeliverLater(method, std::string(request), parsed_bytes, std::move(own));
-               }));
+  auto unary = [&context = context_, method = std::move(method), &type = RequestTypeOf(name)](
+                   std::string_view request, std::shared_ptr<RpcCall> call) {
+    size_t parsed_bytes = 0;
+    RpcStatus status = EstimateParsedBytes(type, request, *context.options.memory, parsed_bytes);
+    if (!status.ok()) return call->Finish(std::move(status));
+    const auto own = std::make_shared<ServiceCall>(context, std::move(call), request.size());
+    if (parsed_bytes == 0) return Deliver(method, request, own);
+    context.parsing.Await(own, request, parsed_bytes, [method, own](std::string_view kept, auto room) {
+      own->parsed_ = std::move(room);
+      Deliver(method, kept, own);
+    });
+  };
+  methods_.Add(name, RpcUnary(std::move(unary)));
 }
 
 void ServiceMethods::Add(const std::string& name, ServiceBegin method) {

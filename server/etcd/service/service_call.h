@@ -64,8 +64,8 @@ class ServiceCall final : public RpcControl {
   ServiceContext& context_;
   const std::shared_ptr<RpcCall> call_;
   const size_t short_bytes_max_;
-  MemoryCharge parsed_;        // This is the reservation for a unary request (parsed_request.h).
-  bool may_postpone_ = false;  // The unary method is running, and has not postponed the call.
+  std::shared_ptr<MemoryCharge> parsed_;  // This is the reservation for a unary request (parsed_request.h).
+  bool may_postpone_ = false;             // The unary method is running, and has not postponed the call.
 };
 
 // These are the counterparts of RpcUnary and RpcBegin.
@@ -87,11 +87,9 @@ class ServiceMethods {
  private:
   class Stream;
 
-  // Calls `method` if `parsed_bytes` can be reserved. Returns false if the call has to wait for that, or is postponed.
-  static bool TryDeliver(const ServiceUnary& method, std::string_view request, size_t parsed_bytes,
-                         const std::shared_ptr<ServiceCall>& call);
-  static void DeliverLater(const ServiceUnary& method, std::string request, size_t parsed_bytes,
-                           std::shared_ptr<ServiceCall> call);
+  // Calls `method`, and does so again later for as long as it postpones the call. `kept` may own `request`.
+  static void Deliver(const ServiceUnary& method, std::string_view request, const std::shared_ptr<ServiceCall>& call,
+                      std::shared_ptr<std::string> kept = nullptr);
 
   ServiceContext& context_;
   RpcMethods methods_;
