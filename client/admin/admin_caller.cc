@@ -113,9 +113,10 @@ void AdminCaller::Decide(const Survey& survey, bool may_step) {
     running_.progress_micros = now_micros();
     Report(absl::StrCat("group ", running_.group, ": ", decision.activity));
   } else if (now_micros() - running_.progress_micros > options_.timeout_micros) {
-    return Finish(absl::DeadlineExceededError(
-        absl::StrCat("the call makes no progress (", decision.activity, "), and can be repeated",
-                     running_.last_error.ok() ? "" : "; last error: ", running_.last_error.message())));
+    return Finish(WithRemedy(absl::DeadlineExceededError(absl::StrCat(
+                                 "the call makes no progress (", decision.activity, "), and can be repeated",
+                                 running_.last_error.ok() ? "" : "; last error: ", running_.last_error.message())),
+                             decision.remedy));
   }
   timer_.Set(options_.poll_micros, [this] { Poll(); });
   if (!decision.step.has_value() || !may_step) return;
@@ -123,8 +124,10 @@ void AdminCaller::Decide(const Survey& survey, bool may_step) {
   running_.has_pending_step = true;
   caller_.CallProcess(survey.FindProcess(decision.step->process.number)->client_address,
                       EncodeAdminRequest(*decision.step),
-                      lifetime_.Guard([this, is_last = decision.is_last](const absl::StatusOr<std::string>& reply) {
-                        OnStep(reply.status(), is_last);
+                      lifetime_.Guard([this, is_last = decision.is_last,
+                                       remedy = decision.remedy](const absl::StatusOr<std::string>& reply) {
+                        const bool has_remedy = remedy.action != runtime::Remedy::Action::kRepeat;
+                        OnStep(has_remedy ? WithRemedy(reply.status(), remedy) : reply.status(), is_last);
                       }));
 }
 
@@ -139,7 +142,8 @@ void AdminCaller::Finish(const absl::Status& status) {
   lifetime_.Renew();
   timer_.Stop();
   const Running ended = std::exchange(running_, {});
-  ended.done(absl::Status(status.code(), absl::StrCat("group ", ended.group, ": ", status.message())));
+  ended.done(WithRemedy({status.code(), absl::StrCat("group ", ended.group, ": ", status.message())},
+                        runtime::RemedyOf(status)));
 }
 
 void AdminCaller::Report(const std::string& line) const {
@@ -193,8 +197,9 @@ void AdminCaller::MoveNext(const std::shared_ptr<Moving>& moving) {
   if (moving->begun == moving->assignments.size()) {
     const absl::Status& first = moving->first_error;
     if (first.ok()) return moving->done(moving->without_failures);
-    return moving->done({first.code(), absl::StrCat(moving->failures, " of ", moving->begun, " changes have failed; ",
-                                                    first.message())});
+    return moving->done(WithRemedy({first.code(), absl::StrCat(moving->failures, " of ", moving->begun,
+                                                               " changes have failed; ", first.message())},
+                                   runtime::RemedyOf(first)));
   }
   const Assignment next = moving->assignments[moving->begun++];
   const Plan refusal = [](const Survey&) {

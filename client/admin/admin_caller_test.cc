@@ -283,6 +283,61 @@ TEST_F(AdminCallerTest, TheOperatorChoosesBetweenTwoForcedRestarts) {
   EXPECT_EQ(At(2).status(7)->health(), absl::OkStatus());
 }
 
+TEST_F(AdminCallerTest, AReplicaDoesNotAppearAfterItsRemovalSaidNotFound) {
+  Start(1);
+  ProcessAt(1).faults.syncs = absl::InternalError("Input/output error");
+  ASSERT_FALSE(AddReplica(1, 7).ok());
+  EXPECT_EQ(RemoveReplica(1, 7).code(), StatusCode::kUnavailable);
+  ProcessAt(1).faults.syncs = absl::OkStatus();
+  for (int attempt = 0; attempt < 5 && absl::IsUnavailable(RemoveReplica(1, 7)); ++attempt) clock_.Advance(kSecond);
+  EXPECT_EQ(RemoveReplica(1, 7).code(), StatusCode::kNotFound);
+  Start(1);
+  EXPECT_TRUE(At(1).groups().empty());
+}
+
+TEST_F(AdminCallerTest, TheRemediesLeadToAnOlderCopyOnceTheOthersAreLost) {
+  Begin();
+  clock_.Advance(kSecond);
+  const ProcessDisks older{disks_[1].log.Durable(), disks_[1].data.Durable()};
+  ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
+  clock_.Advance(10 * kSecond);
+  Kill(1);
+  disks_[1] = older;
+  Serve(1);
+  clock_.Advance(10 * kSecond);
+  for (const uint32_t number : {2, 3}) Kill(number);
+  Remedy remedy = RemedyOf(Follow(PlanMove(0, 4, 0)));
+  for (const uint32_t process : {0, 1}) {
+    ASSERT_EQ(remedy.action, Remedy::Action::kForceRestart);
+    ASSERT_EQ(remedy.process, process);
+    remedy = RemedyOf(Follow(PlanForceRestart(process)));
+  }
+  EXPECT_EQ(Read(7, "key").reply, "old");
+}
+
+TEST(SurveyTest, AnEmptyFounderDoesNotCountOnceTheGroupHasEntries) {
+  const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
+  client::Survey survey;
+  for (const NodeId id : {voters[0], voters[1]})
+    survey.processes.push_back({.id = id, .replicas = {{.id = id, .is_working = true, .voters = voters}}});
+  auto& view = survey.processes[0].replicas[0];
+  EXPECT_TRUE(survey.HasMajority(view));
+  view.term = view.last_term = 1;
+  EXPECT_FALSE(survey.HasMajority(view));
+  survey.processes[1].replicas[0].term = 1;
+  EXPECT_TRUE(survey.HasMajority(view));
+}
+
+TEST_F(AdminCallerTest, ADrainKeepsTheReplicaOfAFormerMember) {
+  Begin();
+  for (const uint32_t number : {2, 3, 4, 5}) Kill(number);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  Serve(2);
+  clock_.Advance(10 * kSecond);
+  EXPECT_FALSE(Call<absl::Status>([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }).ok());
+  EXPECT_TRUE(absl::StrContains(At(2).status(7)->health().message(), "by force"));
+}
+
 TEST_F(AdminCallerTest, AFormerMemberCanBeRestartedOnceTheSurvivorIsLost) {
   Begin();
   for (const uint32_t number : {2, 3}) Kill(number);

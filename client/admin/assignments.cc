@@ -22,6 +22,8 @@ class Layout {
       if (process.status.ok()) loads_[process.id.number] = {process.replicas.size(), process.free_bytes};
       for (const runtime::ReplicaReport& replica : process.replicas) {
         (replica.is_working ? hosted_ : stopped_).emplace(replica.group, process.id.number);
+        if (!replica.is_working && !replica.is_changing && replica.voters.empty() && replica.term == 0)
+          taken_.emplace(replica.group, process.id.number);
         const runtime::ReplicaReport*& view = views_[replica.group];
         if (view == nullptr ||
             std::tie(replica.last_term, replica.last_index) > std::tie(view->last_term, view->last_index))
@@ -33,13 +35,14 @@ class Layout {
   // Returns the most recent replica of each group.
   const std::map<uint64_t, const runtime::ReplicaReport*>& views() const { return views_; }
 
-  // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there,
-  // which may hold writes that a forced restart has lost. So such a process comes last, and only if a member leaves.
+  // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there, so
+  // such a process comes last, and only if a member leaves. A replica that cannot start is never chosen, because it may
+  // hold writes that a forced restart has lost.
   Assignment Assign(const runtime::ReplicaReport& view, uint32_t except) {
     // A replica that is no voter comes first, because an earlier attempt has begun to fill it.
     std::set<std::tuple<bool, bool, uint64_t, size_t, uint32_t>> candidates;
     for (const auto& [number, load] : loads_) {
-      if (number == except || IsOnProcess(view.voters, number) || assigned_.contains({view.group, number})) continue;
+      if (number == except || IsOnProcess(view.voters, number) || taken_.contains({view.group, number})) continue;
       const bool deletes = stopped_.contains({view.group, number});
       if (deletes && except == 0) continue;
       const uint64_t lacking_bytes = view.needed_bytes - std::min(view.needed_bytes, load.free_bytes);
@@ -50,7 +53,7 @@ class Layout {
     Load& load = loads_[choice];
     ++load.replicas;
     load.free_bytes -= std::min(load.free_bytes, view.needed_bytes);
-    assigned_.emplace(view.group, choice);
+    taken_.emplace(view.group, choice);
     return {view.group, choice};
   }
 
@@ -65,7 +68,7 @@ class Layout {
   // These sets hold pairs of a group and a process.
   std::set<std::pair<uint64_t, uint32_t>> hosted_;
   std::set<std::pair<uint64_t, uint32_t>> stopped_;
-  std::set<std::pair<uint64_t, uint32_t>> assigned_;
+  std::set<std::pair<uint64_t, uint32_t>> taken_;
 };
 
 }  // namespace

@@ -15,11 +15,15 @@ namespace {
 using runtime::AdminRequest;
 using runtime::AdminVerb;
 using runtime::ProcessReport;
+using runtime::Remedy;
 using runtime::ReplicaReport;
+using runtime::WithRemedy;
 
 Decision Succeed() { return {absl::OkStatus()}; }
-Decision Refuse(const std::string& why) { return {absl::FailedPreconditionError(why)}; }
-Decision Wait(std::string activity) { return {.activity = std::move(activity)}; }
+Decision Refuse(const std::string& why, Remedy remedy = {Remedy::Action::kChangeRequest}) {
+  return {WithRemedy(absl::FailedPreconditionError(why), remedy)};
+}
+Decision Wait(std::string activity, Remedy remedy = {}) { return {.activity = std::move(activity), .remedy = remedy}; }
 
 // Requires: `process` has answered.
 Decision Step(const Survey& survey, uint32_t process, std::string activity, AdminRequest request) {
@@ -44,10 +48,13 @@ Decision NoReplicaOn(const Survey& survey, uint32_t process) {
 }
 
 bool IsDestroyed(const Survey& survey) { return std::ranges::any_of(survey.processes, &ProcessReport::has_destroyed); }
-Decision RefuseDestroyed() { return Refuse("it has been destroyed, and its id cannot be used again"); }
+Decision RefuseDestroyed() {
+  return Refuse("it has been destroyed, and its id cannot be used again", {Remedy::Action::kRestore});
+}
 
 Decision NoSuchGroup(const Survey& survey) {
-  return {absl::NotFoundError("no process that responds has a replica of it" + survey.DescribeSilence())};
+  return {WithRemedy(absl::NotFoundError("no process that responds has a replica of it" + survey.DescribeSilence()),
+                     {Remedy::Action::kRestore})};
 }
 
 // Two groups with one id would both accept writes.
@@ -61,17 +68,25 @@ Decision MayExist(const Survey& survey) {
 // Only an operator can choose between two copies. The reports are not simultaneous, so another survey may differ.
 std::optional<Decision> RefuseIfSplit(const Survey& survey) {
   const std::string split = survey.DescribeSplit();
-  return split.empty() ? std::nullopt : std::optional(Decision{absl::UnavailableError(split)});
+  if (split.empty()) return std::nullopt;
+  return Decision{WithRemedy(absl::UnavailableError(split),
+                             {Remedy::Action::kRemoveReplica, survey.FindRivals().second->id.number})};
 }
 
 Decision AwaitLeader(const Survey& survey) {
   if (IsDestroyed(survey)) return RefuseDestroyed();
   if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
   const ReplicaReport* const newest = survey.FindNewest();
+  if (newest != nullptr && newest->last_term == 0 && survey.HasMajority(*newest)) {
+    return Wait("waiting for its founders; repeat `create`, or destroy it and choose another id",
+                {Remedy::Action::kRestore});
+  }
   if (newest != nullptr && survey.HasMajority(*newest)) return Wait("waiting for a leader");
-  return {absl::UnavailableError(
-      "a majority of its voters do not work: start them, or force a restart if they are lost for good" +
-      survey.DescribeSilence())};
+  return {
+      WithRemedy(absl::UnavailableError(
+                     "a majority of its voters do not work: start them, or force a restart if they are lost for good" +
+                     survey.DescribeSilence()),
+                 {Remedy::Action::kForceRestart})};
 }
 
 Decision AwaitReplica(uint32_t process) { return Wait(absl::StrCat("waiting for the replica on process ", process)); }
@@ -148,6 +163,14 @@ Decision ConcludeRestart(const Survey& survey, uint32_t survivor) {
   return survey.FindLeader() != nullptr ? Succeed() : Wait("waiting for a leader");
 }
 
+// Advises a forced restart from a stopped replica on a process above `after`, and otherwise a restore.
+Remedy LastResort(const Survey& survey, uint32_t after) {
+  for (const ReplicaReport* replica : survey.ListReplicas()) {
+    if (!replica->is_working && replica->id.number > after) return {Remedy::Action::kForceRestart, replica->id.number};
+  }
+  return {Remedy::Action::kRestore};
+}
+
 std::string DescribeLogs(const ReplicaReport& chosen, const ReplicaReport* newest) {
   if (!chosen.is_working) return "";
   const std::string own = absl::StrCat(", whose log ends at entry ", chosen.last_index);
@@ -182,8 +205,9 @@ class MovePlan {
     if (!target->is_working && !is_spare) return Wait(absl::StrCat("waiting for a majority without process ", to_));
     if (IsLeftOver(*leader, *target) || (!target->is_working && from_ == to_)) return Delete(survey, *target);
     if (!target->is_working) {
-      return Refuse(absl::StrCat("the replica on process ", to_,
-                                 " has failed, so first replace or remove it: ", target->trouble));
+      return Refuse(
+          absl::StrCat("the replica on process ", to_, " has failed, so first replace or remove it: ", target->trouble),
+          {Remedy::Action::kRebuildReplica, to_});
     }
     return Advance(survey, *leader, *target);
   }
@@ -237,9 +261,10 @@ class MovePlan {
     }
     // An empty replica has a member's id if its process has lost its disk but kept its incarnation.
     if (!IsMember(target, target.id) || target.last_index == 0) {
-      return Wait(absl::StrCat("waiting for the empty replica on process ", to_,
-                               "; if that process has lost its disk, ",
-                               "start it on empty directories with the next incarnation"));
+      return Wait(
+          absl::StrCat("waiting for the empty replica on process ", to_, "; if that process has lost its disk, ",
+                       "start it on empty directories with the next incarnation"),
+          {Remedy::Action::kRepairFiles, to_});
     }
     const ReplicaReport* const old = survey.FindReplica(from_);
     if (old != nullptr && (old->id == left_ || IsLeftOver(leader, *old))) return Delete(survey, *old);
@@ -370,12 +395,18 @@ Plan PlanForceRestart(uint32_t survivor) {
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
     if (chosen == nullptr && survivor != 0) return NoReplicaOn(survey, survivor);
-    if (chosen == nullptr)
-      return Refuse("there is no working replica to restart it from; a former member must be named" +
-                    survey.DescribeSilence());
-    return Step(survey, chosen->id.number,
-                absl::StrCat("restarting it from process ", chosen->id.number, DescribeLogs(*chosen, newest)),
-                {.verb = AdminVerb::kForceRestart});
+    if (chosen == nullptr) {
+      return Refuse(
+          "there is no working replica to restart it from; a former member must be named, or an older copy. "
+          "Without either, restore a backup" +
+              survey.DescribeSilence(),
+          LastResort(survey, 0));
+    }
+    Decision step = Step(survey, chosen->id.number,
+                         absl::StrCat("restarting it from process ", chosen->id.number, DescribeLogs(*chosen, newest)),
+                         {.verb = AdminVerb::kForceRestart});
+    if (!chosen->is_working || chosen->last_index == 0) step.remedy = LastResort(survey, survivor);
+    return step;
   };
 }
 

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "client/admin/survey.h"
 #include "runtime/multi/admin/admin_protocol.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::client {
 
@@ -21,6 +22,7 @@ struct Decision {
   std::string activity;
   std::optional<runtime::AdminRequest> step;  // The request goes to `step->process`, unless an earlier one is pending.
   bool is_last = false;                       // The call ends when the step has succeeded.
+  runtime::Remedy remedy;                     // This applies if the step fails, or the activity makes no progress.
 };
 
 using Plan = std::function<Decision(const Survey&)>;

@@ -64,23 +64,30 @@ const ReplicaReport* Survey::FindNewest() const {
   return newest;
 }
 
-std::string Survey::DescribeSplit() const {
+std::pair<const ReplicaReport*, const ReplicaReport*> Survey::FindRivals() const {
   std::vector<const ReplicaReport*> leaders = ListReplicas();
   std::erase_if(leaders, [this](const ReplicaReport* replica) { return !replica->leads || !HasMajority(*replica); });
   for (const ReplicaReport* one : leaders) {
     for (const ReplicaReport* other : leaders) {
-      if (one == other || IsMember(*one, other->id) || IsMember(*other, one->id)) continue;
-      return absl::StrCat("split brain: the processes ", one->id.number, " and ", other->id.number,
-                          " lead separate copies; back both up with --on, and then remove one with --voters=1");
+      if (one != other && !IsMember(*one, other->id) && !IsMember(*other, one->id)) return {one, other};
     }
   }
-  return "";
+  return {};
+}
+
+std::string Survey::DescribeSplit() const {
+  const auto [one, other] = FindRivals();
+  if (one == nullptr) return "";
+  return absl::StrCat("split brain: the processes ", one->id.number, " and ", other->id.number,
+                      " lead separate copies; back both up with --on, and then remove one with --voters=1");
 }
 
 bool Survey::HasMajority(const ReplicaReport& view) const {
-  const auto works = [this](NodeId voter) {
+  const auto works = [this, &view](NodeId voter) {
     const ReplicaReport* const replica = FindReplica(voter.number);
-    return replica != nullptr && replica->id == voter && replica->is_working;
+    // The other founders never admit one that was created again on an emptied disk, so it stays in term 0.
+    return replica != nullptr && replica->id == voter && replica->is_working &&
+           (replica->term != 0 || view.last_term == 0);
   };
   return 2 * std::ranges::count_if(view.voters, works) > std::ssize(view.voters);
 }

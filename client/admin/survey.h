@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/multi/admin/reports.h"
@@ -26,8 +27,10 @@ struct Survey {
   const runtime::ReplicaReport* FindNewest() const;
   // Returns true if a majority of the voters that `view` knows are working members.
   bool HasMajority(const runtime::ReplicaReport& view) const;
-  // Describes two leaders that are not members of each other's group, or returns an empty string. That happens if a
+  // Returns two leaders that are not members of each other's group. That happens if a
   // group has been restored or restarted by force twice, on processes that could not reach each other.
+  std::pair<const runtime::ReplicaReport*, const runtime::ReplicaReport*> FindRivals() const;
+  // Describes those two, or returns an empty string.
   std::string DescribeSplit() const;
 
   std::vector<runtime::ProcessReport> processes;

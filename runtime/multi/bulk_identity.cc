@@ -1,49 +1,49 @@
 #include "runtime/multi/bulk_identity.h"
 
-#include <string>
+#include <algorithm>
 
-#include "absl/strings/str_format.h"
+#include "runtime/remedy.h"
+#include "runtime/storage/stamp/stamp.h"
 
 namespace lockstep::runtime {
 namespace {
 
-constexpr const char* kStoreName = "store";
-constexpr const char* kPendingStoreName = "store.pending";
-constexpr uint64_t kStoreFileBytesMax = 4096;
-
-// Returns the content of a file, or an empty string if there is no such file.
-absl::StatusOr<std::string> ReadStoreFile(Files& files, const char* name) {
-  auto text = ReadWholeFile(files, name, kStoreFileBytesMax);
-  if (absl::IsNotFound(text.status())) return std::string();
-  return text;
-}
+constexpr uint64_t kBound = 1;
 
 }  // namespace
 
 absl::StatusOr<bool> CheckBulkIdentity(Files& own, Files& bulk, bool has_started) {
-  const auto bound = ReadStoreFile(own, kStoreName);
-  if (!bound.ok()) return bound.status();
-  const auto expected = bound->empty() ? ReadStoreFile(own, kPendingStoreName) : bound;
-  if (!expected.ok()) return expected.status();
-  const auto found = ReadStoreFile(bulk, kStoreName);
-  if (!found.ok()) return found.status();
-  if (found->empty() && (bound->empty() || !has_started)) return false;
-  if (*found == *expected) return !bound->empty();
-  return absl::FailedPreconditionError(
-      "the directory for bulk data belongs to another store, because the files 'store' and 'data/store' differ or one "
-      "is missing. Nothing has been changed: mount or name this process's own directory. If it is the right one and "
-      "one of those files is damaged or lost, remove both");
+  auto known = ReadStamps(own, "");
+  const auto found = ReadStamps(bulk, "");
+  if (!known.ok() || !found.ok()) return known.ok() ? found.status() : known.status();
+  Stamps bound = *known;
+  std::erase_if(bound, [](const Stamp& stamp) { return stamp.position < kBound; });
+  if (found->empty() && (bound.empty() || !has_started)) return false;
+  for (Stamp& stamp : *known) stamp.position = kBound;
+  if (FindForeignStamp(*found, *known) == nullptr && FindForeignStamp(bound, *found) == nullptr) return !bound.empty();
+  return WithRemedy(
+      absl::FailedPreconditionError(
+          "the directory for bulk data belongs to another store, because the files 'tie-*' and 'data/tie-*' (or "
+          "'store' and 'data/store') differ or one is missing. Nothing has been changed: mount or name this process's "
+          "own directory. If it is the right one and one of those files is lost, remove the other"),
+      {Remedy::Action::kRepairFiles});
 }
 
 absl::Status BindBulkDirectory(Files& own, Files& bulk, Entropy& entropy) {
-  auto text = ReadStoreFile(own, kStoreName);
-  if (text.ok() && text->empty()) text = ReadStoreFile(own, kPendingStoreName);
-  if (!text.ok()) return text.status();
-  if (text->empty()) *text = absl::StrFormat("lockstep store, format 1: %016x\n", entropy.Draw());
-  absl::Status status = ReplaceFile(own, "", kPendingStoreName, *text);
-  if (status.ok()) status = ReplaceFile(bulk, "", kStoreName, *text);
-  if (status.ok()) status = own.Rename(kPendingStoreName, kStoreName);
-  return status.ok() ? own.SyncDirectory("") : status;
+  const auto known = ReadStamps(own, "");
+  if (!known.ok()) return known.status();
+  const auto set = [](Files& files, const Stamp& stamp) {
+    const absl::Status status = SetStamp(files, "", stamp);
+    return status.ok() ? files.SyncDirectory("") : status;
+  };
+  // An earlier release adds a second pair of files, and a crash must not leave half of it.
+  if (known->size() > 1) return absl::OkStatus();
+  const Stamp first = known->empty() ? Stamp{std::max<uint64_t>(1, entropy.Draw())} : known->front();
+  if (first.path == StampPath("", {first.writer, kBound}) && bulk.Open(first.path, OpenMode::kRead).ok())
+    return absl::OkStatus();
+  absl::Status status = first.position < kBound ? set(own, first) : absl::OkStatus();
+  if (status.ok()) status = set(bulk, {first.writer, kBound});
+  return status.ok() ? set(own, {first.writer, kBound}) : status;
 }
 
 }  // namespace lockstep::runtime

@@ -1,7 +1,7 @@
 // A process's directory and its directory for bulk data share a random number, so that neither is used with another
 // store's. Cluster and process ids do not suffice, because two stores may have the same ones.
 //
-// Each directory has the number in its file `store`. The process's own copy is named `store.pending` until the other is
+// The number is the writer in both directories' stamps. The process's own stamp has the position 0 until the other is
 // durable. Directories of earlier releases have neither, and are bound once the replicas have recognized their data.
 #ifndef LOCKSTEP_RUNTIME_MULTI_BULK_IDENTITY_H_
 #define LOCKSTEP_RUNTIME_MULTI_BULK_IDENTITY_H_
@@ -17,7 +17,8 @@ namespace lockstep::runtime {
 // says that a first start has completed in `own`. It changes nothing. Errors: FailedPrecondition; those of the disk.
 absl::StatusOr<bool> CheckBulkIdentity(Files& own, Files& bulk, bool has_started);
 
-// Binds the directories, for which CheckBulkIdentity has returned false. An interrupted call can be repeated.
+// Binds the directories, which CheckBulkIdentity has accepted, or converts the files of release 0.3.0. An interrupted
+// call can be repeated.
 absl::Status BindBulkDirectory(Files& own, Files& bulk, Entropy& entropy);
 
 }  // namespace lockstep::runtime

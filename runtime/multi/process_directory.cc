@@ -11,6 +11,7 @@
 #include "runtime/crc32c.h"
 #include "runtime/group/data_directory.h"
 #include "runtime/multi/bulk_identity.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -63,10 +64,12 @@ absl::StatusOr<bool> CheckProcessIdentity(Files& files, const char* path, const 
                                             "file from a copy, or ",
                                             kRejoinAdvice));
   }
-  return absl::FailedPreconditionError(
-      absl::StrCat("the file '", path, "' says that these files belong to (",
-                   JoinLines(body.substr(FormatLine().size())), ") but this process is started as (",
-                   JoinLines(ProcessName(options)), "): start it under the name in the file, or in empty directories"));
+  return WithRemedy(
+      absl::FailedPreconditionError(absl::StrCat("the file '", path, "' says that these files belong to (",
+                                                 JoinLines(body.substr(FormatLine().size())),
+                                                 ") but this process is started as (", JoinLines(ProcessName(options)),
+                                                 "): start it under the name in the file, or in empty directories")),
+      {Remedy::Action::kRepairFiles});
 }
 
 absl::Status MissingLogError() {
@@ -127,20 +130,23 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
     return lost.ok() ? is_bound.status() : lost;
   }
   auto log = OpenOrCreateLog(environment, MakeLogOptions(options), /*may_create=*/!*has_identity);
+  if (absl::IsFailedPrecondition(log.status())) return WithRemedy(log.status(), {Remedy::Action::kRepairFiles});
   if (!log.ok()) return log.status();
   const bool is_new = !*has_identity && (*log)->LiveGroups().empty();
   if (!is_new && !*is_marked) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the directory for bulk data has no file 'data/identity', so it is not the one that this process has used: "
-        "mount or name that one; if it is lost, ",
-        kRejoinAdvice));
+    return WithRemedy(
+        absl::FailedPreconditionError(absl::StrCat(
+            "the directory for bulk data has no file 'data/identity', so it is not the one that this process has used: "
+            "mount or name that one; if it is lost, ",
+            kRejoinAdvice)),
+        {Remedy::Action::kRepairFiles});
   }
   // Write each missing identity file. If the file exists, sync its directory, because an earlier process may have
   // crashed between creating the file and that sync.
   const std::string text = ProcessIdentityText(options);
   absl::Status status = *is_marked ? absl::OkStatus() : data->MakeDirectory("");
   if (status.ok()) status = *is_marked ? data->SyncDirectory("") : ReplaceFile(*data, "", kProcessIdentityName, text);
-  if (status.ok() && is_new && !*is_bound) status = BindBulkDirectory(environment.files, *data, environment.entropy);
+  if (status.ok() && (is_new || *is_bound)) status = BindBulkDirectory(environment.files, *data, environment.entropy);
   if (!status.ok()) return status;
   status = *has_identity ? environment.files.SyncDirectory("")
                          : ReplaceFile(environment.files, "", kProcessIdentityName, text);

@@ -126,6 +126,13 @@ TEST_F(ProcessDirectoryTest, RefusesInvalidOptionsBeforeItWrites) {
   ExpectStartRefused("segment_bytes");
 }
 
+std::string StampOn(const MemoryDisk& disk) {
+  for (const std::string& path : disk.Paths()) {
+    if (path.find("tie-") != std::string::npos) return path;
+  }
+  return "";
+}
+
 TEST_F(ProcessDirectoryTest, RefusesTheBulkDirectoryOfAStoreWithTheSameIds) {
   UseDirectory();
   const MemoryDisk other = disks_[1].data;
@@ -133,7 +140,7 @@ TEST_F(ProcessDirectoryTest, RefusesTheBulkDirectoryOfAStoreWithTheSameIds) {
   UseDirectory();
   const MemoryDisk own = std::exchange(disks_[1].data, other);
   ExpectStartRefused("belongs to another store");
-  disks_[1].data.Remove("data/store");
+  disks_[1].data.Remove(StampOn(disks_[1].data));
   ExpectStartRefused("belongs to another store");
   disks_[1].data = own;
   disks_[1].log = {};
@@ -142,15 +149,15 @@ TEST_F(ProcessDirectoryTest, RefusesTheBulkDirectoryOfAStoreWithTheSameIds) {
 
 TEST_F(ProcessDirectoryTest, CompletesAnInterruptedBinding) {
   UseDirectory();
-  const std::string store = disks_[1].log.Content("store");
+  const std::string store = StampOn(disks_[1].log);
   for (const bool has_reached_bulk : {false, true}) {
     processes_.clear();
     DiskFaults none;
-    ASSERT_TRUE(MemoryFiles(disks_[1].log, clock_, none).Rename("store", "store.pending").ok());
-    if (!has_reached_bulk) disks_[1].data.Remove("data/store");
+    ASSERT_TRUE(MemoryFiles(disks_[1].log, clock_, none).Rename(store, store.substr(0, store.rfind('-'))).ok());
+    if (!has_reached_bulk) disks_[1].data.Remove("data/" + store);
     Start(1);
-    EXPECT_EQ(disks_[1].log.Content("store"), store);
-    EXPECT_EQ(disks_[1].data.Content("data/store"), store);
+    EXPECT_EQ(StampOn(disks_[1].log), store);
+    EXPECT_EQ(StampOn(disks_[1].data), "data/" + store);
   }
 }
 

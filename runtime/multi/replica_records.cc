@@ -77,6 +77,8 @@ uint64_t ReadGroupIdentity(const SharedLog& log, GroupId group) {
 
 bool IsSuperseded(const SharedLog& log, GroupId group) { return log.GetMetadata(group, kSupersededKey).has_value(); }
 
+bool IsRefused(const SharedLog& log, GroupId group) { return log.GetMetadata(group, kRefusedKey).has_value(); }
+
 bool HasUnfinishedRestart(SharedLog& log, GroupId group) {
   const auto descriptor = ReadDescriptor(log, group);
   if (!descriptor.ok() || descriptor->forced_term == 0 || IsSuperseded(log, group)) return false;
@@ -99,6 +101,7 @@ void ReplicaRecords::SaveRestored(uint64_t random, Completion done) {
 void ReplicaRecords::SaveForced(uint64_t random, Term term, Completion done) {
   const Ancestry ancestry = ForcedAncestryOf(ReadAncestry(log_, group_), ReadGroupIdentity(log_, group_), random);
   Save(WithAncestry(ancestry, {{kSupersededKey, ""},
+                               {kRefusedKey, ""},
                                {kForcedKey, std::to_string(ancestry.front())},
                                {kForcedTermKey, std::to_string(term)},
                                {kPositionsKey, roster::Encode({.group = ancestry.front()})}}),

@@ -39,6 +39,8 @@ uint64_t ReadGroupIdentity(const SharedLog& log, GroupId group);
 
 // Returns true if `group` was restarted by force without the replica in `log`.
 bool IsSuperseded(const SharedLog& log, GroupId group);
+// Returns true if a peer has shown that the replica is an older copy.
+bool IsRefused(const SharedLog& log, GroupId group);
 // Returns true if a forced restart has given `group` a new identity, but has not yet made the replica in `log` its only
 // member. Requires: that replica's LogStore is not open.
 bool HasUnfinishedRestart(SharedLog& log, GroupId group);

@@ -19,6 +19,14 @@ absl::Status BeingCreatedError(GroupId group) {
 void ReplicaTable::RemoveReplica(GroupId group, Removal removal, Completion done) {
   if (absl::Status status = CheckRequest(group); !status.ok()) return CompleteLater(status, std::move(done));
   Entry* const entry = FindEntry(group);
+  if (entry == nullptr && has_doubtful_creation_) {
+    // Erasing a key that does not exist ends the doubt, and changes nothing.
+    const auto written = [this](const absl::Status& result) { has_doubtful_creation_ &= !result.ok(); };
+    host_.log.SetMetadata(SharedLog::kProcess, {{"none", ""}}, lifetime_.Guard(written)).IgnoreError();
+    return CompleteLater(
+        absl::UnavailableError("a replica whose creation has failed may be on the disk: try again soon"),
+        std::move(done));
+  }
   absl::Status status;
   if (entry == nullptr && host_.log.Find(group).state == LoggedGroup::State::kUnknown) status = CheckRunning(group);
   if (entry != nullptr && entry->phase == ReplicaPhase::kCreating) status = BeingCreatedError(group);

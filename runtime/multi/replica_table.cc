@@ -200,8 +200,8 @@ void ReplicaTable::RestoreGroup(GroupId group, const std::string& kind, Files& b
 void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
   if (Entry* const failed = FindEntry(group);
       failed != nullptr && failed->phase == ReplicaPhase::kFailed && !failed->is_releasing) {
-    // A former member has the last copy if the survivor of an earlier restart is lost as well.
-    if (IsSuperseded(host_.log, group) || HasUnfinishedRestart(host_.log, group)) {
+    // A former member or an older copy is the last one if the replicas that stopped it are lost as well.
+    if (IsSuperseded(host_.log, group) || IsRefused(host_.log, group) || HasUnfinishedRestart(host_.log, group)) {
       return Force(*failed, std::move(done));
     }
     return AnswerLater(absl::FailedPreconditionError(CheckRunning(group).message()), std::move(done));
@@ -210,6 +210,7 @@ void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
   Entry& entry = *FindEntry(group);
   const Group& running = *entry.replica->group();
   const State& state = running.state();
+  if (IsRefused(host_.log, group) && state.log.last_index() != 0) return Force(entry, std::move(done));
   const Configuration& members = state.configuration();
   if (members.voters.size() == 1 && members.voters.contains(entry.id) && !members.joint()) {
     return AnswerLater(entry.id, std::move(done));
@@ -273,6 +274,7 @@ void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
   // A restored group takes its identity from its only replica.
   if (entry.is_restoring) descriptor.founding.disks[entry.id] = disk;
   const auto written = [this, &entry, next = std::move(next)](const absl::Status& status) {
+    has_doubtful_creation_ = !status.ok();
     status.ok() ? next() : Fail(entry, status);
   };
   const absl::Status status = host_.log.CreateReplica(entry.group, entry.id, {}, {0, entry.founders},

@@ -118,6 +118,8 @@ class ReplicaTable {
   // An entry is erased only when no callback that refers to it is pending.
   std::map<GroupId, std::unique_ptr<Entry>> entries_;
   bool is_bulk_bound_ = false;
+  // The write of a new replica has failed, but a start may find it until a later write has succeeded.
+  bool has_doubtful_creation_ = false;
   Lifetime lifetime_;
 };
 

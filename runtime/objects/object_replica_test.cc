@@ -421,12 +421,17 @@ class UnboundBulkDataTest : public ObjectCluster {
     processes_.clear();
     return disks_[1];
   }
+  static std::string StampOn(const MemoryDisk& disk, const std::string& directory) {
+    for (const std::string& path : disk.Paths()) {
+      if (path.starts_with(directory + "tie-")) return path;
+    }
+    return "";
+  }
   static ProcessDisks UnboundCopy(const ProcessDisks& disks) {
     ProcessDisks copy{disks.log.Durable(), disks.data.Durable()};
-    copy.log.Remove("store");
-    copy.data.Remove("data/store");
+    copy.log.Remove(StampOn(copy.log, ""));
     for (const std::string& path : copy.data.Paths()) {
-      if (absl::StrContains(path, "/owner-")) copy.data.Remove(path);
+      if (absl::StrContains(path, "/tie-")) copy.data.Remove(path);
     }
     return copy;
   }
@@ -447,7 +452,8 @@ class PackLabelTest : public UnboundBulkDataTest {
 
 TEST_F(PackLabelTest, AnotherReplicasPacksAreRefused) {
   MemoryDisk other = MakeStore().data.Clone();
-  other.SetContent("data/store", MakeStore().data.Content("data/store"));
+  other.Remove(StampOn(other, "data/"));
+  other.SetContent(StampOn(MakeStore().data, "data/"), "");
   disks_[1].data = other;
   ExpectRefusedAndUnchanged("another replica");
 }
@@ -500,14 +506,14 @@ TEST_F(UnboundBulkDataTest, OnlyItsOwnStoreAdoptsIt) {
     ASSERT_TRUE(disks_[1].data.Exists(path)) << path;
     EXPECT_EQ(disks_[1].data.Content(path), other.data.Content(path));
   }
-  EXPECT_FALSE(disks_[1].data.Exists("data/store"));
+  EXPECT_EQ(StampOn(disks_[1].data, "data/"), "");
 
   disks_[1] = UnboundCopy(own);
   Start(1);
   ASSERT_EQ(At(1).CheckRunning(kGroup), absl::OkStatus());
   Settle();
   EXPECT_EQ(Get(1, "key").value_or(""), model_["key"]);
-  EXPECT_TRUE(disks_[1].log.Exists("store") && disks_[1].data.Exists("data/store"));
+  EXPECT_EQ(StampOn(disks_[1].data, "data/"), "data/" + StampOn(disks_[1].log, ""));
 }
 
 }  // namespace

@@ -3,44 +3,32 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/storage/stamp/stamp.h"
 
 namespace lockstep::runtime::objects {
 namespace {
 
-constexpr const char* kLabelPrefix = "owner-";
 constexpr int64_t kLabelPauseMicros = 50'000;
 
 }  // namespace
 
-std::string PackLabel::Prefix() const {
-  return absl::StrCat(kLabelPrefix, absl::Hex(replica_.identity, absl::kZeroPad16), "-");
-}
-
 absl::Status PackLabel::Check() {
-  const std::string& directory = host_.options.packs.directory;
-  const auto names = host_.writer.List(directory);
-  if (replica_.identity == 0 || absl::IsNotFound(names.status())) return absl::OkStatus();
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
-    if (!name.starts_with(kLabelPrefix)) continue;
-    const auto refuse = [&](const std::string& why) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(why, ". Nothing has been changed. To use these packs anyway, and lose the chunks that this log ",
-                       "does not know, delete the file ", directory, "/", name));
-    };
-    Index index = 0;
-    if (!name.starts_with(Prefix()) || !absl::SimpleAtoi(name.substr(Prefix().size()), &index)) {
-      return refuse("the packs belong to another replica: put this replica's own bulk data back");
-    }
-    if (index > replica_.last_index) {
-      return refuse(absl::StrCat("the log is an older copy, because it ends at entry ", replica_.last_index,
-                                 " and the packs have seen entry ", index, ": put the newest log back"));
-    }
-    was_found_ = true;
-    wanted_ = written_ = std::max(written_, index);
+  if (replica_.identity == 0) return absl::OkStatus();
+  const auto stamps = ReadStamps(host_.writer, host_.options.packs.directory);
+  if (!stamps.ok()) return stamps.status();
+  if (const Stamp* const foreign = FindForeignStamp(*stamps, {{replica_.identity, replica_.last_index}})) {
+    const std::string why =
+        foreign->writer != replica_.identity
+            ? "the packs belong to another replica: put this replica's own bulk data back"
+            : absl::StrCat("the log is an older copy, because it ends at entry ", replica_.last_index,
+                           " and the packs have seen entry ", foreign->position, ": put the newest log back");
+    return absl::FailedPreconditionError(
+        absl::StrCat(why, ". Nothing has been changed. To use these packs anyway, and lose the chunks that this log ",
+                     "does not know, delete the file ", foreign->path));
   }
+  was_found_ = !stamps->empty();
+  for (const Stamp& stamp : *stamps) wanted_ = written_ = std::max(written_, stamp.position);
   return absl::OkStatus();
 }
 
@@ -60,21 +48,13 @@ void PackLabel::WriteSoon() {
                                }));
 }
 
+// A directory can hold many packs, so it is listed only once.
 absl::Status PackLabel::Write(Index index) {
-  Files& files = host_.writer;
   const std::string& directory = host_.options.packs.directory;
-  std::string from = std::exchange(path_, "");
-  if (from.empty()) {
-    const auto names = files.List(directory);
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) {
-      if (name.starts_with(Prefix())) from = absl::StrCat(directory, "/", name);
-    }
-  }
-  const std::string to = absl::StrCat(directory, "/", Prefix(), index);
-  absl::Status status;
-  if (from != to) status = from.empty() ? files.Open(to, OpenMode::kCreate).status() : files.Rename(from, to);
-  if (status.ok()) path_ = to;
+  const Stamp stamp{replica_.identity, index};
+  const std::string to = StampPath(directory, stamp);
+  absl::Status status = path_.empty() ? SetStamp(host_.writer, directory, stamp) : host_.writer.Rename(path_, to);
+  path_ = status.ok() ? to : "";
   return status;
 }
 

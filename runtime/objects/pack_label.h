@@ -1,8 +1,8 @@
 // PackLabel ties a directory of packs to one replica, and to a log that is at least as new as the packs. With any other
 // log, garbage collection would delete chunks that this log does not know.
 //
-// The label is the name of an empty file beside the packs (FORMAT.md), so it cannot be torn, and it can be renewed on a
-// full disk. It is never synced: a label that is lost or old makes the check weaker, but never wrong.
+// The label is a stamp (storage/stamp) beside the packs. It is never synced: a label that is lost or old makes the
+// check weaker, but never wrong.
 //
 // All methods run on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_PACK_LABEL_H_
@@ -33,7 +33,6 @@ class PackLabel {
   void Raise(Index index);
 
  private:
-  std::string Prefix() const;
   void WriteSoon();
   absl::Status Write(Index index);
 

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/posix/worker.h"
+#include "runtime/remedy.h"
 #include "server/embed/exit_hook.h"
 #include "server/embed/loader.h"
 #include "server/embed/server.h"
@@ -58,6 +59,7 @@ void LogFailure(const runtime::LogLines& log, const char* what, const absl::Stat
                                     " and the other members' directories: it says "
                                     "whether to replace this member, or where to use --force-new-cluster");
   }
+  fields.emplace_back("remedy", ToString(runtime::RemedyOf(why).action));
   log.Write(runtime::LogLevel::kError, what, fields);
 }
 

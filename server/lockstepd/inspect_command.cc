@@ -31,13 +31,11 @@ void Say(const auto&... parts) {
   std::cout << "\n";
 }
 
-// Returns true if the engine would open or refuse `keys/`, instead of creating a database there.
 bool HasDatabase(const std::string& directory) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(directory + "/keys", error), end; !error && at != end;
        at.increment(error)) {
-    const std::string name = at->path().filename();
-    if (name == "CURRENT" || name.starts_with("state-") || name.ends_with(".sst")) return true;
+    if (ShowsDatabase(at->path().filename())) return true;
   }
   return false;
 }
@@ -87,12 +85,21 @@ void SayJoin(const Inspection& member, const Inspection* peer) {
                        (peer == nullptr ? "" : " --initial-cluster=" + ShellWord(entry(*peer) + "," + entry(member))));
 }
 
-void SayRepair(const RecoveryPlan& plan) {
-  for (const Inspection* member : plan.usable) {
-    if (member->stage != Inspection::Stage::kRunning) SayStart(*member, "");
+void SayStep(const RecoveryStep& step, const Inspection* peer) {
+  switch (step.action) {
+    case RecoveryStep::Action::kStart:
+      return SayStart(*step.directory, "");
+    case RecoveryStep::Action::kStartAndStop:
+      return Say("  First start ", step.directory->directory,
+                 " without --force-new-cluster, and stop it, because its last start had that flag.");
+    case RecoveryStep::Action::kForce:
+      return SayStart(*step.directory, " --force-new-cluster");
+    case RecoveryStep::Action::kRemove:
+      return Say(step.directory == nullptr ? "  Only if its data is lost: " : "    ", "etcdctl member remove ",
+                 HexId(step.member));
+    case RecoveryStep::Action::kJoin:
+      return SayJoin(*step.directory, peer);
   }
-  for (const Inspection* member : plan.unusable) Say("    etcdctl member remove ", HexId(member->record->self));
-  for (const Inspection* member : plan.unusable) SayJoin(*member, plan.usable.empty() ? nullptr : plan.usable.front());
 }
 
 void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
@@ -108,32 +115,29 @@ void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all
   }
   Say("  Continue as a new cluster, without the writes that ", plan.newest->directory,
       " lacks. Keep all former members stopped.");
-  if (plan.newest->record->was_forced)
-    Say("  First start ", plan.newest->directory,
-        " without --force-new-cluster, and stop it, because its last start had that flag.");
-  SayStart(*plan.newest, " --force-new-cluster");
-  for (const auto* members : {&plan.usable, &plan.unusable}) {
-    for (const Inspection* member : *members) {
-      if (member != plan.newest) SayJoin(*member, plan.newest);
-    }
-  }
+  for (const RecoveryStep& step : plan.forced) SayStep(step, plan.newest);
 }
 
 void SayPlan(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
   Say("");
   Say("cluster ", absl::Hex(plan.cluster_id));
   if (plan.newest != nullptr) Say("  The newest directory that could be read is ", plan.newest->directory, ".");
+  const auto is_blank = [](const Inspection& each) {
+    return each.stage == Inspection::Stage::kUnused || (each.has_data && each.last.index == 0);
+  };
+  if (std::ranges::all_of(all, is_blank))
+    Say("  Nothing is stored here. If no other founder has data, and they cannot bootstrap, empty all of their "
+        "directories.");
   for (const Inspection* other : plan.diverged) {
     Say("  ", other->directory, " has a different history, and may hold other acknowledged writes: keep a copy of it.");
   }
   for (const NodeId member : plan.unseen) {
-    Say("  No directory here is known to be that of member ", HexId(member),
-        ". If its data is lost, replace that member afterwards.");
+    Say("  No directory here is known to be that of member ", HexId(member), ".");
   }
   if (plan.has_majority_with_unseen) {
     Say(plan.has_majority ? "  A majority is usable, so the cluster can go on."
                           : "  If the other members are usable, start them, and the cluster can go on.");
-    SayRepair(plan);
+    for (const RecoveryStep& step : plan.repair) SayStep(step, plan.usable.empty() ? nullptr : plan.usable.front());
   }
   if (plan.has_majority) return;
   Say(plan.has_majority_with_unseen ? "  Only if the other members are lost for good:" : "  No majority is usable.");

@@ -85,6 +85,8 @@ class Inspector {
       if (absl::Status status = VerifyCurrentSnapshot(*data->snapshots); !status.ok()) return status;
     }
     const Snapshot snapshot = data->snapshots->current().value_or(Snapshot());
+    if (snapshot.last_included.term > data->stored.term)
+      return absl::DataLossError("the log is an older copy: the snapshot is of a later term");
     const bool replaces_log = snapshot.last_included.index > log.base_index() && !log.Matches(snapshot.last_included);
     result_.has_data = true;
     result_.log = log;
@@ -126,6 +128,11 @@ class Inspector {
 };
 
 }  // namespace
+
+bool ShowsDatabase(const std::string& name) {
+  return name == "CURRENT" || name.starts_with("state-") || name.ends_with(".sst") || name.ends_with(".log") ||
+         (name.starts_with("MANIFEST-") && name != "MANIFEST-000001");
+}
 
 Inspection InspectDirectory(MemberEnvironment& env, const std::string& directory, bool has_database,
                             const LogLines& log) {

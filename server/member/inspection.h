@@ -38,6 +38,9 @@ struct Inspection {
   roster::Roster roster;
 };
 
+// Returns true if the engine would open or refuse a `keys/` with an entry of this name, instead of creating a database.
+bool ShowsDatabase(const std::string& name);
+
 // Reads a data directory with the checks of a start, and changes nothing. `has_database` says whether `keys/` holds a
 // database, because opening it would otherwise create one. The tables of that database are not read completely.
 Inspection InspectDirectory(MemberEnvironment& env, const std::string& directory, bool has_database,

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "kvsm/members.h"
 #include "runtime/group/data_directory.h"
+#include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -96,22 +97,26 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const Mem
     std::sort(urls.begin(), urls.end());
     if (urls != settings.peer_urls) continue;
     if (!member.client_urls.empty()) {
-      return absl::FailedPreconditionError(absl::StrFormat(
-          "member %x has been started before, and its files are not in %s. If they are lost, remove it (etcdctl member "
-          "remove %x) and add it again",
-          member.id, settings.data_dir, member.id));
+      return WithRemedy(absl::FailedPreconditionError(
+                            absl::StrFormat("member %x has been started before, and its files are not in %s. If they "
+                                            "are lost, remove it (etcdctl member remove %x) and add it again",
+                                            member.id, settings.data_dir, member.id)),
+                        {Remedy::Action::kRepairFiles});
     }
     return MakeRecord(settings, page.cluster_id, page.members, member.id);
   }
   if (std::ranges::any_of(page.members, [](const ListedMember& member) { return member.peer_urls.empty(); })) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the member that has answered is still replaying its log, and cannot tell who has the peer URLs ",
-        absl::StrJoin(settings.peer_urls, ","), ": start a majority of the members, and then this one again"));
+    return WithRemedy(
+        absl::FailedPreconditionError(absl::StrCat(
+            "the member that has answered is still replaying its log, and cannot tell who has the peer URLs ",
+            absl::StrJoin(settings.peer_urls, ","), ": start a majority of the members, and then this one again")),
+        {Remedy::Action::kRepeat});
   }
-  return absl::FailedPreconditionError(absl::StrCat("the cluster has no member with the peer URLs ",
-                                                    absl::StrJoin(settings.peer_urls, ","),
-                                                    ": add it first (etcdctl member add ", settings.name,
-                                                    " --peer-urls=", absl::StrJoin(settings.peer_urls, ","), ")"));
+  return WithRemedy(absl::FailedPreconditionError(
+                        absl::StrCat("the cluster has no member with the peer URLs ",
+                                     absl::StrJoin(settings.peer_urls, ","), ": add it first (etcdctl member add ",
+                                     settings.name, " --peer-urls=", absl::StrJoin(settings.peer_urls, ","), ")")),
+                    {Remedy::Action::kAddMember});
 }
 
 absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std::vector<MembersPage>& pages) {
@@ -129,7 +134,9 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std
     if (!record.ok()) refusal = record.status();
   }
   if (!refusal.ok()) return refusal;
-  return absl::FailedPreconditionError("the members disagree about who has these peer URLs: try again in a moment");
+  return WithRemedy(
+      absl::FailedPreconditionError("the members disagree about who has these peer URLs: try again in a moment"),
+      {Remedy::Action::kRepeat});
 }
 
 absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& page) {
@@ -143,11 +150,12 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
       listed == page.members.end() && std::any_of(page.members.begin(), page.members.end(),
                                                   [self](const ListedMember& member) { return member.id > self; });
   if (!is_known && !was_removed) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrFormat("member %x has already been bootstrapped, and its files are not in %s. If they are lost, remove "
-                      "it (etcdctl member "
-                      "remove %x), add it again, and start it with --initial-cluster-state=existing",
-                      self, settings.data_dir, self));
+  return WithRemedy(
+      absl::FailedPreconditionError(absl::StrFormat(
+          "member %x has already been bootstrapped, and its files are not in %s. If they are lost, remove "
+          "it (etcdctl member remove %x), add it again, and start it with --initial-cluster-state=existing",
+          self, settings.data_dir, self)),
+      {Remedy::Action::kRepairFiles});
 }
 
 absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings) {
@@ -189,9 +197,11 @@ absl::Status CheckOwnDirectory(const Settings& settings, const MemberRecord& rec
     is_another = true;
   }
   if (!is_another || !settings.initial_cluster.contains(settings.name)) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      settings.data_dir, " belongs to the member ", record.name, ", but the flags describe another member, ",
-      settings.name, ". Give each member its own data directory; a new member starts with an empty one"));
+  return WithRemedy(
+      absl::FailedPreconditionError(absl::StrCat(
+          settings.data_dir, " belongs to the member ", record.name, ", but the flags describe another member, ",
+          settings.name, ". Give each member its own data directory; a new member starts with an empty one")),
+      {Remedy::Action::kRepairFiles});
 }
 
 Settings WithRecord(Settings settings, const MemberRecord& record) {

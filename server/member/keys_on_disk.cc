@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/group/save_snapshot.h"
+#include "runtime/storage/stamp/stamp.h"
 #include "server/etcd/service/kv_machine.h"
-#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -71,7 +71,8 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
 }
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
-  const absl::Status status = RemoveTie(env, settings.data_dir, kRetiredKeysDirectory + 1);
+  const auto files = env.OpenDirectory(settings.data_dir);
+  const absl::Status status = files.ok() ? RemoveStamps(**files, kRetiredKeysDirectory + 1) : files.status();
   return status.ok() ? env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory) : status;
 }
 

@@ -6,11 +6,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "runtime/group/data_directory.h"
+#include "runtime/remedy.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
+#include "server/member/member_stamps.h"
 #include "server/member/stale_files.h"
 #include "server/member/survivor.h"
-#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -74,7 +75,9 @@ absl::Status CheckIsNewMember(MemberEnvironment& env, const Settings& settings, 
   if (!former.ok()) return absl::IsDataLoss(former.status()) ? absl::OkStatus() : former.status();
   if (!former->has_value() || (*former)->cluster_id != record.cluster_id || (*former)->self < record.self)
     return absl::OkStatus();
-  return absl::FailedPreconditionError("the cluster still lists the former member: remove it, and add it again");
+  return WithRemedy(
+      absl::FailedPreconditionError("the cluster still lists the former member: remove it, and add it again"),
+      {Remedy::Action::kRepairFiles});
 }
 
 // Returns DataLoss if `keys/` has outlasted `member/`, and the member file does not show that.
@@ -93,7 +96,7 @@ absl::Status CheckKeysHaveNode(MemberEnvironment& env, const Settings& settings,
 
 absl::Status CheckMemberFiles(MemberEnvironment& env, const Settings& settings) {
   absl::Status status = CheckComplete(env, settings);
-  if (status.ok()) status = CheckTies(env, settings.data_dir);
+  if (status.ok()) status = CheckMemberStamps(env, settings.data_dir);
   if (!status.ok()) return status;
   const auto record = ReadMemberFile(env, settings.data_dir);
   return record.ok() && record->has_value() ? CheckNotRemoved(env, settings.data_dir, **record) : record.status();
@@ -133,8 +136,9 @@ absl::Status MemberData::SetIdentity(const absl::StatusOr<MemberRecord>& record)
   if (!unless_new_.ok()) {
     absl::Status status = record.ok() ? CheckIsNewMember(env_, settings_, *record) : record.status();
     if (!status.ok()) {
-      return {status.code(),
-              absl::StrCat(unless_new_.message(), ". It cannot join as a new member either: ", status.message())};
+      return WithRemedy({status.code(), absl::StrCat(unless_new_.message(),
+                                                     ". It cannot join as a new member either: ", status.message())},
+                        RemedyOf(status));
     }
     if (status = MoveStaleFilesAside(env_, settings_.data_dir, log_); !status.ok()) return status;
   }
@@ -194,9 +198,9 @@ absl::Status MemberData::FinishStart() {
   has_created_keys_ = false;
   absl::Status removed = has_saved_keys_ ? RemoveKeys(env_, settings_) : RemoveRetiredKeys(env_, settings_);
   if (!removed.ok()) return removed;
-  // A member must start on a full disk too, so it goes on with the previous ties.
-  const absl::Status tied = RenewTies(env_, settings_.data_dir, settings_.keeps_on_disk);
-  if (!tied.ok()) log_.Warn("cannot tie the directories to this start", {{"why", std::string(tied.message())}});
+  // A member must start on a full disk too, so it goes on with the previous stamps.
+  const absl::Status stamped = RenewMemberStamps(env_, settings_.data_dir, settings_.keeps_on_disk);
+  if (!stamped.ok()) log_.Warn("cannot stamp the directories", {{"why", std::string(stamped.message())}});
   return absl::OkStatus();
 }
 

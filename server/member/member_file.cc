@@ -8,6 +8,7 @@
 #include "core/check.h"
 #include "nlohmann/json.hpp"
 #include "runtime/crc32c.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -114,11 +115,12 @@ absl::Status CheckNotRemoved(MemberEnvironment& env, const std::string& folder, 
   const auto text = env.ReadFile(absl::StrCat(folder, "/", kRemovalName));
   if (!text.ok()) return absl::IsNotFound(text.status()) ? absl::OkStatus() : text.status();
   if (*text != RemovalText(record)) return absl::OkStatus();
-  return absl::CancelledError(
-      absl::StrCat(folder,
-                   ": this member has been removed from the cluster. Add it again, and let it join with an empty "
-                   "directory. Only if no other member's data is left, delete its file '",
-                   kRemovalName, "' and force a new cluster"));
+  return WithRemedy(absl::CancelledError(absl::StrCat(
+                        folder,
+                        ": this member has been removed from the cluster. Add it again, and let it join with an empty "
+                        "directory. Only if no other member's data is left, delete its file '",
+                        kRemovalName, "' and force a new cluster")),
+                    {Remedy::Action::kAddMember});
 }
 
 }  // namespace lockstep::runtime

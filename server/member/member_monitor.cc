@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 #include "server/member/settings.h"
@@ -154,7 +155,8 @@ void MemberMonitor::LeaveWhenRemoved() {
   }
   leave_timer_.Set(kLeavePollMicros, [this] {
     book_.KeepRemoval().IgnoreError();  // Without the record, the next start learns of the removal from the others.
-    removed_(absl::CancelledError("this member has been removed from the cluster"));
+    removed_(WithRemedy(absl::CancelledError("this member has been removed from the cluster"),
+                        {Remedy::Action::kAddMember}));
   });
 }
 

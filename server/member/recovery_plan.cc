@@ -11,7 +11,11 @@ namespace {
 
 // Returns true if the handshake with `witness` would stop `member`.
 bool HasForgotten(const Inspection& member, const Inspection& witness) {
-  if (!member.has_data || !witness.has_data || member.record->self == witness.record->self) return false;
+  if (!witness.has_data || member.record->self == witness.record->self) return false;
+  // No entry is written before all founders have taken part.
+  if (member.stage == Inspection::Stage::kUnused && witness.last.index != 0)
+    return member.record->is_founder || witness.roster.Find(member.record->self).identity.value != 0;
+  if (!member.has_data) return false;
   const roster::Extent extent{member.term, member.last.index};
   roster::Roster own = member.roster;
   roster::BeginRun(own, /*series=*/1, extent);
@@ -28,8 +32,35 @@ bool HaveDiverged(const Inspection& a, const Inspection& b) {
   return false;
 }
 
+bool HasEntries(const Inspection* directory) { return directory->has_data && directory->last.index != 0; }
+
+// Returns the identity that the founders gave the cluster, or 0. It tells apart two that were founded with equal flags.
+uint64_t OriginOf(const Inspection& directory) {
+  const roster::Roster& known = directory.roster;
+  return (known.group & roster::kChosenByLeader) != 0 || known.replaces ? 0 : known.group;
+}
+
 bool IsMajorityOf(const Configuration& members, const NodeSet& working) {
   return members.QuorumValue([&working](NodeId voter) -> uint64_t { return working.contains(voter) ? 1 : 0; }) == 1;
+}
+
+void AddSteps(RecoveryPlan& plan) {
+  using enum RecoveryStep::Action;
+  for (const Inspection* member : plan.usable) {
+    if (member->stage != Inspection::Stage::kRunning) plan.repair.push_back({kStart, member});
+  }
+  // A cluster adds no voter while it misses one.
+  for (const NodeId member : plan.unseen) plan.repair.push_back({kRemove, nullptr, member});
+  for (const Inspection* member : plan.unusable) plan.repair.push_back({kRemove, member, member->record->self});
+  for (const Inspection* member : plan.unusable) plan.repair.push_back({kJoin, member});
+  if (plan.newest == nullptr) return;
+  if (plan.newest->record->was_forced) plan.forced.push_back({kStartAndStop, plan.newest});
+  plan.forced.push_back({kForce, plan.newest});
+  for (const auto* members : {&plan.usable, &plan.unusable}) {
+    for (const Inspection* member : *members) {
+      if (member->record->self != plan.newest->record->self) plan.forced.push_back({kJoin, member});
+    }
+  }
 }
 
 RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
@@ -38,15 +69,15 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
                       each->term, each->refusal.ok());
   });
   RecoveryPlan plan{.cluster_id = directories.front()->record->cluster_id};
-  const auto newest = std::ranges::find(directories, true, &Inspection::has_data);
+  const auto newest = std::ranges::find_if(directories, HasEntries);
   if (newest != directories.end()) plan.newest = *newest;
   // Members that have run on older copies may have reached a higher term than the one that has forgotten nothing.
   const auto original = std::ranges::find_if(directories, [&plan](const Inspection* each) {
-    return each->has_data && HaveDiverged(*plan.newest, *each) && HasForgotten(*plan.newest, *each);
+    return HasEntries(each) && HaveDiverged(*plan.newest, *each) && HasForgotten(*plan.newest, *each);
   });
   if (original != directories.end()) plan.newest = *original;
   for (const Inspection* each : directories) {
-    if (each->has_data && HaveDiverged(*plan.newest, *each)) plan.diverged.push_back(each);
+    if (HasEntries(each) && HaveDiverged(*plan.newest, *each)) plan.diverged.push_back(each);
   }
   Configuration members = plan.newest != nullptr ? plan.newest->members : Configuration();
   if (members.voters.empty()) {
@@ -58,7 +89,7 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
     for (const Inspection* witness : directories) {
       if (!directory->refusal.ok() || !HasForgotten(*directory, *witness)) continue;
       directory->refusal = absl::DataLossError(
-          absl::StrCat("it is an older copy: ", witness->directory, " has seen this member with newer files"));
+          absl::StrCat("it is empty or an older copy: ", witness->directory, " has seen this member with newer files"));
     }
     const NodeId id = directory->record->self;
     if (seen.contains(id)) continue;
@@ -75,15 +106,22 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
     working.insert(id);
   }
   plan.has_majority_with_unseen = IsMajorityOf(members, working);
+  AddSteps(plan);
   return plan;
 }
 
 }  // namespace
 
 std::vector<RecoveryPlan> PlanRecovery(std::vector<Inspection>& inspections) {
-  std::map<uint64_t, std::vector<Inspection*>> clusters;
+  std::map<uint64_t, uint64_t> origins;
+  for (const Inspection& inspection : inspections) {
+    if (OriginOf(inspection) != 0) origins.try_emplace(inspection.record->cluster_id, OriginOf(inspection));
+  }
+  std::map<std::pair<uint64_t, uint64_t>, std::vector<Inspection*>> clusters;
   for (Inspection& inspection : inspections) {
-    if (inspection.record.has_value()) clusters[inspection.record->cluster_id].push_back(&inspection);
+    if (!inspection.record.has_value()) continue;
+    const uint64_t id = inspection.record->cluster_id;
+    clusters[{id, OriginOf(inspection) != 0 ? OriginOf(inspection) : origins[id]}].push_back(&inspection);
   }
   std::vector<RecoveryPlan> plans;
   plans.reserve(clusters.size());

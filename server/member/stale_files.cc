@@ -3,14 +3,14 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/storage/stamp/stamp.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/member_file.h"
-#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// The member file, with its markers, keeps a start from using the files before it, and the tie does so for the rest.
+// The member file, with its markers, keeps a start from using the files before it, and the stamp does so for the rest.
 constexpr const char* kStaleNames[] = {"keys",      "keys.gone",   kRestoreDirectory, kRestoreStateFile,
                                        "has-users", "member.json", "has-log",         "removed"};
 constexpr int kStaleDirectoriesMax = 1000;
@@ -50,7 +50,7 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
     }
     if (!status.ok()) return status;
   }
-  const absl::Status status = RemoveTie(env, data_dir, "");
+  const absl::Status status = RemoveStamps(files, "");
   return status.ok() ? files.SyncDirectory("") : status;
 }
 

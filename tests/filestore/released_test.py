@@ -48,17 +48,20 @@ class ReleasedTest(ClusterTest):
             self.expect_others_packs_refused(is_migrated)
             cluster = self.start_cluster(3)
             self.assertEqual({name: cluster.must('get', name, '-') for name in FILES}, FILES)
-            wait_for(lambda: len(list(cluster.bulk(1).rglob('owner-*'))) == 4, 'the labels of the packs')
+            wait_for(lambda: len(list(cluster.bulk(1).glob('data/*/**/tie-*'))) == 4, 'the labels of the packs')
             cluster.stop(1, 2, 3, how=signal.SIGTERM)
-            self.assertEqual((cluster.state(1) / 'store').read_text(), (cluster.bulk(1) / 'data/store').read_text())
+            self.assertTrue((cluster.bulk(1) / 'data' / next(cluster.state(1).glob('tie-*')).name).exists())
 
     def test_groups_that_were_restarted_by_force_go_on(self):
         with tarfile.open(ARCHIVE.with_name('ef9bbf2-forced.tar.xz')) as archive:
             archive.extractall(self.scratch)
         cluster = Cluster(self.scratch, 3, [])
         self.addCleanup(cluster.close)
+        number = (cluster.state(1) / 'store').read_text().split()[-1]
         cluster.start(1)
         cluster.must('put', 'new', '-', data=b'new')
+        for directory in cluster.state(1), cluster.bulk(1) / 'data':
+            self.assertEqual([*directory.glob('store'), *directory.glob('tie-*')], [directory / f'tie-{number}-1'])
         self.assertEqual({name: cluster.must('get', name, '-') for name in FILES}, FILES)
         cluster.start(2, 3)
         for number in 2, 3:

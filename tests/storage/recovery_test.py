@@ -131,6 +131,19 @@ class RecoveryTest(MemberTest):
         self.assert_serve(members, 10)
         self.assertTrue((members[2].directory / 'stale-1/keys').is_dir())
 
+    def test_founders_that_have_run_on_empty_disks_are_no_majority(self):
+        members = self.cluster()
+        self.assert_serve(members, 10)
+        for member in members:
+            member.stop()
+        for member in members[1:]:
+            shutil.rmtree(member.directory)
+            member.launch()
+            wait_for((member.directory / 'member/identity').exists, 'the empty founder to have files')
+            member.kill()
+        self.follow(self.inspect(members), members)
+        self.assert_serve(members, 10)
+
     def test_nothing_is_moved_unless_the_member_was_added_anew(self):
         member = self.cluster()[2]
         member.stop()

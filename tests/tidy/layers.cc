@@ -17,6 +17,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/protos",
     "runtime/codec",
     "runtime/memory",
+    "runtime/storage/stamp",
     "runtime/storage/segments",
     "runtime/storage/wal",
     "runtime/storage/shared_log",

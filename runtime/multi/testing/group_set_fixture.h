@@ -35,11 +35,13 @@ struct TestReplica final : ReplicaMachine {
 // SwitchedFaults holds the faults of a process's disks, which a test switches on and off.
 struct SwitchedFaults final : DiskFaults {
   absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*bytes*/) override { return writes; }
+  absl::Status OnSync(const std::string& /*path*/) override { return syncs; }
   absl::Status OnNames(const std::string& /*path*/) override { return names; }
   int64_t DelayMicros() override { return delay_micros; }
   uint64_t capacity_bytes() override { return capacity; }
 
   absl::Status writes;
+  absl::Status syncs;
   absl::Status names;
   int64_t delay_micros = 200;
   uint64_t capacity = UINT64_MAX;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "runtime/remedy.h"
 #include "server/etcd/restore/rendezvous.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/member_file.h"
@@ -106,8 +107,10 @@ class RestoreWait final : public PendingRestore {
 };
 
 absl::Status RunAgain(const std::string& directory, std::string_view why) {
-  return absl::FailedPreconditionError(
-      absl::StrCat(directory, ": ", std::string(why), ". Run 'lockstepd restore' again before you start this member"));
+  return WithRemedy(
+      absl::FailedPreconditionError(absl::StrCat(directory, ": ", std::string(why),
+                                                 ". Run 'lockstepd restore' again before you start this member")),
+      {Remedy::Action::kRestore});
 }
 
 // Returns an error if the directory holds the snapshot of an unfinished restore, but not the restore's state file.

@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/storage/stamp/stamp.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/stale_files.h"
-#include "server/member/ties.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -33,13 +33,13 @@ absl::Status PackRestoredMember(Files& files, bool is_installed) {
 }
 
 absl::Status CheckRestoredAlone(Files& files, const std::string& data_dir) {
-  const auto has_started = HasTie(files);
-  if (!has_started.ok()) return has_started.status();
+  const auto stamps = ReadStamps(files, "member");
+  if (!stamps.ok()) return stamps.status();
   const auto log = files.List("member/log");
   if (!log.ok() && !absl::IsNotFound(log.status())) return log.status();
   const bool would_replace_log = log.ok() && !log->empty() &&
                                  !absl::IsNotFound(files.Open(PackedPath(kRestoreStateFile), OpenMode::kRead).status());
-  if (!*has_started && !would_replace_log) return absl::OkStatus();
+  if (stamps->empty() && !would_replace_log) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       data_dir,
       "/member has the files of both a restore and a member that has run. No file has been changed. To use "

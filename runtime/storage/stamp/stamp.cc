@@ -1,0 +1,92 @@
+#include "runtime/storage/stamp/stamp.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// With this prefix, release 0.3.0 checks and renews a member's stamps too.
+constexpr const char* kStampPrefix = "tie-";
+constexpr uint64_t kStoreFileBytesMax = 4096;
+
+std::string PathIn(const std::string& directory, const std::string& name) {
+  return directory.empty() ? name : absl::StrCat(directory, "/", name);
+}
+
+// Parses "WRITER" or "WRITER-POSITION".
+Stamp ParseStamp(const std::string& text, std::string path) {
+  const std::pair<std::string, std::string> fields = absl::StrSplit(text, absl::MaxSplits('-', 1));
+  Stamp stamp{.path = std::move(path)};
+  const bool has_position = fields.second.empty() || absl::SimpleAtoi(fields.second, &stamp.position);
+  if (!has_position || !absl::SimpleHexAtoi(fields.first, &stamp.writer)) stamp.writer = 0;
+  return stamp;
+}
+
+bool IsOwnerLabel(const std::string& name) {
+  const std::vector<std::string> fields = absl::StrSplit(name, '-');
+  return fields.size() == 3 && fields[0] == "owner" && fields[1].size() == 16;
+}
+
+absl::Status RemoveExcept(Files& files, const std::string& directory, const std::string& kept) {
+  const auto stamps = ReadStamps(files, directory);
+  absl::Status status = stamps.status();
+  for (const Stamp& stamp : stamps.value_or(Stamps())) {
+    if (stamp.path != kept) status.Update(files.Remove(stamp.path));
+  }
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<Stamps> ReadStamps(Files& files, const std::string& directory) {
+  const auto names = files.List(directory);
+  if (absl::IsNotFound(names.status())) return Stamps();
+  if (!names.ok()) return names.status();
+  Stamps stamps;
+  for (const std::string& name : *names) {
+    // An operator's own files may have names like those of release 0.3.0.
+    if (name.starts_with(kStampPrefix) || IsOwnerLabel(name)) {
+      stamps.push_back(ParseStamp(name.substr(name.find('-') + 1), PathIn(directory, name)));
+    } else if ((name == "store" || name == "store.pending") && !files.List(PathIn(directory, name)).ok()) {
+      const auto text = ReadWholeFile(files, PathIn(directory, name), kStoreFileBytesMax);
+      if (!text.ok() && !absl::IsResourceExhausted(text.status())) return text.status();
+      if (!text.ok() || !text->starts_with("lockstep store, ")) continue;
+      stamps.push_back(ParseStamp(text->substr(text->rfind(' ') + 1), PathIn(directory, name)));
+      stamps.back().position = name == "store" ? 1 : 0;
+    }
+  }
+  return stamps;
+}
+
+const Stamp* FindForeignStamp(const Stamps& found, const Stamps& known) {
+  const auto foreign = std::ranges::find_if(found, [&known](const Stamp& stamp) {
+    return std::ranges::none_of(
+        known, [&stamp](const Stamp& own) { return own.writer == stamp.writer && own.position >= stamp.position; });
+  });
+  return foreign == found.end() ? nullptr : &*foreign;
+}
+
+std::string StampPath(const std::string& directory, const Stamp& stamp) {
+  const std::string name = absl::StrCat(kStampPrefix, absl::Hex(stamp.writer, absl::kZeroPad16));
+  return PathIn(directory, stamp.position == 0 ? name : absl::StrCat(name, "-", stamp.position));
+}
+
+absl::Status SetStamp(Files& files, const std::string& directory, const Stamp& stamp) {
+  const std::string path = StampPath(directory, stamp);
+  const auto stamps = ReadStamps(files, directory);
+  if (!stamps.ok()) return stamps.status();
+  // A rename never leaves the directory without a stamp.
+  absl::Status status;
+  if (std::ranges::count(*stamps, path, &Stamp::path) == 0)
+    status = stamps->empty() ? files.Open(path, OpenMode::kCreate).status() : files.Rename(stamps->front().path, path);
+  return status.ok() && stamps->size() > 1 ? RemoveExcept(files, directory, path) : status;
+}
+
+absl::Status RemoveStamps(Files& files, const std::string& directory) { return RemoveExcept(files, directory, ""); }
+
+}  // namespace lockstep::runtime
