@@ -14,12 +14,13 @@ constexpr std::array kOfProcesses = {
     Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
     Fault::kClockJump};
 // The member and multi stacks have these faults of operators, files and clients.
-constexpr std::array kOfOperators = {Fault::kWipe,          Fault::kMembership,   Fault::kLostFile,
-                                     Fault::kTruncatedFile, Fault::kForeignCopy,  Fault::kOlderCopy,
-                                     Fault::kDamagedBlock,  Fault::kClientRestart};
+constexpr std::array kOfOperators = {Fault::kWipe,          Fault::kMembership,    Fault::kLostFile,
+                                     Fault::kTruncatedFile, Fault::kForeignCopy,   Fault::kOlderCopy,
+                                     Fault::kDamagedBlock,  Fault::kClientRestart, Fault::kCarelessOperator};
 
-// The member stack's own clients commit these faults. An application brings its clients.
-constexpr std::array kOfOwnClients = {Fault::kAuthChange, Fault::kStalledClient, Fault::kClientRestart};
+// The member stack's own clients commit or judge these faults. An application brings its clients.
+constexpr std::array kOfOwnClients = {Fault::kAuthChange, Fault::kStalledClient, Fault::kClientRestart,
+                                      Fault::kCarelessOperator};
 
 // The multi stack also has these faults of other stacks.
 constexpr std::array kSharedWithGroups = {Fault::kTransfer, Fault::kSnapshot, Fault::kApplyStall,

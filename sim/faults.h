@@ -142,7 +142,10 @@ namespace lockstep::sim {
   X(GroupChange, "group-change", Users, Groups, 50'000, 600'000,                                                       \
     "an operator creates or destroys a group; per interval")                                                           \
   X(ReusedId, "reused-id", Users, Groups, 50'000, 600'000,                                                             \
-    "an operator reuses the number of a destroyed group or the id of a removed replica; per interval")
+    "an operator reuses the number of a destroyed group or the id of a removed replica; per interval")                 \
+  /* In member and multi, this fault replaces the operator and the clients with those of sim/careless. */              \
+  X(CarelessOperator, "careless-operator", Users, Members, 300'000, 1'000'000,                                         \
+    "an operator takes any single action, and in the end follows the product's advice; per opportunity")
 
 enum class Fault : uint8_t {
 #define LOCKSTEP_FAULT_ENUMERATOR(fault, name, group, servers, rate_min, rate_max, description) k##fault,

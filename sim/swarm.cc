@@ -40,7 +40,7 @@ void AddWhatItNeeds(Choices& choices, Scenario& scenario) {
 std::vector<Fault> FaultGroup(Stack stack, bool of_embedders) {
   std::vector<Fault> faults = FaultsOf(stack);
   std::erase_if(faults, [of_embedders](Fault fault) {
-    return (RowOf(fault).servers == FaultRow::Servers::kEmbedders) != of_embedders;
+    return fault == Fault::kCarelessOperator || (RowOf(fault).servers == FaultRow::Servers::kEmbedders) != of_embedders;
   });
   return faults;
 }
@@ -483,6 +483,14 @@ void DrawSteadyLoad(Choices& choices, Scenario& scenario) {
   DrawSteadySpeeds(choices, scenario);
 }
 
+void DrawCarelessOperator(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  constexpr Fault kFault = Fault::kCarelessOperator;
+  if (!RowOf(kFault).known(options.stack) || scenario.steady_load) return;
+  const bool is_wanted =
+      options.faults.has_value() ? std::ranges::count(*options.faults, kFault) != 0 : choices.Below(4) == 3;
+  scenario.fault_ppm[kFault] = is_wanted ? DrawRate(choices, kFault) : 0;
+}
+
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
@@ -537,6 +545,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   } else if (!scenario.application_stack && !options.faults.has_value() && choices.Below(10) == 9) {
     DrawSteadyLoad(choices, scenario);
   }
+  DrawCarelessOperator(choices, options, scenario);
   return scenario;
 }
 

@@ -1,5 +1,6 @@
 #include "sim/member/file_mistakes.h"
 
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -10,6 +11,15 @@ namespace lockstep::sim::member {
 namespace {
 
 constexpr int kStartsWithDamage = 2;
+
+// Returns the names of the stamps in the data directory. Each start has its own.
+std::set<std::string> StartsOn(const runtime::MemoryDisk& disk) {
+  std::set<std::string> starts;
+  for (const std::string& path : FilesAt(disk, kDataDirectory)) {
+    if (const size_t at = path.find("tie-"); at != std::string::npos) starts.insert(path.substr(at));
+  }
+  return starts;
+}
 
 }  // namespace
 
@@ -49,6 +59,12 @@ bool FileMistakes::BeforeStart(runtime::MemoryDisk& disk) {
   if (!damage_.has_value()) return false;
   context_.world.Inject(damage_->fault(), FaultPhase::kOnce, {server_, 0});
   context_.Log(server_, damage_->description());
+  // The manual promises that a directory from before the last start is not used beside newer ones.
+  if (damage_->fault() == Fault::kOlderCopy && disk.IsDirectory(damage_->path())) {
+    const std::set<std::string> before = StartsOn(*newest);
+    const std::set<std::string> after = StartsOn(disk);
+    must_be_refused_ = before.size() == 1 && after.size() == 2 && after.contains(*before.begin());
+  }
   if (MayShortenLog(*damage_, disk)) {
     older_log_.emplace(context_, std::move(newest));
     return false;
@@ -63,6 +79,7 @@ void FileMistakes::OnStarted() {
     context_.world.Fail("ForeignCopyRefused", {server_, 0}, "the member has started after " + damage_->description());
     return;
   }
+  if (has_older_log()) return;
   context_.Reach(Goal::kDamageTolerated);
   if (damage_->path().ends_with(".sst")) unopened_tables_.push_back(*std::move(damage_));
   damage_.reset();

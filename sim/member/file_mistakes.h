@@ -44,7 +44,7 @@ class FileMistakes {
 
   // Applies the planned damage, if any. Returns true if it has done so, and the log is no older than before.
   bool BeforeStart(runtime::MemoryDisk& disk);
-  // Notes that the member has started, and fails the run if it had to refuse. Requires: !has_older_log().
+  // Notes that the member has started, and fails the run if it had to refuse.
   void OnStarted();
   // Notes that the member has exited instead. Requires: damage().has_value().
   void OnRefused() { ++failed_starts_; }

@@ -85,6 +85,9 @@ enum class Goal : uint8_t {
   kCopiedOntoOlder,
   kQuorumProtected,
   kLaggardCompletedMajority,
+  kRemedyFollowed,
+  kInspectedAndRepaired,
+  kInspectedAndForced,
   kFloodServed,
   kFloodHeldBack,
 };
@@ -163,6 +166,9 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "directory copied onto an older copy",
     "change that costs the quorum refused",
     "majority completed by a snapshot",
+    "remedy of a refused start followed",
+    "repaired as inspect advised",
+    "forced as inspect advised",
     "flood served",
     "flood held back",
 });

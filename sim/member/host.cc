@@ -169,12 +169,11 @@ void Host::RunServer() {
 void Host::OnStarted() {
   process_->EndStartup();
   if (context_.tuning.slice_units != 0) store()->work().SetSlice(context_.tuning.slice_units);
-  if (mistakes_.has_older_log()) return;
   const runtime::Settings& settings = program_->settings;
   const runtime::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = mistakes_.damage().has_value() ? " after " + mistakes_.damage()->description() : "";
   mistakes_.OnStarted();
-  if (expectation_ == Expectation::kRefusal) return;
+  if (mistakes_.has_older_log() || expectation_ == Expectation::kRefusal) return;
   if (state()->log.last_index() < stable_index_) {
     Fail("Durability", absl::StrCat("the member had stored the committed entry ", stable_index_,
                                     ", but starts with a log that ends at ", state()->log.last_index(), after));

@@ -409,6 +409,8 @@ void Operator::CopyDirectory() {
                              MayStartAsSoleVoter(*host->state()),
                              std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
   context_.Log(host->number(), "the directory is copied");
+  // A restart gives the directory other stamps than the copy has.
+  if (world_.faults_on && world_.choices.Below(2) != 0) host->Stop();
 }
 
 void Operator::RollBackPart() {
@@ -421,6 +423,8 @@ void Operator::RollBackPart() {
   const auto roll_back = [this, path, older, host](runtime::MemoryDisk& disk) -> std::optional<Damage> {
     if (world_.choices.Below(3) == 2 && CopyOntoOlder(disk, *older)) {
       context_.Log(host->number(), "the directory is copied onto its older copy, which takes its place");
+      // The copy may be interrupted before it reaches the log.
+      if (world_.choices.Below(4) == 3) return Damage(Fault::kOlderCopy, kLogPath, disk, *older);
       context_.Reach(Goal::kCopiedOntoOlder);
       return std::nullopt;
     }

@@ -18,6 +18,7 @@
 #include "sim/member/lock_clients.h"
 #include "sim/member/nemesis.h"
 #include "sim/member/outages.h"
+#include "sim/member/site.h"
 #include "sim/member/steady_load.h"
 #include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
@@ -351,6 +352,7 @@ class Simulation {
 
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
   World world(scenario, choices, observer, checks);
+  if (scenario.fault_ppm[Fault::kCarelessOperator] != 0) return SimulateCarelessOperator(world);
   Simulation simulation(world);
   return RunToResult(world, [&simulation] { return simulation.Run(); });
 }

@@ -22,6 +22,16 @@ GroupRecord* Context::FindRecord(GroupId group, uint32_t server) {
   return found == groups.end() ? nullptr : &found->second;
 }
 
+runtime::GroupSetOptions Context::OptionsOf(uint32_t server) const {
+  runtime::GroupSetOptions options = tuning.process;
+  options.id = processes[server - 1];
+  options.listen_address = StackWires::Address(server);
+  for (const NodeId other : processes) {
+    if (other != options.id) options.addresses[other] = StackWires::Address(other.number);
+  }
+  return options;
+}
+
 std::vector<GroupRecord*> Context::OpenGroups() {
   std::vector<GroupRecord*> open;
   for (auto& [id, group] : groups) {

@@ -34,6 +34,8 @@ struct Context : StackContext {
   bool IsStricken(uint32_t server) const { return server == replaced_server || server == rolled_back_server; }
   // Returns the record of the replica that `server` has under the id `group`, or null if no such group was created.
   GroupRecord* FindRecord(GroupId group, uint32_t server);
+  // Returns options with the ids that the processes have now. A process learns later changes from its peers.
+  runtime::GroupSetOptions OptionsOf(uint32_t server) const;
 
   const Tuning tuning;
   std::map<GroupId, GroupRecord> groups;

@@ -79,6 +79,9 @@ enum class Goal : uint8_t {
   kOlderCopyReplaced,
   kMovedByRival,
   kCommandRunTwice,
+  kAdvisedRestartForced,
+  kAdvisedReplicaRemoved,
+  kAdvisedProcessReplaced,
   kOverloadRefused,
 };
 
@@ -152,6 +155,9 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "older copy replaced",
     "voter moved by a second operator",
     "command run twice at once",
+    "restart forced as advised",
+    "replica removed as advised",
+    "process replaced as advised",
     "call refused as overload",
 });
 static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kOverloadRefused) + 1);

@@ -149,18 +149,6 @@ void Host::Start() {
   process_->tasks().RunAfter(0, [this] { Open(); });
 }
 
-// A process is configured with the ids that the other processes have when it starts. If one of those ids changes
-// later, the process learns the new id from its peers.
-runtime::GroupSetOptions Host::MakeOptions() const {
-  runtime::GroupSetOptions options = context_.tuning.process;
-  options.id = id();
-  options.listen_address = StackWires::Address(number_);
-  for (const NodeId other : context_.processes) {
-    if (other != id()) options.addresses[other] = StackWires::Address(other.number);
-  }
-  return options;
-}
-
 runtime::GroupSetHooks Host::MakeHooks() {
   Program& program = *program_;
   runtime::GroupSetHooks hooks;
@@ -201,7 +189,7 @@ void Host::Open() {
   };
   auto opened = runtime::GroupSet::Open({process.tasks(), process.tasks(), process, process.sockets(), process.files(),
                                          process, make_machine, nullptr, MakeHooks()},
-                                        MakeOptions());
+                                        context_.OptionsOf(number_));
   absl::Status status = opened.status();
   if (opened.ok()) {
     mishandled_.OnOpened();

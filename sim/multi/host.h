@@ -73,7 +73,6 @@ class Host final : public Supervisor {
   bool OnEnded(bool has_crashed) override;
   void Open();
   void ServeAdministrators();
-  runtime::GroupSetOptions MakeOptions() const;
   runtime::GroupSetHooks MakeHooks();
   void OnRemoving(GroupRecord& group, NodeId replica);
   void OnRemoved(GroupRecord& group, NodeId replica);

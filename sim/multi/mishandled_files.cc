@@ -10,9 +10,13 @@ namespace lockstep::sim::multi {
 void MishandledFiles::BeforeStart(runtime::MemoryDisk& disk) {
   if (next_damage_ != nullptr) {
     own_files_ = disk.Paths();
-    const std::string marker = PathOn(context_.tuning, runtime::DiskRole::kData, "data/store");
-    const auto read_marker = [&] { return disk.Exists(marker) ? disk.Content(marker) : ""; };
-    const std::string own_marker = read_marker();
+    const std::string marker = PathOn(context_.tuning, runtime::DiskRole::kData, "data/tie-");
+    const auto read_marker = [&] {
+      std::vector<std::string> paths = disk.Paths();
+      std::erase_if(paths, [&marker](const std::string& path) { return !path.starts_with(marker); });
+      return paths;
+    };
+    const std::vector<std::string> own_marker = read_marker();
     damage_ = std::exchange(next_damage_, nullptr)();
     if (!damage_.has_value()) return;
     is_own_store_ = read_marker() == own_marker;
@@ -46,10 +50,18 @@ void MishandledFiles::BeforeStart(runtime::MemoryDisk& disk) {
   }
 }
 
+void MishandledFiles::OnOpened() {
+  has_opened_ = true;
+  if (!damage_.has_value() || damage_->fault() != Fault::kLostFile) return;
+  if (damage_->path() == PathOn(context_.tuning, runtime::DiskRole::kData, "data") &&
+      std::ranges::any_of(own_files_, [](const std::string& file) { return file.ends_with(".pack"); }))
+    context_.world.Fail("ForeignCopyRefused", context_.processes[server_ - 1], "the process starts without its packs");
+}
+
 // Returns true if an operator has copied the label of another owner's packs into `directory`.
 bool MishandledFiles::HasForeignLabel(const std::string& directory) const {
   if (damage_->fault() != Fault::kForeignCopy) return false;
-  return std::ranges::any_of(damage_->misplaced(), [this, label = directory + "/owner-"](const std::string& file) {
+  return std::ranges::any_of(damage_->misplaced(), [this, label = directory + "/tie-"](const std::string& file) {
     // The source may itself have been a copy of this replica's packs.
     const auto has_owner = [owner = file.substr(0, file.rfind('-') + 1)](const std::string& own) {
       return own.starts_with(owner);

@@ -31,7 +31,7 @@ class MishandledFiles {
   // Applies the planned damage, or undoes the present one if it has lasted long enough.
   void BeforeStart(runtime::MemoryDisk& disk);
   // These three methods report that a process has opened its GroupSet, started a replica, or begun to remove one.
-  void OnOpened() { has_opened_ = true; }
+  void OnOpened();
   void OnReplicaStarted(GroupRecord& group, const State& state, const runtime::MemoryDisk& disk);
   void OnRemoving() { has_removed_ = true; }
 

@@ -5,6 +5,7 @@
 
 #include "sim/multi/nemesis.h"
 #include "sim/multi/recovery.h"
+#include "sim/multi/site.h"
 #include "sim/process/run_result.h"
 
 namespace lockstep::sim::multi {
@@ -77,6 +78,7 @@ class Simulation {
 
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
   World world(scenario, choices, observer, checks);
+  if (scenario.fault_ppm[Fault::kCarelessOperator] != 0) return SimulateCarelessOperator(world);
   Simulation simulation(world, DrawTuning(choices, scenario));
   return RunToResult(world, [&simulation] { return simulation.Run(); });
 }

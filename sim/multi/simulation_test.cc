@@ -23,7 +23,9 @@ TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
     const RunResult first = Simulate(scenario, choices);
     EXPECT_EQ(Text(first), "") << seed;
     EXPECT_GT(first.counters.operations_ok, 0u) << seed;
-    EXPECT_EQ(first.history, HistoryVerdict::kLinearizable) << seed;
+    // The ledger of sim/careless judges the runs of a careless operator.
+    const bool has_history = scenario.fault_ppm[Fault::kCarelessOperator] == 0;
+    EXPECT_EQ(first.history, has_history ? HistoryVerdict::kLinearizable : HistoryVerdict::kNotChecked) << seed;
     Choices recorded = Choices::Replay(choices.recorded());
     Observer observer;
     const RunResult second = Simulate(scenario, recorded, &observer);
@@ -56,6 +58,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
     std::vector<Goal> goals;
   };
   const Case cases[] = {
+      {{Fault::kCarelessOperator}, {Goal::kAdvisedRestartForced, Goal::kAdvisedProcessReplaced}},
       {{Fault::kShutdown},
        {kRecovered,
         kCleanShutdown,

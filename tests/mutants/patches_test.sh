@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel.
+# Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel, and that the
+# switches of tests/refusals apply.
 set -uo pipefail
 cd "$(dirname "$(readlink -f README.md)")" || exit 2
 folder=tests/mutants
@@ -13,4 +14,8 @@ for patch in "$folder"/{patches,unsimulated}/*.patch; do
   [[ $patch == */unsimulated/* ]] && continue
   grep -q "^    \"$id\": \[" "$folder/BUILD.bazel" || { echo "$folder/BUILD.bazel does not list $id" && status=1; }
 done
+copy="$(mktemp -d)"
+trap 'rm -rf "$copy"' EXIT
+tail -n +2 tests/refusals/refusals.tsv | cut -f3 | sort -u | xargs cp --parents -t "$copy"
+tests/refusals/mutate.py --patch "$copy" || status=1
 exit $status

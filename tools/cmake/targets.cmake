@@ -185,6 +185,10 @@ lockstep_library(lockstep.runtime.node.node
     lockstep.runtime.posix.threads lockstep.runtime.recording.recording lockstep.runtime.runtime)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
+lockstep_library(lockstep.runtime.remedy
+  DIRECTORY runtime
+  SOURCES remedy.cc
+  LINKS absl::status absl::strings)
 lockstep_library(lockstep.runtime.multi.transport.transport
   DIRECTORY runtime/multi/transport
   SOURCES catch_up_limiter.cc multi_transport.cc records.cc replica_catch_up.cc replica_transport.cc send_queues.cc
@@ -199,6 +203,10 @@ lockstep_library(lockstep.runtime.storage.shared_log.shared_log
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments
     lockstep.runtime.storage.wal.wal)
+lockstep_library(lockstep.runtime.storage.stamp.stamp
+  DIRECTORY runtime/storage/stamp
+  SOURCES stamp.cc
+  LINKS absl::strings lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
   SOURCES ancestry.cc bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc
@@ -208,8 +216,9 @@ lockstep_library(lockstep.runtime.multi.multi
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.machine.machine
-    lockstep.runtime.multi.transport.transport lockstep.runtime.peers.peers lockstep.runtime.runtime
-    lockstep.runtime.storage.shared_log.shared_log lockstep.runtime.storage.snapshots.snapshots)
+    lockstep.runtime.multi.transport.transport lockstep.runtime.peers.peers lockstep.runtime.remedy
+    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log
+    lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.stamp.stamp)
 lockstep_library(lockstep.runtime.multi.admin.admin_protocol
   DIRECTORY runtime/multi/admin
   SOURCES admin_protocol.cc
@@ -386,8 +395,8 @@ lockstep_library(lockstep.server.etcd.service.service
   SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc composed_response.cc context.cc
     corruption_check.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
     lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc parsed_request.cc passwords.cc
-    prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc response_budget.cc service_call.cc
-    services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
+    prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc reservation_line.cc response_budget.cc
+    service_call.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
@@ -435,23 +444,24 @@ lockstep_library(lockstep.server.member.member
   DIRECTORY server/member
   SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc former_sessions.cc
     full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc
-    member_file.cc member_file_writer.cc member_monitor.cc member_server.cc members_page.cc
+    member_file.cc member_file_writer.cc member_monitor.cc member_server.cc member_stamps.cc members_page.cc
     monitoring/bootstrap_monitor.cc monitoring/certificate_monitor.cc monitoring/health_pages.cc
     monitoring/metrics_page.cc monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc
     networks.cc publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc
     restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc restore/restored_member.cc
-    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc survivor.cc ties.cc zookeeper_port.cc
+    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
     lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.recording.recording
-    lockstep.runtime.runtime lockstep.server.etcd.files.files lockstep.server.etcd.files.imports
-    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
-    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
-    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
-    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp
+    lockstep.server.etcd.files.files lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway
+    lockstep.server.etcd.history.history lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys
+    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.member.settings
+    lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.telemetry.telemetry
+    lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server
+    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
@@ -470,8 +480,8 @@ lockstep_library(lockstep.server.embed.server_loop
   SOURCES loader.cc server_loop.cc server_options.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.runtime.machine.machine lockstep.runtime.posix.posix
-    lockstep.server.embed.dispatcher lockstep.server.kv.local_client lockstep.server.member.member
-    lockstep.server.member.posix.posix lockstep.server.member.settings)
+    lockstep.runtime.remedy lockstep.server.embed.dispatcher lockstep.server.kv.local_client
+    lockstep.server.member.member lockstep.server.member.posix.posix lockstep.server.member.settings)
 lockstep_library(lockstep.server.embed.server
   DIRECTORY server/embed
   SOURCES server.cc
@@ -491,7 +501,7 @@ lockstep_library(lockstep.client.admin.admin
   SOURCES admin_caller.cc assignments.cc plans.cc survey.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.multi.admin.admin_protocol
-    lockstep.runtime.runtime)
+    lockstep.runtime.remedy lockstep.runtime.runtime)
 lockstep_library(lockstep.client.client
   DIRECTORY client
   SOURCES client.cc group_admin.cc
@@ -528,7 +538,8 @@ lockstep_library(lockstep.runtime.objects.objects
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.multi.multi
     lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.runtime
-    lockstep.runtime.storage.packs.pack_store lockstep.runtime.storage.snapshots.snapshots)
+    lockstep.runtime.storage.packs.pack_store lockstep.runtime.storage.snapshots.snapshots
+    lockstep.runtime.storage.stamp.stamp)
 lockstep_component(objects
   LINKS Lockstep::client Lockstep::groups lockstep.client.objects.object_client lockstep.runtime.objects.objects)
 lockstep_library(lockstep.cli.console
@@ -678,20 +689,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h
     runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
     runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc
-    runtime/prometheus_text.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
-    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
-    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
-    runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
-    runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
-    runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc
-    runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/background_source.h
-    runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
-    runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
-    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
-    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
-    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
-    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc
-    runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
+    runtime/prometheus_text.h runtime/remedy.cc runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h
+    runtime/task_queue.h runtime/version.h runtime/limits/admission_queue.cc runtime/limits/admission_queue.h
+    runtime/limits/connection_turns.cc runtime/limits/connection_turns.h runtime/limits/memory_budget.cc
+    runtime/limits/memory_budget.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
+    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
+    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
+    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
+    runtime/driver/background_source.h runtime/driver/cluster_note.cc runtime/driver/cluster_note.h
+    runtime/driver/consensus.h runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc
+    runtime/driver/driver.h runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc
+    runtime/driver/driver_requests.cc runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h
+    runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
+    runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
+    runtime/driver/pace.cc runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
     runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/restore_progress.h
     runtime/driver/shared_resources.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
@@ -836,6 +847,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/quota.cc server/etcd/service/quota.h server/etcd/service/quota_keeper.cc
     server/etcd/service/quota_keeper.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc
     server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
+    server/etcd/service/reservation_line.cc server/etcd/service/reservation_line.h
     server/etcd/service/response_budget.cc server/etcd/service/response_budget.h server/etcd/service/service_call.cc
     server/etcd/service/service_call.h server/etcd/service/service_observer.h server/etcd/service/services.cc
     server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
@@ -865,15 +877,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_file_writer.cc server/member/member_file_writer.h
     server/member/member_monitor.cc server/member/member_monitor.h server/member/member_server.cc
-    server/member/member_server.h server/member/members_page.cc server/member/members_page.h
-    server/member/monitoring/bootstrap_monitor.cc server/member/monitoring/bootstrap_monitor.h
-    server/member/monitoring/certificate_monitor.cc server/member/monitoring/certificate_monitor.h
-    server/member/monitoring/health_pages.cc server/member/monitoring/health_pages.h
-    server/member/monitoring/metrics_page.cc server/member/monitoring/metrics_page.h
-    server/member/monitoring/node_monitor.cc server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc
-    server/member/monitoring/pages.h server/member/monitoring/service_monitor.cc
-    server/member/monitoring/service_monitor.h server/member/networks.cc server/member/networks.h
-    server/member/publication.cc server/member/publication.h server/member/recovery_plan.cc
+    server/member/member_server.h server/member/member_stamps.cc server/member/member_stamps.h
+    server/member/members_page.cc server/member/members_page.h server/member/monitoring/bootstrap_monitor.cc
+    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/certificate_monitor.cc
+    server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
+    server/member/monitoring/health_pages.h server/member/monitoring/metrics_page.cc
+    server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
+    server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
+    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h server/member/networks.cc
+    server/member/networks.h server/member/publication.cc server/member/publication.h server/member/recovery_plan.cc
     server/member/recovery_plan.h server/member/refusals.cc server/member/refusals.h
     server/member/restore/backup_file.cc server/member/restore/backup_file.h server/member/restore/etcd_advice.cc
     server/member/restore/etcd_advice.h server/member/restore/etcd_replay.cc server/member/restore/etcd_replay.h
@@ -883,51 +895,51 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/restore/zookeeper_import.cc server/member/restore/zookeeper_import.h server/member/restore_options.h
     server/member/service_options.cc server/member/service_options.h server/member/settings.cc
     server/member/settings.h server/member/space_guard.cc server/member/space_guard.h server/member/stale_files.cc
-    server/member/stale_files.h server/member/survivor.cc server/member/survivor.h server/member/ties.cc
-    server/member/ties.h server/member/zookeeper_port.cc server/member/zookeeper_port.h server/rpc/congestion.h
-    server/rpc/health.cc server/rpc/health.h server/rpc/health.proto server/rpc/local_channel.cc
-    server/rpc/local_channel.h server/rpc/memory_rpc.cc server/rpc/memory_rpc.h server/rpc/reflection.cc
-    server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc
-    server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
-    server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
-    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
-    server/telemetry/process_metrics.h server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc
-    server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h server/telemetry/write_times.h
-    server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
-    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
-    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
-    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
-    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
-    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
-    server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc server/zookeeper/lease.h
-    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
-    server/zookeeper/output_queue.cc server/zookeeper/output_queue.h server/zookeeper/owned_sessions.cc
-    server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h
-    server/zookeeper/replica.h server/zookeeper/request_queue.cc server/zookeeper/request_queue.h
-    server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h
-    server/zookeeper/watch_table.cc server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc
-    server/zookeeper/files/compatibility.h server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h
-    server/zookeeper/files/data_tree.cc server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc
-    server/zookeeper/files/log_reader.h server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h
-    server/zookeeper/files/snapshot_reader.cc server/zookeeper/files/snapshot_reader.h
-    server/zookeeper/files/stream.cc server/zookeeper/files/stream.h server/zookeeper/files/transaction.cc
-    server/zookeeper/files/transaction.h server/zookeeper/files/testing/ensemble.cc
-    server/zookeeper/files/testing/ensemble.h server/zookeeper/files/testing/file_writer.cc
-    server/zookeeper/files/testing/file_writer.h server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc
-    sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
-    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc
-    sim/event_queue.h sim/faults.cc sim/faults.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h
-    sim/links.h sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h sim/membership.cc sim/membership.h
-    sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h sim/observer.h sim/operators.cc sim/pool.h
-    sim/portable_watch.h sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h
-    sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h
-    sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h
-    sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h
-    sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
-    sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
-    sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
-    sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h
-    sim/adapter/findings.cc sim/adapter/findings.h sim/adapter/goals.h sim/adapter/protocol.cc sim/adapter/protocol.h
+    server/member/stale_files.h server/member/survivor.cc server/member/survivor.h server/member/zookeeper_port.cc
+    server/member/zookeeper_port.h server/rpc/congestion.h server/rpc/health.cc server/rpc/health.h
+    server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
+    server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
+    server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
+    server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
+    server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
+    server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/round_trips.h
+    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h
+    server/telemetry/write_times.h server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc
+    server/zookeeper/channel.h server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
+    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
+    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc
+    server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
+    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
+    server/zookeeper/hashes.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc
+    server/zookeeper/lease.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
+    server/zookeeper/options.h server/zookeeper/output_queue.cc server/zookeeper/output_queue.h
+    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
+    server/zookeeper/principal_rules.h server/zookeeper/replica.h server/zookeeper/request_queue.cc
+    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
+    server/zookeeper/traffic.h server/zookeeper/watch_table.cc server/zookeeper/watch_table.h
+    server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
+    server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
+    server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
+    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
+    server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
+    server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
+    server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
+    server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h
+    sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc sim/disk_runner.cc
+    sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h sim/faults.cc sim/faults.h
+    sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc
+    sim/load_comparison.h sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc
+    sim/node_runner.h sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/rare_moments.cc
+    sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h
+    sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc
+    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/workload.h sim/world.cc
+    sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h sim/adapter/adapter_cluster.cc
+    sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc
+    sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc sim/adapter/applied_commands.cc
+    sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h sim/adapter/child_cpu.cc
+    sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h sim/adapter/findings.cc
+    sim/adapter/findings.h sim/adapter/goals.h sim/adapter/protocol.cc sim/adapter/protocol.h
     sim/adapter/record_disk.cc sim/adapter/record_disk.h sim/adapter/transcript.cc sim/adapter/transcript.h
     sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc
     sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc
@@ -958,29 +970,30 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
     sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
     sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
-    sim/member/steady_load.cc sim/member/steady_load.h sim/member/typed_backlog.cc sim/member/typed_backlog.h
-    sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc
-    sim/member/typed_errands.h sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc
-    sim/member/typed_leases.h sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc
-    sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc
-    sim/member/watcher.h sim/member/workload.cc sim/member/workload.h sim/member/zookeeper_clients.cc
-    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
-    sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
-    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
-    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
-    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
-    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/slow_network.cc sim/multi/slow_network.h
-    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
-    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/member/simulation.cc sim/member/simulation.h sim/member/site.cc sim/member/site.h sim/member/site_host.cc
+    sim/member/site_host.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/steady_load.cc
+    sim/member/steady_load.h sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc
+    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
+    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
+    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
+    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
+    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
+    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h
+    sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
+    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
+    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
+    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
+    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
+    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
+    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
+    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
+    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
+    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
+    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
     sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
     sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
     sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
@@ -1376,44 +1389,50 @@ lockstep_library(lockstep.sim.disk_runner
   DIRECTORY sim
   SOURCES disk_runner.cc
   LINKS lockstep.sim.run lockstep.sim.service.disk_application lockstep.sim.table_runner)
+lockstep_library(lockstep.sim.careless.careless
+  DIRECTORY sim/careless
+  SOURCES ledger.cc operator.cc site.cc site_host.cc
+  PARTS 1
+  LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.memory.memory lockstep.runtime.remedy
+    lockstep.runtime.runtime lockstep.sim.process.process lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES admin_command.cc backups.cc client_process.cc context.cc disasters.cc host.cc machines.cc
     mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
-    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc slow_network.cc slow_transfers.cc
-    space_checks.cc tuning.cc workload.cc
-  PARTS 1
+    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc site.cc site_host.cc slow_network.cc
+    slow_transfers.cc space_checks.cc tuning.cc workload.cc
+  PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
     lockstep.runtime.limits.limits lockstep.runtime.machine.machine lockstep.runtime.memory.memory
     lockstep.runtime.multi.admin.admin lockstep.runtime.multi.multi lockstep.runtime.multi.placement.placement
     lockstep.runtime.multi.transport.transport lockstep.runtime.objects.object_format lockstep.runtime.objects.objects
-    lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log lockstep.sim.full.wires
-    lockstep.sim.process.process lockstep.sim.sim lockstep.spec.properties.properties
-    lockstep.spec.refinement.refinement)
+    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.shared_log.shared_log
+    lockstep.sim.careless.careless lockstep.sim.full.wires lockstep.sim.process.process lockstep.sim.sim
+    lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc
-    host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc idle_checks.cc lock_clients.cc monitor.cc nemesis.cc
-    older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc simulation.cc floods.cc
-    stalled_client.cc steady_load.cc typed_backlog.cc typed_clients.cc typed_errands.cc typed_generator.cc
-    typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc workload.cc zookeeper_clients.cc
-    zookeeper_import.cc
+    floods.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc idle_checks.cc lock_clients.cc monitor.cc
+    nemesis.cc older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc
+    simulation.cc site.cc site_host.cc stalled_client.cc steady_load.cc typed_backlog.cc typed_clients.cc
+    typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc
+    workload.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
     lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
-    lockstep.runtime.protos.protos lockstep.runtime.recording.recording lockstep.runtime.runtime
-    lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
+    lockstep.runtime.protos.protos lockstep.runtime.recording.recording lockstep.runtime.remedy
+    lockstep.runtime.runtime lockstep.runtime.storage.wal.wal lockstep.server.etcd.files.etcd_files_proto
     lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.service.service lockstep.server.http.http
     lockstep.server.kv.kv lockstep.server.kv.local_client lockstep.server.member.member
     lockstep.server.member.settings lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc
-    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.disk_runner
-    lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi lockstep.sim.process.process
-    lockstep.sim.rocks.rocks lockstep.sim.service.disk_application lockstep.sim.service.request_generator
-    lockstep.sim.service.service lockstep.sim.sim lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2
-    pkg:nlohmann_json pkg:protobuf)
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.testing.testing lockstep.sim.careless.careless
+    lockstep.sim.disk_runner lockstep.sim.full.wires lockstep.sim.member.environment lockstep.sim.multi.multi
+    lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.service.disk_application
+    lockstep.sim.service.request_generator lockstep.sim.service.service lockstep.sim.sim
+    lockstep.sim.zookeeper.zookeeper pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc

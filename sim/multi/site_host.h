@@ -1,0 +1,39 @@
+// SiteHost runs a GroupSet for the operator of sim/careless.
+#ifndef LOCKSTEP_SIM_MULTI_SITE_HOST_H_
+#define LOCKSTEP_SIM_MULTI_SITE_HOST_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "sim/careless/site_host.h"
+#include "sim/multi/context.h"
+
+namespace lockstep::sim::multi {
+
+class SiteHost final : public careless::SiteHost {
+ public:
+  // The references outlive the host. `group` is the one that the clients use at each moment.
+  SiteHost(careless::Site& site, Context& context, const GroupId& group, uint32_t number);
+  ~SiteHost() override;
+
+  const State* state() override;
+  bool Has(const std::string& key) override;
+  void Shutdown() override { Crash(); }
+
+ private:
+  struct Program;
+
+  uint64_t history() override;
+  void Start() override;
+  void StopProgram() override;
+  absl::Status Open();
+
+  Context& context_;
+  const GroupId& group_;
+  std::unique_ptr<Program> program_;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_SITE_HOST_H_
