@@ -15,22 +15,29 @@ std::string Text(const RunResult& result) {
 }
 
 // The replay has an observer, which makes the simulation format its log messages. That must not change the result.
+RunResult RunAndReplay(const Scenario& scenario, uint64_t seed) {
+  Choices choices = Choices::Seeded(seed);
+  choices.Record();
+  RunResult first = Simulate(scenario, choices);
+  EXPECT_EQ(Text(first), "") << seed;
+  EXPECT_GT(first.counters.operations_ok, 0u) << seed;
+  Choices recorded = Choices::Replay(choices.recorded());
+  Observer observer;
+  const RunResult second = Simulate(scenario, recorded, &observer);
+  EXPECT_EQ(second.digest, first.digest) << seed;
+  EXPECT_EQ(second.draws, first.draws) << seed;
+  return first;
+}
+
 TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
-    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});
-    Choices choices = Choices::Seeded(seed);
-    choices.Record();
-    const RunResult first = Simulate(scenario, choices);
-    EXPECT_EQ(Text(first), "") << seed;
-    EXPECT_GT(first.counters.operations_ok, 0u) << seed;
-    // The ledger of sim/careless judges the runs of a careless operator.
-    const bool has_history = scenario.fault_ppm[Fault::kCarelessOperator] == 0;
-    EXPECT_EQ(first.history, has_history ? HistoryVerdict::kLinearizable : HistoryVerdict::kNotChecked) << seed;
-    Choices recorded = Choices::Replay(choices.recorded());
-    Observer observer;
-    const RunResult second = Simulate(scenario, recorded, &observer);
-    EXPECT_EQ(second.digest, first.digest) << seed;
-    EXPECT_EQ(second.draws, first.draws) << seed;
+    Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});
+    // A careless operator's run has no history, so its seed also runs without that fault.
+    if (scenario.fault_ppm[Fault::kCarelessOperator] != 0) {
+      EXPECT_EQ(RunAndReplay(scenario, seed).history, HistoryVerdict::kNotChecked) << seed;
+      scenario.fault_ppm[Fault::kCarelessOperator] = 0;
+    }
+    EXPECT_EQ(RunAndReplay(scenario, seed).history, HistoryVerdict::kLinearizable) << seed;
   }
 }
 
