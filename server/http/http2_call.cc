@@ -321,7 +321,7 @@ void Http2Call::Send(std::string message) {
   if (ended_) return;
   BeginMessage(message.size());
   out_.Adopt(std::move(message));
-  UpdateCharge();
+  output_.Set(out_.capacity());
   Wake();
 }
 
@@ -331,7 +331,7 @@ void Http2Call::SendPieces(std::vector<std::string> pieces) {
   if (ended_) return;
   BeginMessage(bytes);
   for (std::string& piece : pieces) out_.Adopt(std::move(piece));
-  UpdateCharge();
+  output_.Set(out_.capacity());
   Wake();
 }
 
@@ -378,7 +378,7 @@ void Http2Call::Count(RpcCode code) {
 
 std::optional<size_t> Http2Call::Read(char* out, size_t size, bool* last) {
   const size_t count = out_.Read(out, size);
-  UpdateCharge();
+  output_.Set(out_.capacity());
   *last = ended_ && out_.empty();
   waiting_ = count == 0 && !*last;
   if (waiting_) return std::nullopt;

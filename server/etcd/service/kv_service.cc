@@ -92,16 +92,18 @@ void KvService::Range(std::string_view bytes, Call call) {
   if (!ParseRequest(bytes, *request, *call)) return;
   const Error error = Check(*request);
   if (error != Error::kNone) return Refuse(*call, error);
-  Admit<RangeRequest>(request, bytes.size(), request->serializable(), call);
+  const bool is_serializable = request->serializable();
+  Admit<RangeRequest>(std::move(request), bytes.size(), is_serializable, call);
 }
 
 template <typename Request>
 void KvService::Admit(std::shared_ptr<const Request> request, size_t bytes, bool is_serializable, const Call& call) {
   const bool is_local = is_serializable && context_.reads.caught_up();
-  auto start = [this, request = std::move(request), is_local, call](const AdmissionQueue::Turn& turn) {
-    const kvsm::Asker asker = context_.access.Of(*call);
+  auto start = [this, request = std::move(request), is_local, call = call](const AdmissionQueue::Turn& turn) mutable {
+    kvsm::Asker asker = context_.access.Of(*call);
     if (is_local) return Read(request, asker, call, turn);
-    context_.reads.Await([this, request, asker, call, turn](const RpcStatus& status) {
+    context_.reads.Await([this, request = std::move(request), asker = std::move(asker), call = std::move(call),
+                          turn = turn](const RpcStatus& status) {
       if (!status.ok()) return call->Finish(status);
       Read(request, asker, call, turn);
     });
@@ -116,6 +118,7 @@ template <typename Request>
 void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
                      const AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
+  if (context_.keys().is_in_memory()) return Answer(request, asked, call, turn);
   const auto answer = [this, request, asked, call, turn] { Answer(request, asked, call, turn); };
   if (!context_.prefetcher.Await(*request, answer)) answer();
 }
