@@ -20,6 +20,7 @@
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/distinguished_name.h"
 #include "runtime/posix/tls_credentials.h"
+#include "runtime/posix/tls_file_watch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -70,7 +71,7 @@ struct TlsShared {
 };
 
 void TlsShared::ReadChangedFiles(bool again) {
-  if (!watch.HasChanged() && !(again && is_broken)) return;
+  if (!watch.HasChanged() && !(again && is_broken && !watch.is_slow())) return;
   auto fresh = LoadTlsCredentials(files, policy);
   if (!fresh.ok()) {
     is_broken = true;
@@ -245,7 +246,6 @@ absl::Status TlsSession::CheckHost(const std::string& address) const {
 absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Load(const TlsFiles& files, const TlsPolicy& policy,
                                                              TlsTold told) {
   auto shared = std::make_shared<TlsShared>(paths::AbsoluteTlsPaths(files), policy, std::move(told));
-  shared->watch.HasChanged();
   auto credentials = LoadTlsCredentials(files, policy);
   if (!credentials.ok()) return credentials.status();
   shared->credentials = *std::move(credentials);

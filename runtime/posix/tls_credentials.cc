@@ -4,13 +4,10 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/x509v3.h>
-#include <sys/stat.h>
-#include <time.h>
 
 #include <array>
 #include <cstring>
 #include <fstream>
-#include <sstream>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
@@ -218,41 +215,6 @@ absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session) {
   return absl::PermissionDeniedError(
       absl::StrCat("the certificate of ", DescribeCertificate(certificate), ": ",
                    X509_verify_cert_error_string(X509_STORE_CTX_get_error(context.get()))));
-}
-
-// A recently modified file may change again without a new timestamp, so its contents are read on every call until the
-// timestamp is old enough.
-bool TlsFileWatch::HasChanged() {
-  constexpr time_t kSettledSeconds = 2;
-  const time_t now = time(nullptr);
-  bool is_settled = true;
-  std::string marks;
-  std::string contents;
-  const std::array<const std::string*, 4> paths = {&files_.certificate, &files_.key, &files_.authority,
-                                                   &files_.revoked};
-  for (const std::string* path : paths) {
-    struct stat file {};
-    if (path->empty()) continue;
-    if (stat(path->c_str(), &file) != 0) file = {};
-    absl::StrAppend(&marks, file.st_dev, " ", file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, " ",
-                    file.st_ctim.tv_nsec, "\n");
-    is_settled = is_settled && now - file.st_ctim.tv_sec >= kSettledSeconds;
-  }
-  if (marks == marks_) return false;
-  for (const std::string* path : paths) {
-    std::ostringstream text;
-    if (!path->empty()) text << std::ifstream(*path).rdbuf();
-    const std::string content = text.str();
-    absl::StrAppend(&contents, content.size(), "\n", content);
-  }
-  std::string digest(EVP_MAX_MD_SIZE, '\0');
-  LOCKSTEP_CHECK(EVP_Digest(contents.data(), contents.size(), reinterpret_cast<unsigned char*>(digest.data()), nullptr,
-                            EVP_sha256(), nullptr) == 1);
-  OPENSSL_cleanse(contents.data(), contents.size());
-  marks_ = is_settled ? marks : "";
-  if (digest == digest_) return false;
-  digest_ = digest;
-  return true;
 }
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// This header loads the files of a TlsContext into OpenSSL, and detects when they change.
+// This header loads the files of a TlsContext into OpenSSL.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 #define LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 
@@ -28,22 +28,6 @@ bool IsValidForHost(X509* certificate, const std::string& address);
 // Verifies the peer certificate of `session` again, against `credentials`. Expiry since the handshake is ignored.
 // Errors: PermissionDenied.
 absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session);
-
-// TlsFileWatch detects changes to the TLS files.
-class TlsFileWatch {
- public:
-  explicit TlsFileWatch(const TlsFiles& files) : files_(files) {}
-  // Returns true on the first call, and if the files' contents have changed since the last call. Reads the files only
-  // if their stat data cannot rule out a change.
-  bool HasChanged();
-
- private:
-  const TlsFiles files_;
-  // Holds the files' stat data, which is compared to detect changes. It is empty if a file was modified very
-  // recently, because timestamps are coarse and a second modification could get the same timestamp.
-  std::string marks_;
-  std::string digest_;
-};
 
 }  // namespace lockstep::runtime
 

@@ -99,6 +99,19 @@ TEST_F(TlsTest, ChangedFilesCountForNewConnections) {
   EXPECT_NE(reason.find("server.key"), std::string::npos) << reason;
 }
 
+TEST_F(TlsTest, FilesThatHangHoldUpNoConnection) {
+  const auto server = Load(certificates.Make("server"));
+  const auto caller = Load(certificates.Make("caller"));
+  certificates.Run("rm server.pem && mkfifo server.pem");
+  server->Refresh();
+  EXPECT_EQ(Link(*caller, *server).caller->peer_name(), "server");
+
+  certificates.Make("other");
+  certificates.Run("cp other.key server.key && ln server.pem fifo && (exec 3>fifo && mv other.pem server.pem)");
+  for (int i = 0; i < 60'000 && events.empty(); ++i, usleep(1000)) server->Refresh();
+  EXPECT_EQ(Link(*caller, *server).caller->peer_name(), "other");
+}
+
 TEST_F(TlsTest, OnlyAVerifiedCertificateHasASubject) {
   const auto server = Load(certificates.Make("server"));
   const TlsFiles files = certificates.Make("caller");

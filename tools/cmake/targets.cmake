@@ -169,8 +169,8 @@ lockstep_library(lockstep.runtime.posix.posix
   DIRECTORY runtime/posix
   SOURCES connecting.cc distinguished_name.cc event_loop.cc file_calls.cc folders.cc io_uring_queue.cc loop_thread.cc
     name_lookup.cc open_files.cc posix_entropy.cc posix_files.cc resolver.cc socket_address.cc sync_queue.cc
-    system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc unix_socket.cc
-    worker.cc
+    system_calls.cc tcp_connection.cc tcp_listener.cc tcp_network.cc tls.cc tls_credentials.cc tls_file_watch.cc
+    unix_socket.cc worker.cc
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.descriptors.descriptors
     lockstep.runtime.posix.threads lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
@@ -977,36 +977,36 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
     sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
     sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h
-    sim/member/zookeeper_import.cc sim/member/zookeeper_import.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
-    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
-    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
-    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
-    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
-    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
-    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
-    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
-    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
-    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
-    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
-    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
-    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
-    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
-    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
-    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
-    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
-    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
-    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
-    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
-    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
-    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
-    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
-    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/member/workload.h sim/member/wrong_files.cc sim/member/wrong_files.h sim/member/zookeeper_clients.cc
+    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
+    sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
+    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
+    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
+    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
+    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc
+    sim/multi/site_host.h sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc
+    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
+    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
+    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
+    sim/process/field_count.h sim/process/moments.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
+    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
+    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
+    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
+    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
+    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
+    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
+    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
+    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc
+    sim/service/call_audit.h sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
     sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
@@ -1417,7 +1417,7 @@ lockstep_library(lockstep.sim.member.member
     nemesis.cc older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc
     simulation.cc site.cc site_host.cc stalled_client.cc steady_load.cc typed_backlog.cc typed_clients.cc
     typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc
-    workload.cc zookeeper_clients.cc zookeeper_import.cc
+    workload.cc wrong_files.cc zookeeper_clients.cc zookeeper_import.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
