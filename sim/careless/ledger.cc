@@ -33,6 +33,7 @@ void Ledger::KeepOnly(const Writes& kept) {
 void Ledger::OnFilesChanged(DiskNote& note, const Writes& surviving) {
   note.version = ++last_version_;
   has_changed_files_ = true;
+  context_.assumes_raft = false;
   KeepOnly(surviving);
 }
 
@@ -54,6 +55,7 @@ void Ledger::OnFounding(const Writes& surviving) {
 void Ledger::Diverge(const Writes& kept, const std::string& why) {
   context_.Log(0, "this can lose data: " + why);
   has_diverged_ = true;
+  context_.assumes_raft = false;
   KeepOnly(kept);
 }
 

@@ -40,6 +40,13 @@ class Operator final : private ProcessNemesis {
     site_.ledger().OnRepaired();
     for (int action = 0; action < kCalmActions && !world_.failed(); ++action) ActCalmly();
     ReadOwedWrites();
+    if (!world_.failed() && world_.choices.Below(3) == 2) {
+      context_.assumes_raft = false;
+      site_.ProvokeRefusals([this] {
+        const uint64_t write = Probe(kLongWait);
+        return write != 0 ? KeyOf(write) : "";
+      });
+    }
     return HistoryVerdict::kNotChecked;
   }
 

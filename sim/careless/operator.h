@@ -4,6 +4,7 @@
 //     WritesKept      every acknowledged write is readable, unless the Ledger excuses it
 //     RemedyWorks     the advice leads to one cluster, in which every server that is left applies new writes
 //     QuorumKept      without faults, no command ends the service of a cluster, even if a minority is down
+//     MistakeRefused  the starts and commands that the manual calls refused are refused
 #ifndef LOCKSTEP_SIM_CARELESS_OPERATOR_H_
 #define LOCKSTEP_SIM_CARELESS_OPERATOR_H_
 

@@ -36,6 +36,9 @@ class Site {
   virtual void Reinstall(SiteHost& host) = 0;
   // Follows the remedies that the product names now, and nothing else. `round` counts the earlier calls.
   virtual void FollowAdvice(int round) = 0;
+  // Makes mistakes that the product must refuse, in situations where no second check would. `write` returns the key of
+  // a new, acknowledged write, or an empty string. Requires: the cluster serves. It need not serve afterwards.
+  virtual void ProvokeRefusals(const std::function<std::string()>& write) = 0;
 
   // Returns true as soon as `condition` holds, or false after `timeouts` election timeouts.
   bool RunUntil(const std::function<bool()>& condition, int64_t timeouts);

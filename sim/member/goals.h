@@ -88,6 +88,7 @@ enum class Goal : uint8_t {
   kRemedyFollowed,
   kInspectedAndRepaired,
   kInspectedAndForced,
+  kMixedCopiesRefused,
   kFloodServed,
   kFloodHeldBack,
 };
@@ -169,6 +170,7 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "remedy of a refused start followed",
     "repaired as inspect advised",
     "forced as inspect advised",
+    "mixed copies refused",
     "flood served",
     "flood held back",
 });

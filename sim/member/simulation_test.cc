@@ -155,7 +155,8 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
     std::vector<Goal> goals;
   };
   const Case cases[] = {
-      {{Fault::kCarelessOperator}, {Goal::kRemedyFollowed, Goal::kInspectedAndRepaired, Goal::kInspectedAndForced}},
+      {{Fault::kCarelessOperator},
+       {Goal::kRemedyFollowed, Goal::kInspectedAndRepaired, Goal::kInspectedAndForced, Goal::kMixedCopiesRefused}},
       {{Fault::kEngineSwitch, Fault::kCrashAtStartup},
        {Goal::kSwitchedToDisk, Goal::kSwitchedToMemory, Goal::kSwitchInterrupted}},
       {{Fault::kLostFile, Fault::kTruncatedFile}, {Goal::kDamageRefused}},

@@ -19,6 +19,7 @@
 #include "sim/member/api.h"
 #include "sim/member/rpc_response.h"
 #include "sim/member/site_host.h"
+#include "sim/member/wrong_files.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -103,6 +104,10 @@ class MemberSite final : public careless::Site {
     if (!has_helped) FollowInspect();
   }
 
+  void ProvokeRefusals(const std::function<std::string()>& write) override {
+    StartOnWrongFiles(*this, context_, servers_, write);
+  }
+
  private:
   struct SavedBackup {
     std::string bytes;
@@ -162,7 +167,14 @@ class MemberSite final : public careless::Site {
     etcdserverpb::MemberAddRequest add;
     add.add_peerurls(PeerUrl(server));
     add.set_islearner(as_learner);
-    Call<etcdserverpb::MemberAddResponse>("Cluster/MemberAdd", add, nullptr, done);
+    // An impatient operator promotes a learner before it has been started.
+    const auto learner = std::make_shared<uint64_t>();
+    Call<etcdserverpb::MemberAddResponse>(
+        "Cluster/MemberAdd", add, [learner](const auto& added) { *learner = added.member().id(); },
+        [=, this](const absl::Status& status) {
+          if (!status.ok() || !as_learner || world_.choices.Below(2) == 0) return done(status);
+          Change<etcdserverpb::MemberPromoteRequest>("Cluster/MemberPromote", *learner, done);
+        });
   }
 
   void BackUp(const Completion& done) {

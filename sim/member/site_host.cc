@@ -37,6 +37,7 @@ void SiteHost::Start() {
   process->DrawStartupFaults(/*rewrites_directory=*/false);
   runtime::MemberServer::Callbacks callbacks;
   callbacks.started = callbacks.stopped = [this](const absl::Status& status) {
+    starts_ += status.ok() ? 1 : 0;
     if (!process_->is_dead()) status.ok() ? process_->EndStartup() : Exit(status);
   };
   callbacks.ready = [this] { is_ready_ = true; };

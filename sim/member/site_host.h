@@ -23,16 +23,18 @@ class SiteHost final : public careless::SiteHost {
   // Changes apply from the next start on.
   CommandLine& line() { return line_; }
   bool is_ready() const { return is_ready_; }
+  // Returns how many of this host's processes have got through their start.
+  int starts() const { return starts_; }
   // These two commands require that the host is halted.
   absl::Status Restore(const std::string& backup);
   runtime::Inspection Inspect();
 
   const State* state() override;
   bool Has(const std::string& key) override;
+  uint64_t history() override;
   void Shutdown() override;
 
  private:
-  uint64_t history() override;
   void Start() override;
   void StopProgram() override;
   void RunCommand(const std::function<void(Process&)>& command);
@@ -43,6 +45,7 @@ class SiteHost final : public careless::SiteHost {
   CommandLine line_;
   std::optional<runtime::MemberServer> server_;
   bool is_ready_ = false;
+  int starts_ = 0;
 };
 
 }  // namespace lockstep::sim::member

@@ -54,6 +54,7 @@ class GroupSite final : public careless::Site {
       case 1:
         return Create(group_, done);
       case 2:
+        if (world_.faults_on) context_.assumes_raft = false;
         return Run(absl::StrCat("force-restart ", other), group_, client::PlanForceRestart(other), done);
       case 3:
         return Run(
@@ -89,6 +90,14 @@ class GroupSite final : public careless::Site {
       absl::Status status = Run(absl::StrCat("add ", host.number()), client::PlanMove(0, host.number(), 0));
       for (int depth = 0; depth < kRemediesMax && !status.ok(); ++depth) status = Follow(runtime::RemedyOf(status));
     }
+  }
+
+  void ProvokeRefusals(const std::function<std::string()>& /*write*/) override {
+    SiteHost& host = servers_[DrawServer() - 1];
+    if (host.state() != nullptr && Await([&host](const Completion& done) { host.ForceFollower(done); }).ok())
+      return world_.Fail("MistakeRefused", kNoNode, "a group that has a leader has been restarted by force");
+    if (Run("create with another kind", client::PlanCreate(kThreadedRegistersKind, {host.number()})).ok())
+      world_.Fail("MistakeRefused", kNoNode, "a group has been created with the id of one that serves");
   }
 
  private:
@@ -186,6 +195,7 @@ class GroupSite final : public careless::Site {
         return Run(words, client::PlanRemove(remedy.process, 1));
       case Remedy::Action::kForceRestart:
         context_.Reach(Goal::kAdvisedRestartForced);
+        context_.assumes_raft = false;
         ledger().ExpectRecovery(surviving);
         status = Run(words, client::PlanForceRestart(remedy.process));
         ledger().ExpectRecovery(std::nullopt);

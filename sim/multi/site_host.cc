@@ -68,6 +68,14 @@ bool SiteHost::Has(const std::string& key) {
   return static_cast<MapReplica*>(program_->groups->FindMachine(group_))->inner().map().contains(key);
 }
 
+void SiteHost::ForceFollower(const runtime::Completion& done) {
+  process_->tasks().RunAfter(0, [this, done] {
+    if (state() == nullptr || state()->leader == kNoNode || Leads())
+      return done(absl::FailedPreconditionError("it follows nobody"));
+    program_->groups->ForceRestart(group_, [done](const absl::StatusOr<NodeId>& result) { done(result.status()); });
+  });
+}
+
 void SiteHost::Start() {
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>();

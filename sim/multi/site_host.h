@@ -17,6 +17,10 @@ class SiteHost final : public careless::SiteHost {
   SiteHost(careless::Site& site, Context& context, const GroupId& group, uint32_t number);
   ~SiteHost() override;
 
+  // Calls GroupSet::ForceRestart as an embedding program would, without the checks of `lockstep groups`, if the replica
+  // follows a leader. `done` gets FailedPrecondition otherwise. Requires: state() is not null.
+  void ForceFollower(const runtime::Completion& done);
+
   const State* state() override;
   bool Has(const std::string& key) override;
   void Shutdown() override { Crash(); }

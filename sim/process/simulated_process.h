@@ -34,6 +34,7 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   uint32_t server() const { return server_; }
   TaskList& tasks() { return tasks_; }
   ProcessNetwork& network() { return network_; }
+  bool assumes_raft() const { return stack_.assumes_raft; }
   // Tells the nemesis that a node of this process has reached `moment`.
   void Announce(Moment moment) const {
     if (can_fail() && stack_.at_moment != nullptr) stack_.at_moment(server_, moment);

@@ -57,6 +57,8 @@ class StackContext {
   uint64_t processes_started = 0;
   // If this is set, it is called within the task in which a node on `server` reaches `moment`.
   std::function<void(uint32_t server, Moment moment)> at_moment;
+  // Raft's invariants are checked until a careless operator changes a disk or forces a restart (sim/careless).
+  bool assumes_raft = true;
   bool tears_writes = false;  // If true, a connection may also break within the bytes of one write.
 
  private:

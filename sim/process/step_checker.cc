@@ -8,12 +8,6 @@
 #include "sim/portable_watch.h"
 
 namespace lockstep::sim {
-namespace {
-
-// A careless operator rolls disks back under running groups, so only the Ledger of sim/careless judges those runs.
-bool AssumesRaft(const World& world) { return world.scenario.fault_ppm[Fault::kCarelessOperator] == 0; }
-
-}  // namespace
 
 void GroupChecks::Report(World& world) const {
   const std::optional<spec::Violation>& violation = monitor.violation();
@@ -26,7 +20,7 @@ void GroupChecks::Fail(World& world, std::string property, NodeId node, const st
 
 StepChecker::~StepChecker() {
   if (checks_ == nullptr) return;
-  if (AssumesRaft(world_)) checks_->monitor.Crashed(world_.step, id_);
+  if (process_.assumes_raft()) checks_->monitor.Crashed(world_.step, id_);
   if (world_.observer != nullptr && !world_.over) world_.observer->OnCrash({world_.now, id_, checks_->id});
 }
 
@@ -55,7 +49,7 @@ void StepChecker::OnStarted(const DurableState& durable, const State& state, con
     }
     process_.Announce(Moment::kStarted);
   }
-  if (is_checking() && AssumesRaft(world_)) {
+  if (is_checking() && process_.assumes_raft()) {
     const spec::DiskView disk{durable.term, durable.voted_for, durable.snapshot, durable.log};
     checks_->monitor.Started(world_.step, disk, state, effects);
     Report(checks_->refinement.Started(state));
@@ -98,7 +92,7 @@ void StepChecker::Check(const Input& input, const State& state, const EffectSink
   if (world_.observer != nullptr) {
     world_.observer->OnStep({world_.step, world_.now, id_, input, effects, effects.size(), state, checks_->id});
   }
-  if (!AssumesRaft(world_)) return;
+  if (!process_.assumes_raft()) return;
   // The monitor must not wait for a lease read to be served. The clients' history checks the results of reads instead.
   if (const auto* read = std::get_if<input::Read>(&input.event)) {
     checks_->monitor.ReadDropped(world_.step, id_, read->request_id);
@@ -110,7 +104,7 @@ void StepChecker::Check(const Input& input, const State& state, const EffectSink
 
 void StepChecker::Send(runtime::Envelope envelope) {
   if (is_checking()) {
-    if (AssumesRaft(world_)) checks_->monitor.Sent(world_.step, envelope.message);
+    if (process_.assumes_raft()) checks_->monitor.Sent(world_.step, envelope.message);
     checks_->Report(world_);
     checks_->sent[FingerprintOf(envelope.message).high] = ++checks_->messages;
     if (world_.observer != nullptr) {
