@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,12 +33,17 @@ class ReadOnlyFiles final : public Files {
     return std::make_unique<ReadOnlyFile>(*std::move(file));
   }
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override {
-    return below_.List(prefix_ + directory);
+    auto names = below_.List(prefix_ + directory);
+    if (absl::IsNotFound(names.status()) && made_.contains(directory)) return std::vector<std::string>();
+    return names;
   }
 
   absl::Status Rename(const std::string& /*from*/, const std::string& /*to*/) override { return absl::OkStatus(); }
   absl::Status Remove(const std::string& /*path*/) override { return absl::OkStatus(); }
-  absl::Status MakeDirectory(const std::string& /*directory*/) override { return absl::OkStatus(); }
+  absl::Status MakeDirectory(const std::string& directory) override {
+    made_.insert(directory);
+    return absl::OkStatus();
+  }
   absl::Status SyncDirectory(const std::string& /*directory*/) override { return absl::OkStatus(); }
   void RunInBackground(std::function<absl::Status()> /*work*/, Completion /*done*/) override {}
 
@@ -62,6 +68,7 @@ class ReadOnlyFiles final : public Files {
 
   Files& below_;
   const std::string prefix_;
+  std::set<std::string> made_;
 };
 
 }  // namespace lockstep::runtime

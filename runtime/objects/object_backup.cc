@@ -221,6 +221,11 @@ absl::StatusOr<ImageHeader> VerifyGroupBackup(Files& backup) {
   const auto state = OpenBackup(backup, MachineKind::kSessions);
   if (!state.ok()) return state.status();
   if (absl::Status status = state->reader->Verify(); !status.ok()) return status;
+  // The backup of a single node names no kind.
+  const absl::StatusOr<std::string> kind = ReadWholeFile(backup, kBackupKindName, kImageBlockBytes);
+  if (!kind.ok() && !absl::IsNotFound(kind.status())) return kind.status();
+  if (kind.ok() && (kind->empty() || kind->find('\0') != std::string::npos))
+    return absl::DataLossError("the file 'kind' is damaged: delete it, and name the right kind when you restore");
   ImageHeader header;
   std::vector<DataReference> entries;
   // The state is intact, so if it lists no chunks, it is not that of an object group.

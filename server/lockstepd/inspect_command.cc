@@ -69,8 +69,9 @@ std::string PeerUrlOf(const Inspection& member) {
 }
 
 void SayStart(const Inspection& member, const std::string& flags) {
-  Say("    lockstepd $FLAGS --name=", ShellWord(member.record->name), " --data-dir=", ShellWord(member.directory),
-      flags);
+  const std::string& name = member.record->name;
+  Say("    lockstepd $FLAGS", name.empty() ? "" : " --name=" + ShellWord(name),
+      " --data-dir=", ShellWord(member.directory), flags);
 }
 
 // Prints how `member` joins as a new member. `peer` runs by then, or is null if no such member is known.
@@ -82,7 +83,9 @@ void SayJoin(const Inspection& member, const Inspection* peer) {
   const auto entry = [](const Inspection& each) { return each.record->name + "=" + PeerUrlOf(each); };
   Say("    etcdctl member add ", ShellWord(member.record->name), " --peer-urls=", ShellWord(PeerUrlOf(member)));
   SayStart(member, " --initial-cluster-state=existing" +
-                       (peer == nullptr ? "" : " --initial-cluster=" + ShellWord(entry(*peer) + "," + entry(member))));
+                       (peer == nullptr || peer->record->name.empty()
+                            ? ""
+                            : " --initial-cluster=" + ShellWord(entry(*peer) + "," + entry(member))));
 }
 
 void SayStep(const RecoveryStep& step, const Inspection* peer) {
@@ -139,6 +142,10 @@ void SayPlan(const RecoveryPlan& plan, const std::vector<Inspection>& all) {
                           : "  If the other members are usable, start them, and the cluster can go on.");
     for (const RecoveryStep& step : plan.repair) SayStep(step, plan.usable.empty() ? nullptr : plan.usable.front());
   }
+  if (plan.has_majority && !plan.unseen.empty()) {
+    Say("  To replace a lost member, run 'etcdctl member add NAME --peer-urls=URL', and start it on an empty directory "
+        "with --initial-cluster-state=existing.");
+  }
   if (plan.has_majority) return;
   Say(plan.has_majority_with_unseen ? "  Only if the other members are lost for good:" : "  No majority is usable.");
   if (!plan.has_majority_with_unseen && !plan.unseen.empty())
@@ -182,7 +189,9 @@ int RunInspect(const std::vector<std::string>& arguments) {
     Say("");
     Say("$FLAGS are that member's usual flags. Write https in peer URLs if the peers use TLS. Repeat an etcdctl "
         "command that");
-    Say("answers 'unhealthy cluster' after a few seconds.");
+    Say("answers 'unhealthy cluster' after a few seconds. If a member has moved, write its new peer URL: a cluster "
+        "waits for");
+    Say("each voter that it has added.");
   }
   const auto starts = [](const Inspection& each) {
     return each.refusal.ok() && each.stage != Inspection::Stage::kUnused;

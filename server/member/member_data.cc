@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "runtime/group/data_directory.h"
 #include "runtime/remedy.h"
+#include "runtime/storage/stamp/stamp.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
 #include "server/member/member_stamps.h"
@@ -69,6 +70,21 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings) {
   return absl::OkStatus();
 }
 
+// Writes the member file for a forced start on a copy of `member/` alone, as etcd's users take it. A directory with a
+// stamp has lost that file instead, and its flag may be left over from an earlier recovery.
+absl::Status CompleteCopyOfNode(MemberEnvironment& env, const Settings& settings) {
+  const auto files = env.OpenDirectory(settings.data_dir);
+  if (!files.ok()) return files.status();
+  const auto stamps = ReadStamps(**files, "");
+  const auto own_stamps = ReadStamps(**files, "member");
+  const std::optional<LogIdentity> node = FindUsedNode(env, settings).value_or(std::nullopt);
+  const bool is_copy = stamps.ok() && stamps->empty() && own_stamps.ok() && !own_stamps->empty() && node.has_value() &&
+                       !env.Exists(settings.data_dir + "/member.json").value_or(true);
+  if (!is_copy || !CheckNotMovedAside(env, settings.data_dir, *node).ok()) return absl::OkStatus();
+  return WriteMemberFile(env, settings.data_dir,
+                         {.cluster_id = node->cluster, .self = node->node, .name = settings.name, .has_users = true});
+}
+
 // Returns an error if `record` may be the member that has used the data directory, and has forgotten its votes.
 absl::Status CheckIsNewMember(MemberEnvironment& env, const Settings& settings, const MemberRecord& record) {
   const auto former = ReadMemberFile(env, settings.data_dir);
@@ -92,6 +108,12 @@ absl::Status CheckKeysHaveNode(MemberEnvironment& env, const Settings& settings,
       "this member as if it had lost its disk, starting with an empty data directory"));
 }
 
+absl::Status CannotJoinError(const absl::Status& refusal, const absl::Status& why) {
+  return WithRemedy(
+      {why.code(), absl::StrCat(refusal.message(), ". It cannot join as a new member either: ", why.message())},
+      RemedyOf(why));
+}
+
 }  // namespace
 
 absl::Status CheckMemberFiles(MemberEnvironment& env, const Settings& settings) {
@@ -109,13 +131,15 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
   if (!lock.ok()) return lock.status();
   data->lock_ = *std::move(lock);
   absl::Status status = SyncDataDirectory(env, settings);
+  if (status.ok() && settings.forces_new_cluster) status = CompleteCopyOfNode(env, settings);
   if (status.ok()) status = CheckMemberFiles(env, settings);
   if (status.ok()) status = CheckKeysHaveNode(env, settings, log);
   const bool is_refused = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status) || absl::IsCancelled(status);
-  if (is_refused && settings.joins && !settings.forces_new_cluster && CheckInitialCluster(settings).ok()) {
+  if (is_refused && settings.joins && !settings.forces_new_cluster) {
     const auto has_node = env.HasContent(settings.data_dir + "/member");
     if (!has_node.ok()) return has_node.status();
     if (!*has_node) {
+      if (const absl::Status flags = CheckInitialCluster(settings); !flags.ok()) return CannotJoinError(status, flags);
       data->unless_new_ = status;
       return data;
     }
@@ -135,11 +159,7 @@ MemberData::~MemberData() {
 absl::Status MemberData::SetIdentity(const absl::StatusOr<MemberRecord>& record) {
   if (!unless_new_.ok()) {
     absl::Status status = record.ok() ? CheckIsNewMember(env_, settings_, *record) : record.status();
-    if (!status.ok()) {
-      return WithRemedy({status.code(), absl::StrCat(unless_new_.message(),
-                                                     ". It cannot join as a new member either: ", status.message())},
-                        RemedyOf(status));
-    }
+    if (!status.ok()) return CannotJoinError(unless_new_, status);
     if (status = MoveStaleFilesAside(env_, settings_.data_dir, log_); !status.ok()) return status;
   }
   if (!record.ok()) return record.status();
@@ -155,6 +175,8 @@ absl::Status MemberData::LoadIdentity() {
   record_ = **remembered;
   has_identity_ = true;
   if (absl::Status status = CheckOwnDirectory(settings_, record_); !status.ok()) return status;
+  // A member file that an operator has written has no name.
+  if (record_.name.empty()) record_.name = settings_.name;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
     log_.Info(

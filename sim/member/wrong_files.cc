@@ -126,6 +126,10 @@ class WrongFiles {
   }
 
   void MixCopies() {
+    host_->disk() = Overwritten({}, WithoutStamps(newest().Clone()));
+    if (const absl::Status refusal = host_->Inspect().refusal; !refusal.ok())
+      context_.world.Fail("RemedyWorks", {host_->number(), 0},
+                          "inspect rejects a copy that lacks only empty files and directories: " + refusal.ToString());
     ExpectRefusal("a directory without member.json", Exchanged(newest(), {"data/member.json"}, {}));
     ExpectRefusal("an older copy on top of the newest", Overwritten(newest(), older()));
     ExpectRefusal("an interrupted copy onto an older one",

@@ -24,6 +24,7 @@ MORE = [
      '! lockstep groups verify backups/tuesday/3', '...chunks...\n'),
     ('rm backups/tuesday/3/chunks; ! lockstep groups verify backups/tuesday/3', '...incomplete...\n'),
     ('lockstep groups restore 8 names monday --from-group=3 --on=1 2>&1 | tail -n 1', "...of the kind 'objects'...\n"),
+    (': >backups/monday/3/kind; ! lockstep groups verify backups/monday/3', "...'kind' is damaged...\n"),
     ('rm backups/monday/3/kind; lockstep groups restore 8 names monday --from-group=3 --on=1 2>&1 | tail -n 1',
      '...of an object group...\n'),
     ('cp -r backups/monday/{3,8}; lockstep groups restore 8 objects monday --on=1 2>&1 | tail -n 1',

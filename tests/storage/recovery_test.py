@@ -34,7 +34,7 @@ class RecoveryTest(MemberTest):
 
     def inspect(self, members):
         def files():
-            return [(sorted(member.directory.rglob('*')), digests(member.directory))
+            return [({path: path.stat().st_mtime_ns for path in member.directory.rglob('*')}, digests(member.directory))
                     for member in members if not member.is_running()]
         before = files()
         result = subprocess.run([PROGRAM, 'inspect', *(member.directory for member in members)],
@@ -104,6 +104,27 @@ class RecoveryTest(MemberTest):
         self.assertIn('has a different history', advice)
         self.follow(advice, members)
         self.assert_serve(members, 30)
+
+    def test_a_copy_without_empty_files_would_start(self):
+        member = self.member('memory').start()
+        member.fill(10)
+        member.stop()
+        subprocess.run(['find', member.directory, '-empty', '-delete'], check=True)
+        self.assertNotIn('would not start', self.inspect([member]))
+        self.assert_serve([member.start()], 10)
+
+    def test_a_cluster_is_forced_from_a_copy_of_member_alone(self):
+        members = self.cluster()
+        self.assert_serve(members, 10)
+        for member in members:
+            member.stop()
+        survivor = members[1]
+        survivor.flags = ['--force-new-cluster']
+        (survivor.directory / 'member.json').unlink()
+        self.assertFalse(survivor.try_start())
+        subprocess.run(['find', survivor.directory, '-maxdepth', '1', '-type', 'f', '-delete'], check=True)
+        self.assert_serve([survivor.start()], 10)
+        self.assertIn(survivor.name, etcdctl(survivor, 'member', 'list').stdout)
 
     def test_a_restore_can_be_undone(self):
         member = self.member('disk').start()

@@ -162,7 +162,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& pa
   return absl::FailedPreconditionError(
       absl::StrCat(path,
                    ": this is not a data directory of etcd, which has the file member/snap/db, or of ZooKeeper, which "
-                   "has snapshots or logs in version-2"));
+                   "has snapshots or logs in version-2. For one of Lockstep, run 'lockstepd inspect'"));
 }
 
 absl::Status RehearseZooKeeperImport(const std::string& path, const RestoreOptions& options, const Settings& settings,
