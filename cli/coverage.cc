@@ -10,6 +10,7 @@
 #include "CLI/CLI.hpp"
 #include "cli/arguments.h"
 #include "cli/campaign/report.h"
+#include "cli/campaign/situations.h"
 #include "cli/coverage_table.h"
 #include "cli/cpus.h"
 #include "cli/interrupt.h"
@@ -45,6 +46,7 @@ int RunCoverage(const Program& program, int argc, char** argv) {
   CatchInterrupts();
   const sim::CampaignResult result = sim::RunCampaign(options, Interrupted());
   std::vector<CoverageSection> sections = CoverageOf(result.times, result.seeds_with, options.faults, options.stack);
+  AddSituations(SituationsOf(program.recorder.run, options.stack), result.times, result.seeds_with, sections);
   sections.insert(sections.begin(), operations.Section());
   const Palette palette = PaletteFor(UseColor(stdout, no_color));
   std::printf("%s\n%s seeds\n", CoverageTable(sections, TerminalWidth(stdout), palette).c_str(),

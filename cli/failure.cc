@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/campaign/report.h"
+#include "cli/fault_story.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
 #include "traces/application.h"
@@ -25,19 +26,24 @@ class LastLines {
     constexpr size_t kLinesMax = 25;
     if (record.has_header()) is_application_ = traces::IsOfApplication(record.header());
     if (record.has_header()) has_adapter_ = record.header().has_adapter();
+    if (is_application_) story_.Take(record);
     if (is_application_ && !traces::ConcernsApplication(record)) return;
     if (record.has_header() || record.has_choices() || record.has_end()) return;
     if (has_adapter_ && traces::TimeMicros(record) > micros_) return;
     lines_.push_back(narrator_.Line(record));
     if (lines_.size() > kLinesMax) lines_.pop_front();
   }
-  std::vector<std::string> lines() const { return {lines_.begin(), lines_.end()}; }
+  std::vector<std::string> lines() const {
+    constexpr size_t kStoryLines = 40;
+    return story_.has_healed() ? story_.Tell(kStoryLines) : std::vector(lines_.begin(), lines_.end());
+  }
 
  private:
   const int64_t micros_;
   bool has_adapter_ = false;
   bool is_application_ = false;
   traces::Narrator narrator_;
+  FaultStory story_;
   std::deque<std::string> lines_;
 };
 

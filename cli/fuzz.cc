@@ -244,7 +244,7 @@ int Fuzz(const Program& program, const Arguments& arguments, const std::vector<s
   // A scheduler must run the shard again in these two cases, whatever it has found so far.
   if (!is_saved) return 2;
   if (is_resumable && !result.IsFinished()) return 3;
-  return !result.tally.failures.empty() ? 1 : is_written && has_traces ? 0 : 2;
+  return summary.HasFailed() ? 1 : is_written && has_traces ? 0 : 2;
 }
 
 // A campaign of an adapter always goes on after a violation, because a library often has several bugs.

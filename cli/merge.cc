@@ -45,7 +45,7 @@ int RunMerge(const Program& program, int argc, char** argv) {
                  summary->plan.build.c_str(), summary->plan.version.c_str());
   }
   const bool is_written = output.Write("merge", *summary);
-  if (!summary->tally.failures.empty()) return 1;
+  if (summary->HasFailed()) return 1;
   return !is_written ? 2 : summary->IsFinished() ? 0 : 3;
 }
 

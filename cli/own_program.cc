@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/campaign/report.h"
+#include "cli/campaign/situations.h"
 #include "cli/cpus.h"
 #include "cli/failure.h"
 #include "cli/isolation/isolated_runner.h"
@@ -112,7 +113,13 @@ FuzzResult FuzzWith(const Runner& run, const FuzzOptions& options, Stack stack) 
   const std::atomic<bool> never = false;
   const CampaignResult result = RunCampaign(campaign, never);
   FuzzResult fuzzed{.seeds = result.seeds};
-  if (!result.failure.has_value()) return fuzzed;
+  if (!result.failure.has_value()) {
+    std::vector<cli::CoverageSection> coverage = cli::CoverageOf(result.times, result.seeds_with, {}, stack);
+    cli::AddSituations(cli::SituationsOf(campaign.run, stack), result.times, result.seeds_with, coverage);
+    if (const std::string why = cli::WhyVacuous(coverage, result.times.operations_invoked); !why.empty())
+      fuzzed.failure = "FAILED: " + why;
+    return fuzzed;
+  }
   const CampaignFailure& failure = *result.failure;
   const std::string program = options.program.empty() ? "PROGRAM" : options.program;
   fuzzed.failure =

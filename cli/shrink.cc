@@ -16,6 +16,7 @@
 #include "cli/arguments.h"
 #include "cli/campaign/report.h"
 #include "cli/cpus.h"
+#include "cli/fault_story.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
 #include "cli/safe_output.h"
@@ -26,6 +27,7 @@
 #include "sim/recording/record.h"
 #include "sim/recording/replay.h"
 #include "sim/run.h"
+#include "sim/shrink/coarse.h"
 #include "sim/shrink/draws.h"
 #include "sim/shrink/events.h"
 #include "sim/shrink/lines.h"
@@ -153,6 +155,18 @@ sim::FailingRun ShrinkBothWays(sim::FailingRun run, sim::ShrinkOptions options) 
   return run;
 }
 
+// The random search needs hundreds of attempts, so it gets only the time that the coarse one leaves.
+sim::FailingRun ShrinkApplication(const sim::FailingRun& failing, const sim::ShrinkOptions& options) {
+  const sim::FailingRun coarse = sim::ShrinkCoarsely(failing, options);
+  if (options.Over()) return coarse;
+  sim::ShrinkOptions sooner = options;
+  sooner.deadline -= (options.deadline - Clock::now()) / 3;
+  const sim::FailingRun searched = sim::ShrinkStreams(coarse, sooner);
+  sim::FailingRun best = sim::ShrinkCoarsely(searched, options);
+  best.runs += coarse.runs + searched.runs;
+  return best;
+}
+
 void PrintRun(const char* what, const sim::FailingRun& run) {
   uint64_t faults = 0;
   for (const sim::FaultRow& row : sim::FaultTable()) faults += run.scenario.fault_ppm[row.fault] != 0 ? 1 : 0;
@@ -203,7 +217,9 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
   options.deadline = began;
   const bool can_be_lines = LinesOf(*failing, options).has_value();
   options.deadline = after(arguments.seconds * (can_be_lines ? kShareOfDraws : 1));
+  const bool is_application = failing->scenario.application_stack;
   const sim::FailingRun smaller = failing->scenario.adapter_stack ? ShrinkBothWays(*failing, options)
+                                  : is_application                ? ShrinkApplication(*failing, options)
                                   : HasProcesses(*failing)        ? sim::ShrinkStreams(*failing, options)
                                                                   : sim::ShrinkDraws(*failing, options);
   options.deadline = after(arguments.seconds);
@@ -213,15 +229,24 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
 
   PrintRun("after", smaller);
   const std::string trace = arguments.output + ".trace", scenario = arguments.output + ".scenario";
+  FaultStory story;
   const absl::StatusOr<sim::RunResult> recorded =
-      sim::RecordRun(smaller.scenario, sim::Choices::Replay(smaller.draws), program.recorder, trace);
+      sim::RecordRun(smaller.scenario, sim::Choices::Replay(smaller.draws), program.recorder, trace,
+                     [&](const traces::proto::Record& record) {
+                       if (is_application) story.Take(record);
+                     });
   if (!recorded.ok()) return FailShrink(std::string(recorded.status().message()));
   if (program.recorder.adapter && !replayable->IsReproducedBy(*recorded)) {
     return FailShrink(
         "the smallest run does not fail in new processes, so the adapter keeps state across `boot`. "
         "Run `conform`, or shrink with --new-processes");
   }
-  if (!lines.has_value()) {
+  if (is_application) {
+    constexpr size_t kStoryLinesMax = 200;
+    std::printf("\nThe faults that remain, and what each process did around them:\n");
+    for (const std::string& told : story.Tell(kStoryLinesMax)) std::printf("%s\n", told.c_str());
+    std::printf("%s: %s\n\n", smaller.violation.property.c_str(), smaller.violation.evidence.c_str());
+  } else if (!lines.has_value()) {
     std::printf("%s\n", WhyNoScenario(program, *failing).c_str());
   } else if (const absl::Status status = WriteScenario(*lines, arguments.path, scenario); !status.ok()) {
     return FailShrink(std::string(status.message()));

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sim/choices.h"
+#include "sim/first_difference.h"
 #include "sim/rare_moments.h"
 #include "sim/swarm.h"
 
@@ -89,14 +90,7 @@ class Campaign {
     const Scenario scenario = DrawScenario(seed, swarm_);
     Choices choices = Choices::Seeded(seed);
     RunResult result = options_.run(scenario, choices, nullptr, options_.checks);
-    if (options_.twice_every != 0 && seed % options_.twice_every == 0 && !result.violation.has_value()) {
-      Choices again = Choices::Seeded(seed);
-      const RunResult second = options_.run(scenario, again, nullptr, options_.checks);
-      if (second.digest != result.digest) {
-        result.violation = Violation{"Determinism", result.steps, result.simulated_micros, kNoNode,
-                                     "the same scenario and choices gave two digests"};
-      }
-    }
+    if (options_.twice_every != 0) CheckDeterminism(scenario, seed, result);
     CampaignFailure run{seed, scenario, std::move(result)};
     const bool is_complete = Repeat(run);
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -108,6 +102,27 @@ class Campaign {
       Count(next.mapped());
     }
     counted_.notify_all();
+  }
+
+  // Runs a sample of the seeds again, and reports in `result` if that run differs. An application is
+  // likelier to differ, so its sample also has the first seed and every failure.
+  void CheckDeterminism(const Scenario& scenario, uint64_t seed, RunResult& result) const {
+    const bool is_application = scenario.application_stack;
+    const bool is_sampled = seed % options_.twice_every == 0 || (is_application && seed == options_.start_seed);
+    if (result.violation.has_value() ? !is_application || result.violation->property == "CallsReturnProp" : !is_sampled)
+      return;
+    Choices again = Choices::Seeded(seed);
+    if (options_.run(scenario, again, nullptr, options_.checks).digest == result.digest) return;
+    const std::string evidence =
+        !is_application
+            ? "the same scenario and choices gave two digests"
+            : "two runs of this seed differ, so the program depends on something that the simulator does not control" +
+                  FindFirstDifference(options_.run, scenario, seed, options_.checks);
+    if (result.violation.has_value()) {
+      result.violation->output += "Warning: " + evidence + "\n";
+    } else {
+      result.violation = Violation{"Determinism", result.steps, result.simulated_micros, kNoNode, evidence};
+    }
   }
 
   // Repeats a run that has passed with faults at its rare moments, unless the campaign has only some faults. The first

@@ -366,8 +366,9 @@ void DrawApplication(Choices& choices, const SwarmOptions& options, Scenario& sc
   scenario.disk_engine = choices.Below(32) == 0;
   static constexpr uint64_t kSnapshotEntries[] = {0, 0, 25};
   scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
-  for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition})
+  for (const Fault fault : {Fault::kPause, Fault::kCrash, Fault::kPartition, Fault::kClockJump})
     MaybeAdd(choices, options, {fault}, scenario);
+  MaybeAdd(choices, options, {Fault::kLoseUnsynced, Fault::kTornWrite}, scenario);
   DropUnknownFaults(scenario);
 }
 

@@ -14,7 +14,11 @@ namespace {
 
 void SetVerdict(const CampaignSummary& summary, traces::view::Campaign& campaign) {
   const Tally& tally = summary.tally;
-  if (tally.failures.empty()) {
+  if (const std::string why = summary.vacuity(); !why.empty()) {
+    campaign.verdict = "too little happened";
+    campaign.mood = "bad";
+    campaign.why = why + "\n";
+  } else if (tally.failures.empty()) {
     campaign.verdict = summary.IsFinished() ? "no violation" : "unfinished, no violation so far";
     campaign.mood = summary.IsFinished() ? "good" : "open";
   } else if (tally.failing_seeds() == 1) {

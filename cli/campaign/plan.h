@@ -38,6 +38,7 @@ struct CampaignPlan {
   bool disk_engine = false;
   uint32_t shards = 1;
   AdapterPlan adapter;
+  std::vector<std::string> situations = {};  // Names an application's Sometimes. A result file has them only as rows.
 
   bool has_adapter() const { return stack == "adapter"; }
 };

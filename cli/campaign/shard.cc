@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/campaign/file.h"
 #include "cli/campaign/report.h"
+#include "cli/campaign/situations.h"
 #include "cli/escape.h"
 #include "cli/failure.h"
 #include "sim/adapter/protocol.h"
@@ -65,6 +66,7 @@ Tally CountsOf(const sim::CampaignResult& result, const CampaignPlan& plan) {
       .operations = {times.operations_invoked, times.operations_ok, times.operations_failed, times.operations_unknown},
       .seconds = result.seconds,
       .coverage = CoverageOf(times, result.seeds_with, options.faults, options.stack)};
+  AddSituations(plan.situations, times, result.seeds_with, tally.coverage);
   if (plan.has_adapter()) DropImpossibleRows(plan, tally.coverage);
   return tally;
 }
@@ -185,7 +187,8 @@ CampaignPlan PlanFor(const Program& program) {
           .version = program.recorder.version,
           .command = program.command,
           .is_own = program.is_own,
-          .adapter = {adapter.command(), adapter.greeting(), adapter.waived()}};
+          .adapter = {adapter.command(), adapter.greeting(), adapter.waived()},
+          .situations = SituationsOf(program.recorder.run, program.stack)};
 }
 
 absl::StatusOr<ShardResult> OpenShard(const CampaignPlan& plan, uint32_t index, bool keep_going,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "cli/campaign/situations.h"
 #include "sim/campaign.h"
 
 namespace lockstep::cli {
@@ -96,6 +97,12 @@ CampaignSize Tally::size() const {
 
 bool ShardResult::IsExhausted() const {
   return tally.seeds >= SeedsOfShard(plan, index).count || (plan.seeds == 0 && tally.seconds >= plan.minutes * 60);
+}
+
+std::string CampaignSummary::vacuity() const {
+  return IsFinished() && !shard.has_value() && tally.failures.empty()
+             ? WhyVacuous(tally.coverage, tally.operations.invoked)
+             : "";
 }
 
 CampaignSummary SummaryOf(const ShardResult& result) {

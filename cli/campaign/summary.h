@@ -98,6 +98,9 @@ struct CampaignSummary {
   bool is_resumable = true;
 
   bool IsFinished() const { return missing.empty() && unfinished.empty(); }
+  // Returns why a whole campaign fails although it has no violation (situations.h), or an empty string.
+  std::string vacuity() const;
+  bool HasFailed() const { return !tally.failures.empty() || !vacuity().empty(); }
 };
 
 // Returns a campaign summary that covers only the shard of `result`.

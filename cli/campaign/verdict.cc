@@ -69,6 +69,8 @@ std::string PassedEnding(const CampaignSummary& summary, const Palette& palette)
   if (summary.range) absl::StrAppend(&text, "Again: ", FuzzCommand(summary.plan, *summary.range), "\n");
   text += ShardGaps(summary);
   if (summary.is_resumable && !summary.IsFinished()) return absl::StrCat(text, UnfinishedLine(summary, palette), "\n");
+  if (summary.HasFailed())
+    return absl::StrCat(text, palette.red, "FAILED", palette.reset, ": ", summary.vacuity(), "\n");
   CampaignSize size = summary.tally.size();
   size.interrupted = !summary.IsFinished();
   return absl::StrCat(text, PassVerdict(size, NeverExercised(summary.tally.coverage), palette), "\n");
@@ -162,7 +164,8 @@ std::string CampaignText(const CampaignSummary& summary, int width, const Palett
 std::string CampaignJson(const CampaignSummary& summary) {
   const Tally& tally = summary.tally;
   ReportJson json;
-  json["verdict"] = !tally.failures.empty() ? "failed" : summary.IsFinished() ? "passed" : "unfinished";
+  json["verdict"] = summary.HasFailed() ? "failed" : summary.IsFinished() ? "passed" : "unfinished";
+  if (const std::string why = summary.vacuity(); !why.empty()) json["vacuity"] = why;
   json["version"] = summary.plan.version;
   json["build"] = summary.plan.build;
   json["options"] = OptionsJson(summary.plan);
@@ -205,6 +208,9 @@ std::string CampaignJunit(const CampaignSummary& summary) {
     cases.push_back(
         JunitCase(summary, group.property(), "failure", GroupLine(group), GroupReport(group, summary.plan, {})));
   }
+  if (const std::string why = summary.vacuity(); !why.empty())
+    cases.push_back(JunitCase(summary, "campaign", "failure", why, why));
+  const size_t failures = cases.size();
   if (!summary.IsFinished()) {
     cases.push_back(JunitCase(summary, "campaign", "error", UnfinishedLine(summary, {}), ShardGaps(summary)));
   }
@@ -214,8 +220,7 @@ std::string CampaignJunit(const CampaignSummary& summary) {
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n"
       "  <testsuite name=\"lockstep fuzz%s\" tests=\"%d\" failures=\"%d\" errors=\"%d\" time=\"%.3f\">\n%s"
       "  </testsuite>\n</testsuites>\n",
-      shard, cases.size(), tally.failures.size(), summary.IsFinished() ? 0 : 1, tally.seconds,
-      absl::StrJoin(cases, ""));
+      shard, cases.size(), failures, summary.IsFinished() ? 0 : 1, tally.seconds, absl::StrJoin(cases, ""));
 }
 
 }  // namespace lockstep::cli

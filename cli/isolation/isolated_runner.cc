@@ -147,6 +147,8 @@ sim::RunResult ResultOfLostRun(const sim::Scenario& scenario, const WorkerEnd& e
         ". Either it never waits, or it blocks a real thread, as std::mutex, std::condition_variable and std::future "
         "do; wait only with kv::this_process";
   }
+  if (last.is_running && scenario.application_stack && !hangs && what.find("SIGABRT") != std::string::npos)
+    evidence += ". If that is deliberate, call kv::this_process::Abort";
   if (!last.is_running && !call.empty()) {
     absl::StrAppend(&evidence, " outside your code, which may have corrupted memory. The last call was ", call);
   }

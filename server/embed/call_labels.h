@@ -2,20 +2,37 @@
 #ifndef LOCKSTEP_SERVER_EMBED_CALL_LABELS_H_
 #define LOCKSTEP_SERVER_EMBED_CALL_LABELS_H_
 
+#include <initializer_list>
 #include <string>
+#include <type_traits>
 
 #include "absl/strings/str_cat.h"
 #include "server/embed/simulator.h"
 #include "server/kv/result.h"
+#include "server/kv/types.h"
 
 namespace lockstep::kv::internal {
+
+std::string Words(const KeyRange& keys);
+std::string Words(const Transaction& txn);
+// These return an empty string for the default options.
+std::string Words(const GetOptions& options);
+std::string Words(const RangeOptions& options);
+std::string Words(const PutOptions& options);
+std::string Words(const WatchOptions& options);
+template <typename Text>
+std::string Words(const Text& text) {
+  return absl::StrCat(text);
+}
 
 // Returns a call's name with its arguments. In production it returns an empty string.
 template <typename... Arguments>
 std::string Label(const char* name, const Arguments&... arguments) {
   if (Simulator::Current() == nullptr) return {};
   std::string label = name;
-  (absl::StrAppend(&label, " ", arguments), ...);
+  for (const std::string& words : std::initializer_list<std::string>{Words(arguments)...}) {
+    if (!words.empty()) absl::StrAppend(&label, " ", words);
+  }
   return label;
 }
 
@@ -31,6 +48,7 @@ std::string Summary(const Result<T>& result) {
   if constexpr (requires { result->records; }) absl::StrAppend(&text, " keys=", result->records.size());
   if constexpr (requires { result->events; }) absl::StrAppend(&text, " events=", result->events.size());
   if constexpr (requires { result->revision; }) absl::StrAppend(&text, " revision=", result->revision);
+  if constexpr (std::is_same_v<T, LeaseInfo>) absl::StrAppend(&text, " lease=", absl::Hex(result->id));
   return text;
 }
 

@@ -32,11 +32,6 @@ size_t BytesOf(const Transaction& txn) {
   return bytes;
 }
 
-absl::string_view FirstKey(const Transaction& txn) {
-  if (txn.when.empty()) return {};
-  return txn.when.front().keys.key();
-}
-
 // Runs `operation(caller, arguments..., deadline, done)` on the client's event loop.
 template <typename T, typename Operation, typename... Arguments>
 Future<T> Dispatch(internal::Dispatcher& dispatcher, Timeout timeout, const CallTraits& traits, Operation operation,
@@ -72,7 +67,7 @@ Future<Empty> Client::WaitUntilReadyAsync(Timeout timeout) {
 // ---- Keys.
 
 Future<GetResponse> Client::GetAsync(std::string key, GetOptions options, Timeout timeout) {
-  const CallTraits traits{key.size(), Label("Get", key)};
+  const CallTraits traits{key.size(), Label("Get", key, options)};
   return dispatcher_->Call<GetResponse>(
       timeout, traits, [key = std::move(key), options](ClientCore& core, int64_t deadline, auto done) mutable {
         core.reads.Get(std::move(key), options, deadline, std::move(done));
@@ -80,23 +75,23 @@ Future<GetResponse> Client::GetAsync(std::string key, GetOptions options, Timeou
 }
 
 Future<RangeResponse> Client::RangeAsync(KeyRange keys, RangeOptions options, Timeout timeout) {
-  const CallTraits traits{BytesOf(keys), Label("Range", keys.key())};
+  const CallTraits traits{BytesOf(keys), Label("Range", keys, options)};
   return Dispatch<RangeResponse>(*dispatcher_, timeout, traits, internal::Range, RangeOp{std::move(keys), options});
 }
 
 Future<PutResponse> Client::PutAsync(std::string key, std::string value, PutOptions options, Timeout timeout) {
-  const CallTraits traits{key.size() + value.size(), Label("Put", key, value)};
+  const CallTraits traits{key.size() + value.size(), Label("Put", key, value, options)};
   return Dispatch<PutResponse>(*dispatcher_, timeout, traits, internal::Put,
                                PutOp{std::move(key), std::move(value), options});
 }
 
 Future<DeleteResponse> Client::DeleteAsync(KeyRange keys, DeleteOptions options, Timeout timeout) {
-  const CallTraits traits{BytesOf(keys), Label("Delete", keys.key())};
+  const CallTraits traits{BytesOf(keys), Label("Delete", keys)};
   return Dispatch<DeleteResponse>(*dispatcher_, timeout, traits, internal::Delete, DeleteOp{std::move(keys), options});
 }
 
 Future<TxnResponse> Client::TxnAsync(Transaction txn, Timeout timeout) {
-  const CallTraits traits{BytesOf(txn), Label("Txn", FirstKey(txn))};
+  const CallTraits traits{BytesOf(txn), Label("Txn", txn)};
   return Dispatch<TxnResponse>(*dispatcher_, timeout, traits, internal::Txn, std::move(txn));
 }
 
@@ -105,7 +100,7 @@ Future<Empty> Client::CompactAsync(int64_t revision, Timeout timeout) {
 }
 
 Future<Watcher> Client::WatchAsync(KeyRange keys, WatchOptions options, Timeout timeout) {
-  const CallTraits traits{BytesOf(keys), Label("Watch", keys.key())};
+  const CallTraits traits{BytesOf(keys), Label("Watch", keys, options)};
   const auto state = std::make_shared<internal::WatchState>(dispatcher_);
   return dispatcher_->Call<Watcher>(
       timeout, traits,
@@ -129,27 +124,31 @@ Future<LeaseInfo> Client::GrantLeaseAsync(std::chrono::seconds ttl, Timeout time
 Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
   const auto state = std::make_shared<internal::LeaseState>(dispatcher_);
   state->id = lease;
-  return dispatcher_->Call<LeaseHandle>(
-      timeout, {0, Label("KeepAlive")}, [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
-        internal::KeepAlive(core.caller, state->id, state->Events(), deadline,
-                            [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
-                              if (!keeper.ok()) return done(keeper.failure());
-                              state->activity = *keeper;
-                              done(LeaseHandle(state));
-                            });
-      });
+  return dispatcher_->Call<LeaseHandle>(timeout, {0, Label("KeepAlive", absl::Hex(lease))},
+                                        [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
+                                          internal::KeepAlive(
+                                              core.caller, state->id, state->Events(), deadline,
+                                              [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
+                                                if (!keeper.ok()) return done(keeper.failure());
+                                                state->activity = *keeper;
+                                                done(LeaseHandle(state));
+                                              });
+                                        });
 }
 
 Future<LeaseInfo> Client::RenewLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("RenewLease")}, internal::RenewLease, lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("RenewLease", absl::Hex(lease))}, internal::RenewLease,
+                             lease);
 }
 
 Future<LeaseInfo> Client::InspectLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("InspectLease")}, internal::InspectLease, lease);
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, {0, Label("InspectLease", absl::Hex(lease))},
+                             internal::InspectLease, lease);
 }
 
 Future<Empty> Client::RevokeLeaseAsync(LeaseId lease, Timeout timeout) {
-  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RevokeLease")}, internal::RevokeLease, lease);
+  return Dispatch<Empty>(*dispatcher_, timeout, {0, Label("RevokeLease", absl::Hex(lease))}, internal::RevokeLease,
+                         lease);
 }
 
 // ---- Locks and elections.

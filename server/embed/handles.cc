@@ -53,6 +53,7 @@ void LeaseState::OnLost(std::function<void(const absl::Status&)> callback) {
 void LeaseState::ReportLoss(std::unique_lock<std::mutex> lock) {
   if (loss.ok() || on_lost == nullptr) return;
   std::function<void()> report = [self = shared_from_this(), why = loss, callback = std::exchange(on_lost, nullptr)] {
+    if (Simulator* const simulator = Simulator::Current()) simulator->AllowAbort();
     self->RunCallback([&] { callback(why); });
   };
   lock.unlock();

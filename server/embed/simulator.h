@@ -21,6 +21,8 @@ struct Settings;
 
 namespace lockstep::kv::internal {
 
+class LocalDisk;
+
 // A SpanId names a call or a held lock in the picture of a run. The id 0 names none.
 using SpanId = uint64_t;
 
@@ -41,17 +43,32 @@ class Simulator : public runtime::threading::ThreadSimulator {
   virtual uint64_t ProcessId() const = 0;
   // Fails the run because of what the process does. `what` continues a sentence that begins with its name.
   virtual void ReportMisuse(const std::string& what) = 0;
-  virtual std::chrono::milliseconds WallTime() const = 0;
+  virtual std::chrono::milliseconds WallTime() = 0;
   virtual uint64_t Random(uint64_t bound) = 0;
   virtual void Log(std::string_view line) = 0;
   // Lets the process's other threads run.
   virtual void Yield() = 0;
   virtual void LockMutex(const void* mutex) = 0;
+  virtual bool TryLockMutex(const void* mutex) = 0;
   virtual void UnlockMutex(const void* mutex) = 0;
+  // Returns the process's pointer for the variable `key`. It is null after each start.
+  virtual void*& LocalSlot(const void* key) = 0;
+  virtual bool WaitForStop(std::chrono::microseconds timeout) = 0;
+  virtual void RequestStop() = 0;
+  // Ends the process as a crash does, and never returns.
+  virtual void Abort(std::string_view why) = 0;
+  // Declares that std::abort in the calling thread is deliberate.
+  virtual void AllowAbort() = 0;
+  virtual LocalDisk& disk() = 0;
+  // Replaces a wildcard host and the port 0 in an address at which the process will listen.
+  virtual std::string ChooseAddress(const std::string& address) = 0;
 
   // Before a call begins, other threads may run, and the process may pause or crash. `owner` is the process that has
   // created the client.
   virtual SpanId BeginCall(std::string_view label, uint64_t owner) = 0;
+  // This is BeginCall for a message to another of the program's processes.
+  virtual SpanId BeginMessage(std::string_view label, uint64_t owner) = 0;
+  virtual void OnMessageReceived(std::string_view bytes) = 0;
   // Returns for how many microseconds a request is held back, so that later ones can overtake it.
   virtual int64_t DrawRequestDelay() = 0;
   virtual void EndCall(SpanId call, Outcome outcome, std::string_view result) = 0;

@@ -46,11 +46,16 @@ class Declaration : public Deployment {
 
  protected:
   void Refuse(const std::string& why) { Fail("ValidDeploymentProp", why); }
+  bool IsDeclaring() {
+    if (has_started_) Refuse("processes, checks and options must be declared before the run starts");
+    return !has_started_;
+  }
 
   bool has_started_ = false;
   std::set<std::string, std::less<>> names_;
   std::vector<Named<int(kv::ClientOptions)>> clients_;
   std::deque<Member> members_;
+  std::vector<std::string> resources_;
   std::vector<std::function<void(kv::ServerOptions&)>> configurations_;
   std::vector<Named<absl::Status()>> invariants_;
   std::vector<Named<absl::Status()>> conditions_;
@@ -59,10 +64,7 @@ class Declaration : public Deployment {
  private:
   static constexpr size_t kProcessesMax = 32;
 
-  bool IsDeclaring() {
-    if (has_started_) Refuse("processes, checks and options must be declared before the run starts");
-    return !has_started_;
-  }
+  void NameResource(const std::string& name) override { resources_.push_back(name); }
   bool AddName(const std::string& name) {
     if (name.empty() || Readable(name, 100) != name || !names_.insert(name).second) {
       Refuse("the name '" + name + "' of a process must be unique, and have 1 to 100 bytes of printable text");

@@ -5,19 +5,19 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "kvsm/api/lease.pb.h"
-#include "kvsm/command.h"
-#include "runtime/machine/state_machine.h"
 #include "server/embed/this_process.h"
 #include "sim/application/declaration.h"
+#include "sim/application/lease_watch.h"
+#include "sim/application/repeatable_heap.h"
+#include "sim/application/resource_call.h"
+#include "sim/application_run.h"
 #include "sim/process/run_result.h"
 
 namespace lockstep::sim {
 namespace app {
 namespace {
 
-constexpr int64_t kLeaseScaleSecondsMax = 60;
+constexpr std::chrono::seconds kLeaseScaleMax(60);
 constexpr int kElectionTimeoutsPerTimeScale = 8;
 constexpr std::chrono::minutes kTimeScaleMax(10);
 // A new cluster usually has a leader after this time. Until then a fault only delays it.
@@ -28,7 +28,11 @@ class Simulation final : public Declaration {
   // `scenario` is that of `world`. Its times are stretched as the time scale grows.
   Simulation(World& world, Scenario& scenario)
       : world_(world), scenario_(scenario), context_(world), kernel_(context_) {
-    context_.before_apply = [this](uint32_t, std::span<const runtime::Command> commands) { FollowLeases(commands); };
+    context_.after_apply = [this](std::string_view command, std::string_view reply) {
+      const std::optional<std::chrono::seconds> ttl = leases_.OnApplied(command, reply);
+      has_leases_ = has_leases_ || ttl.has_value();
+      if (ttl.has_value()) RaiseTimeScale(std::clamp(*ttl, {}, kLeaseScaleMax));
+    };
   }
   ~Simulation() override {
     hosts_.clear();
@@ -39,14 +43,21 @@ class Simulation final : public Declaration {
   void Run(const KvApplication& application) {
     kernel_.RunOutside("the declaration", [&] { application(*this); });
     if (names_.empty()) Refuse("the deployment has no process; call AddClient or AddMember");
-    if (world_.failed()) return;
+    if (world_.failed() || scenario_.steps_max == 0) return;
     has_started_ = true;
     StartProcesses();
-    context_.tasks.RunAfter(kBootstrapMicros, [this] { operator_->Start(); });
-    while (!world_.failed() && world_.now < scenario_.safety_micros && world_.step < scenario_.steps_max) Step();
+    context_.tasks.RunAfter(kBootstrapMicros, [this] {
+      operator_->Start();
+      faults_.Start(members_.size());
+    });
+    while (!world_.failed() && (world_.now < scenario_.safety_micros || actions_due_ > 0) &&
+           world_.step < scenario_.steps_max)
+      Step();
     if (world_.failed() || !world_.checks.heals) return;
     operator_->Heal();
+    for (ProgramHost& host : hosts_) host.SetHeldDown(false);
     while (!world_.failed() && world_.now < std::max(operator_->calm_micros(), kernel_.calm_micros())) Step();
+    faults_.CorrectClocks();
     Await({"OperatorFinishesProp", [this] { return operator_->CheckIdle(); }});
     // A member that has quit during a replacement may have taken the majority with it, so no progress is owed.
     if (operator_->is_busy()) return;
@@ -59,7 +70,34 @@ class Simulation final : public Declaration {
     Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
   }
 
+  // Returns Counters::service (sim/application_run.h).
+  std::vector<uint64_t> CountGoals() const {
+    std::vector<uint64_t> counts = {kernel_.has_worked() ? world_.counters.operations_ok : 0};
+    counts.insert(counts.end(), times_reached_.begin(), times_reached_.end());
+    return counts;
+  }
+
   using Declaration::Eventually;
+  using Declaration::Sometimes;
+  std::function<void()> Sometimes(std::string name) override {
+    if (IsDeclaring() && world_.choices.draws() != draws_before_)
+      Refuse("every run must declare the same Sometimes, so declare them before you call Random");
+    if (scenario_.steps_max == 0) kernel_.lanes().Log({std::string(kSometimesLane)}, name);
+    return [&times = times_reached_.emplace_back()] { ++times; };
+  }
+  void At(std::chrono::milliseconds time, std::function<void()> action) override {
+    if (time.count() < 0 || time > std::chrono::hours(1)) return Refuse("At: the time must be from 0 to one hour");
+    ++actions_due_;
+    context_.tasks.RunAfter(time.count() * 1000 - world_.now, [this, action = std::move(action)] {
+      kernel_.RunOutside("the script", action);
+      // The fault gets time to have its effect.
+      context_.tasks.RunAfter(kernel_.time_scale_micros(), [this] { --actions_due_; });
+    });
+  }
+  FaultScript& faults() override { return faults_; }
+  void DisableRandomFaults() override {
+    if (IsDeclaring()) scenario_.fault_ppm = {};
+  }
   void Eventually(std::string name, std::function<absl::Status(kv::Client&)> check) override {
     auto& status = Make<std::optional<absl::Status>>();
     const auto main = [this, &status, check](ProgramHost& host) {
@@ -72,7 +110,7 @@ class Simulation final : public Declaration {
     };
     Eventually(name, [this, &status, name, main] {
       if (status.has_value()) return *status;
-      AddHost(Readable(name, 100), main, 0);
+      AddHost(Readable(name, 100), main, 0).actor().is_check = true;
       return status.emplace(absl::UnknownError("the check has not returned"));
     });
   }
@@ -87,7 +125,11 @@ class Simulation final : public Declaration {
     }
     kernel_.SetTimeScale(scale.count() * 1000);
   }
-  void AllowRealClock() override { kernel_.AllowRealClock(); }
+  void AllowRealClock() override {
+    kernel_.AllowRealClock();
+    kernel_.lanes().IgnoreLogText();
+  }
+  void AllowRealFiles() override { kernel_.AllowRealFiles(); }
   void Fail(std::string name, std::string_view evidence) override {
     world_.Fail(Readable(name, 100), kNoNode, Readable(evidence, 4000));
   }
@@ -100,11 +142,12 @@ class Simulation final : public Declaration {
 
  private:
   void Keep(std::shared_ptr<void> object) override { objects_.push_back(std::move(object)); }
-  void CallResource(const std::string& name, std::string_view label, const std::function<void()>& operation) override {
-    kernel_.CallResource(name, label, operation);
+  kv::Result<kv::Empty> CallResource(const std::string& name, std::string_view label, kv::Timeout timeout,
+                                     std::function<void()> operation) override {
+    return CarryResourceCall(context_, kernel_, faults_, name, label, timeout, std::move(operation));
   }
 
-  // The network has links for kServersMax computers. Further processes share them, and so are partitioned together.
+  // The network has links for kServersMax computers. Further processes share them, and only ProgramFaults parts them.
   ProgramHost& AddHost(std::string name, ProgramHost::MainFunction main, int64_t delay_micros) {
     const auto server = static_cast<uint32_t>(hosts_.size() % kServersMax + 1);
     return hosts_.emplace_back(context_, kernel_, Lane{std::move(name), server}, std::move(main), delay_micros);
@@ -144,23 +187,15 @@ class Simulation final : public Declaration {
       member.host = &AddHost(member.options.name, main, world_.NetworkDelay());
     }
     for (const auto& client : clients_) {
-      kv::ClientOptions options = client_options_;
-      std::rotate(options.endpoints.begin(),
-                  options.endpoints.begin() + world_.choices.Between(0, std::ssize(members_) - 1),
-                  options.endpoints.end());
-      const auto main = [options, own = client.function](ProgramHost&) { return own(options); };
-      AddHost(client.name, main, world_.choices.Between(0, 2 * kBootstrapMicros));
-    }
-  }
-
-  void FollowLeases(std::span<const runtime::Command> commands) {
-    for (const runtime::Command& command : commands) {
-      const auto decoded = kvsm::DecodeCommand(command.bytes);
-      if (!decoded.has_value() || kvsm::PlainKind(decoded->kind) != kvsm::CommandKind::kLeaseGrant) continue;
-      etcdserverpb::LeaseGrantRequest grant;
-      if (!grant.ParseFromString(std::string(decoded->body))) continue;
-      has_leases_ = true;
-      RaiseTimeScale(std::chrono::seconds(std::clamp<int64_t>(grant.ttl(), 0, kLeaseScaleSecondsMax)));
+      const auto main = [this, own = client.function](ProgramHost&) {
+        kv::ClientOptions options = client_options_;
+        const auto first = static_cast<ptrdiff_t>(faults_.DrawFirstMember(members_.size()));
+        std::ranges::rotate(options.endpoints, options.endpoints.begin() + first);
+        return own(options);
+      };
+      ProgramHost& host = AddHost(client.name, main, world_.choices.Between(0, 2 * kBootstrapMicros));
+      const auto stream = world_.DrawAs(kPresenceStream, hosts_.size() - members_.size());
+      host.SetHeldDown(world_.choices.Below(UINT32_MAX) == 0);
     }
   }
 
@@ -170,21 +205,10 @@ class Simulation final : public Declaration {
     return status;
   }
 
-  void ShowCut() {
-    for (ProgramHost& host : hosts_) {
-      std::vector<std::string> names;
-      for (uint32_t server = 1; server <= members_.size(); ++server) {
-        if (cut_.contains(host.number(), server) || cut_.contains(server, host.number()))
-          names.push_back(members_[server - 1].options.name);
-      }
-      host.ShowCut(absl::StrJoin(names, ", "));
-    }
-  }
-
   void Step() {
     context_.RunNextTask();
     for (ProgramHost& host : hosts_) host.ShowPause();
-    if (std::exchange(cut_, context_.wires.cut()) != context_.wires.cut()) ShowCut();
+    faults_.ShowCuts();
     for (const auto& invariant : invariants_) {
       if (world_.failed()) return;
       if (const absl::Status status = Evaluate(invariant); !status.ok())
@@ -223,7 +247,11 @@ class Simulation final : public Declaration {
 
   kv::ClientOptions client_options_;
   std::deque<ProgramHost> hosts_;
-  LinkSet cut_;
+  ProgramFaults faults_{context_, kernel_, hosts_, resources_};
+  LeaseWatch leases_{kernel_.lanes()};
+  std::deque<uint64_t> times_reached_;
+  const uint64_t draws_before_ = world_.choices.draws();
+  int actions_due_ = 0;
   bool has_leases_ = false;
   bool have_faults_ended_ = false;
 };
@@ -232,19 +260,23 @@ class Simulation final : public Declaration {
 }  // namespace app
 
 Runner RunnerOf(KvApplication application) {
-  return [application = std::move(application)](Scenario scenario, Choices& choices, Observer* observer,
-                                                const Checks& checks) {
-    if (!scenario.application_stack) return Run(scenario, choices, observer, checks);
+  const auto simulate = [application = std::move(application)](Scenario scenario, Choices& choices, Observer* observer,
+                                                               const Checks& checks) {
     World world(scenario, choices, observer, checks);
     app::Simulation simulation(world, scenario);
     RunResult result = RunToResult(world, [&] {
       simulation.Run(application);
       return HistoryVerdict::kNotChecked;
     });
-    // The member stack's goals and repetitions test the server. This stack's one goal is that some call succeeds.
-    result.counters.service = {result.counters.operations_ok};
+    // The member stack's goals and repetitions test the server.
+    result.counters.service = simulation.CountGoals();
     result.rare_operations.clear();
     return result;
+  };
+  return [own = app::WithRepeatableHeap(simulate)](const Scenario& scenario, Choices& choices, Observer* observer,
+                                                   const Checks& checks) {
+    return scenario.application_stack ? own(scenario, choices, observer, checks)
+                                      : Run(scenario, choices, observer, checks);
   };
 }
 

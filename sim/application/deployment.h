@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "server/embed/server.h"
+#include "sim/application/fault_script.h"
 #include "sim/runner.h"
 
 namespace lockstep::sim {
@@ -41,6 +42,7 @@ class Deployment {
   // Adds something outside the processes that answers with delays, such as shared storage or a device.
   template <typename T, typename... Arguments>
   Resource<T>& AddResource(std::string name, Arguments&&... arguments) {
+    NameResource(name);
     return Make<Resource<T>>(*this, std::move(name), Make<T>(std::forward<Arguments>(arguments)...));
   }
   // Creates an object that any code may use at once, such as the records of a check.
@@ -60,6 +62,26 @@ class Deployment {
   virtual void Eventually(std::string name, std::function<absl::Status()> check) = 0;
   // Does the same for a check that calls the store. It is repeated in a process of its own.
   virtual void Eventually(std::string name, std::function<absl::Status(kv::Client&)> check) = 0;
+  // Requires that some run of the campaign calls the returned function. Declare it before you draw a random number.
+  [[nodiscard]] virtual std::function<void()> Sometimes(std::string name) = 0;
+  // Requires that `holds`, which must not wait, returns true after some step of some run.
+  void Sometimes(const std::string& name, std::function<bool()> holds) {
+    Always(name, [reach = Sometimes(name), holds = std::move(holds), has_held = false]() mutable {
+      if (!has_held && holds()) {
+        has_held = true;
+        reach();
+      }
+      return absl::OkStatus();
+    });
+  }
+
+  // ---- Scripted faults.
+
+  // Runs `action`, which must not wait, at `time` after the start. The faults do not end before it.
+  virtual void At(std::chrono::milliseconds time, std::function<void()> action) = 0;
+  virtual FaultScript& faults() = 0;
+  // Leaves only the scripted faults. Seeds still differ in their delays and in the order of threads.
+  virtual void DisableRandomFaults() = 0;
 
   // ---- Options.
 
@@ -68,6 +90,8 @@ class Deployment {
   virtual void RaiseTimeScale(std::chrono::milliseconds scale) = 0;
   // Lets processes read the real clock. Use it only if the reading decides nothing, as in a logging library.
   virtual void AllowRealClock() = 0;
+  // Lets processes use real files. Use it only for files that never change, or that the program never reads.
+  virtual void AllowRealFiles() = 0;
   // By default, an operator upgrades, damages and replaces members, which loses no write. Disable it if your program
   // manages the members itself.
   virtual void DisableOperator() = 0;
@@ -87,8 +111,9 @@ class Deployment {
   friend class Resource;
 
   virtual void Keep(std::shared_ptr<void> object) = 0;
-  virtual void CallResource(const std::string& name, std::string_view label,
-                            const std::function<void()>& operation) = 0;
+  virtual void NameResource(const std::string& name) = 0;
+  virtual kv::Result<kv::Empty> CallResource(const std::string& name, std::string_view label, kv::Timeout timeout,
+                                             std::function<void()> operation) = 0;
 };
 
 template <typename T>
@@ -103,12 +128,32 @@ class Resource {
   auto Call(std::string_view label, Operation operation) {
     using Value = std::decay_t<std::invoke_result_t<Operation&, T&>>;
     if constexpr (std::is_void_v<Value>) {
-      deployment_.CallResource(name_, label, [&] { operation(state_); });
+      deployment_.CallResource(name_, label, std::nullopt, [&] { operation(state_); }).IgnoreError();
     } else {
       std::optional<Value> value;
-      deployment_.CallResource(name_, label, [&] { value.emplace(operation(state_)); });
+      deployment_.CallResource(name_, label, std::nullopt, [&] { value.emplace(operation(state_)); }).IgnoreError();
       return *std::move(value);
     }
+  }
+
+  // Works like Call, but can fail, and returns a kv::Result. After the outcome kUnknown, `operation(T&, arguments...)`
+  // has run, will run later, or never will. So it captures nothing, and gets copies of `arguments`.
+  template <typename Operation, typename... Arguments>
+  auto TryCall(std::string_view label, std::chrono::milliseconds timeout, Operation operation, Arguments... arguments) {
+    static_assert(!std::is_class_v<Operation> || std::is_empty_v<Operation>,
+                  "the operation may run after TryCall has returned: pass arguments instead of capturing them");
+    using Returned = std::decay_t<std::invoke_result_t<Operation&, T&, Arguments&...>>;
+    using Value = std::conditional_t<std::is_void_v<Returned>, kv::Empty, Returned>;
+    const auto value = std::make_shared<std::optional<Value>>();
+    const auto ended = deployment_.CallResource(name_, label, timeout, [=, this]() mutable {
+      if constexpr (std::is_void_v<Returned>) {
+        std::invoke(operation, state_, arguments...);
+        value->emplace();
+      } else {
+        value->emplace(std::invoke(operation, state_, arguments...));
+      }
+    });
+    return ended.ok() ? kv::Result<Value>(*std::move(*value)) : kv::Result<Value>(ended.failure());
   }
 
   // Returns the state without a delay, for checks.

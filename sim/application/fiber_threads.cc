@@ -8,6 +8,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "sim/application/repeatable_heap.h"
 #include "sim/own/user_call.h"
 #include "sim/rocks/fiber.h"
 #include "sim/server_disk.h"
@@ -43,6 +44,7 @@ struct FiberThreads::FiberThread {
   int64_t locking_since = INT64_MAX;
   runtime::TaskId wakeup = 0;
   bool is_loop = false;
+  bool may_abort = false;
   ExceptionState exceptions = {};
 };
 
@@ -63,7 +65,10 @@ void FiberThreads::RunAs(Actor& actor, const std::function<void()>& work) {
 
 void FiberThreads::RunOutside(const std::string& name, const std::function<void()>& work) {
   Actor outside{{name}};
-  CallUser(world_, {.function = name.c_str()}, [&] { RunAs(outside, work); });
+  CallUser(world_, {.function = name.c_str()}, [&] {
+    const RepeatableHeap::Scope heap(true);
+    RunAs(outside, work);
+  });
 }
 
 void FiberThreads::Abandon(Actor& actor) {
@@ -76,7 +81,10 @@ void FiberThreads::Abandon(Actor& actor) {
   }
 }
 
-void FiberThreads::BecomeLoop() { running_->is_loop = true; }
+void FiberThreads::BecomeLoop() {
+  running_->is_loop = true;
+  RepeatableHeap::Scope::Leave();
+}
 
 bool FiberThreads::is_in_user_thread() const { return running_ != nullptr && !running_->is_loop; }
 
@@ -128,7 +136,10 @@ void FiberThreads::Resume(FiberThread& thread) {
   thread.wakeup = 0;
   running_ = &thread;
   SwapExceptionState(thread.exceptions);
-  const bool has_returned = thread.fiber->Resume();
+  const bool has_returned = [&thread] {
+    const RepeatableHeap::Scope heap(!thread.is_loop);
+    return thread.fiber->Resume();
+  }();
   SwapExceptionState(thread.exceptions);
   running_ = nullptr;
   if (!has_returned) return;
@@ -179,6 +190,14 @@ void FiberThreads::LockMutex(const void* mutex) {
   ++mutexes_[mutex].depth;
 }
 
+bool FiberThreads::TryLockMutex(const void* mutex) {
+  Yield();
+  Ownership& ownership = mutexes_.try_emplace(mutex, Ownership{CurrentId()}).first->second;
+  if (ownership.thread != CurrentId()) return false;
+  ++ownership.depth;
+  return true;
+}
+
 absl::Status FiberThreads::CheckMutexWaits(int64_t micros) const {
   for (const auto& [id, thread] : threads_) {
     if (thread->locking_since <= micros)
@@ -222,7 +241,7 @@ void FiberThreads::Yield() {
 
 void FiberThreads::Exit(int status) {
   if (!actor_->is_hidden) Log(absl::StrCat("exits with status ", status));
-  actor_->has_finished = status == 0;
+  actor_->has_finished = status == 0 && !actor_->life.must_restart;
   actor_->process->ExitAtOnce();
 }
 
@@ -232,11 +251,57 @@ void FiberThreads::OnExit(int status) {
   Park(nullptr, kForever);
 }
 
-void FiberThreads::OnRealCall(RealCall call) {
-  const bool is_users = is_in_user_thread() || (actor_ != &simulator_ && actor_->process == nullptr);
-  if (!is_users || (call == RealCall::kClock && allows_real_clock_)) return;
-  world_.Fail("DeterministicProp", {actor_->lane.server, 0}, absl::StrCat(actor_->lane.name, " ", Explain(call)));
+void*& FiberThreads::LocalSlot(const void* key) {
+  if (actor_->process == nullptr)
+    ReportMisuse("uses a PerProcess variable outside a process; share records with checks through Deployment::Make");
+  return actor_->life.locals[key];
+}
+
+bool FiberThreads::WaitForStop(std::chrono::microseconds timeout) {
+  Actor::Life& life = actor_->life;
+  life.handles_stop = true;
+  life.is_stop_requested || timeout.count() == 0 ? Yield() : Park(&life.is_stop_requested, timeout);
+  return life.is_stop_requested;
+}
+
+void FiberThreads::RequestStop() {
+  actor_->life.is_stop_requested = true;
+  Unpark(&actor_->life.is_stop_requested);
+}
+
+void FiberThreads::Abort(std::string_view why) {
+  RequireThread();
+  Log("aborts: " + std::string(why));
+  actor_->process->Kill();
+  Park(nullptr, kForever);
+}
+
+void FiberThreads::AllowAbort() {
+  if (is_in_user_thread()) running_->may_abort = true;
+}
+
+void FiberThreads::OnAbort() {
+  if (is_in_user_thread() && running_->may_abort) Abort("it has lost a lease or a lock");
+}
+
+void FiberThreads::OnRealCall(RealCall call, const char* path) {
+  // The declaration and the checks may use real files.
+  const bool is_users =
+      is_in_user_thread() || (actor_ != &simulator_ && actor_->process == nullptr && call != RealCall::kFile);
+  if (!is_users || (call == RealCall::kClock && allows_real_clock_) || (call == RealCall::kFile && allows_real_files_))
+    return;
+  world_.Fail("DeterministicProp", {actor_->lane.server, 0},
+              absl::StrCat(actor_->lane.name, " ", Explain(call), path == nullptr ? "" : ": " + Readable(path, 200)));
   if (running_ != nullptr) Park(nullptr, kForever);
+}
+
+// All simulated threads are one thread to the C library.
+void FiberThreads::OnRecursiveLock(const void* mutex, bool is_held) {
+  if (!is_in_user_thread() || std::exchange(real_lockers_[mutex], running_->id) == running_->id || !is_held) return;
+  ReportMisuse(
+      "locks a std::recursive_mutex that another thread holds, which would not exclude it here; use "
+      "kv::this_process::Mutex");
+  Park(nullptr, kForever);
 }
 
 }  // namespace lockstep::sim::app

@@ -27,6 +27,19 @@ struct Actor {
   bool has_finished = false;  // The process has exited with status 0, so it is not restarted.
   bool is_hidden = false;     // The process is neither crashed nor paused, and its calls are not reported.
   std::map<std::string, uint32_t> moments = {};  // Counts the opportunities for a fault, by the name of the call.
+  bool is_check = false;                         // The process is an Eventually check, and no part of the program.
+  int64_t wall_offset_millis = 0;
+  int64_t full_until_micros = 0;  // Until then a script keeps the program's files from growing.
+
+  // A Life holds what ends with one process.
+  struct Life {
+    runtime::MemoryDisk* disk = nullptr;
+    std::map<const void*, void*> locals;
+    bool handles_stop = false;
+    bool is_stop_requested = false;
+    bool must_restart = false;  // The process is restarted whatever its exit status.
+  };
+  Life life = {};
 };
 
 class FiberThreads : public kv::internal::Simulator, private RealCallListener {
@@ -48,6 +61,10 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   // Returns an error if a thread has been waiting for a Mutex since `micros` or earlier.
   absl::Status CheckMutexWaits(int64_t micros) const;
   void AllowRealClock() { allows_real_clock_ = true; }
+  void AllowRealFiles() { allows_real_files_ = true; }
+  Actor& actor() const { return *actor_; }
+  // Fails the run and throws unless a thread is running.
+  void RequireThread();
 
   absl::StatusOr<ThreadId> Start(std::function<void()> work) override;
   void Join(ThreadId thread) override;
@@ -56,14 +73,17 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   void Unpark(const void* key) override;
   void Yield() override;
   void LockMutex(const void* mutex) override;
+  bool TryLockMutex(const void* mutex) override;
   void UnlockMutex(const void* mutex) override;
+  void*& LocalSlot(const void* key) override;
+  bool WaitForStop(std::chrono::microseconds timeout) override;
+  void RequestStop() override;
+  void Abort(std::string_view why) override;
+  void AllowAbort() override;
   void ReportMisuse(const std::string& what) override;
 
  protected:
-  Actor& actor() const { return *actor_; }
   bool is_in_user_thread() const;
-  // Fails the run and throws unless a thread is running.
-  void RequireThread();
 
   World& world_;
 
@@ -76,7 +96,9 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
 
   // Parks the calling thread on `key`, which only `other` can unpark. Fails the run if that can never happen.
   void AwaitThread(ThreadId other, const void* key);
-  void OnRealCall(RealCall call) override;
+  void OnRealCall(RealCall call, const char* path) override;
+  void OnRecursiveLock(const void* mutex, bool is_held) override;
+  void OnAbort() override;
   void OnExit(int status) override;
   void RunBody(FiberThread& thread);
   int64_t DrawLatency();
@@ -87,9 +109,11 @@ class FiberThreads : public kv::internal::Simulator, private RealCallListener {
   Actor* actor_ = &simulator_;
   FiberThread* running_ = nullptr;
   bool allows_real_clock_ = false;
+  bool allows_real_files_ = false;
   ThreadId last_id_;
   std::map<ThreadId, std::unique_ptr<FiberThread>> threads_;
-  std::map<const void*, Ownership> mutexes_;  // Holds the locked ones.
+  std::map<const void*, Ownership> mutexes_;      // Holds the locked ones.
+  std::map<const void*, ThreadId> real_lockers_;  // Holds the thread that has last locked each std::recursive_mutex.
   // These stacks stay mapped, because requests in flight and checks may point into them.
   std::vector<std::unique_ptr<FiberThread>> abandoned_;
 };

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <exception>
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -93,17 +93,51 @@ bool Kernel::Strikes(Fault fault, uint32_t rarity) {
   return true;
 }
 
-int64_t Kernel::DrawLongDelay() {
-  const int64_t micros = world_.choices.Between(1, 3 * time_scale_micros_);
+int64_t Kernel::ExtendFaults(int64_t micros) {
   calm_micros_ = std::max(calm_micros_, world_.now + micros);
-  return micros;
+  return world_.now + micros;
+}
+
+int64_t Kernel::DrawLongDelay() { return ExtendFaults(world_.choices.Between(1, 3 * time_scale_micros_)) - world_.now; }
+
+int64_t Kernel::DrawJumpMillis() {
+  const int64_t millis = world_.choices.Between(1000, 2000);
+  return millis * context_.Pick<int64_t>({2, -2, 15, -15, 300, -300, 7200, -7200});
+}
+
+void Kernel::JumpClock(Actor& actor, int64_t millis) {
+  actor.wall_offset_millis += millis;
+  lanes_.ShowFault(actor.lane, absl::StrCat("the wall clock jumps ", millis < 0 ? "back" : "forward", " by ",
+                                            static_cast<double>(std::abs(millis)) / 1000, " s"));
+}
+
+std::chrono::milliseconds Kernel::WallTime() {
+  if (Strikes(Fault::kClockJump, RarityOf("WallTime"))) JumpClock(actor(), DrawJumpMillis());
+  return std::chrono::milliseconds(clock().ReadWallMillis() + actor().wall_offset_millis);
+}
+
+std::string Kernel::ChooseAddress(const std::string& address) {
+  const size_t colon = address.rfind(':');
+  const std::string host = address.substr(0, colon), port = address.substr(colon + 1);
+  return absl::StrCat(host.empty() || host == "0.0.0.0" || host == "[::]" ? actor().lane.name : host, ":",
+                      port == "0" ? absl::StrCat(++last_port_) : port);
 }
 
 int64_t Kernel::DrawRequestDelay() {
   return world_.faults_on && !world_.over && world_.choices.Below(4) == 3 ? world_.choices.Between(1, 5000) : 0;
 }
 
-SpanId Kernel::BeginCall(std::string_view label, uint64_t owner) {
+void Kernel::MaybePauseOrCrash(std::string_view label) {
+  const uint32_t rarity = RarityOf(label);
+  if (Strikes(Fault::kPause, rarity)) {
+    actor().process->tasks().PauseUntil(world_.now + DrawLongDelay());
+  } else if (Strikes(Fault::kCrash, 2 * rarity)) {
+    actor().process->Kill();
+  }
+  Yield();
+}
+
+SpanId Kernel::BeginSpan(std::string_view label, uint64_t owner) {
   if (actor().is_hidden) return 0;
   if (is_in_user_thread()) {
     if (owner != ProcessId()) {
@@ -111,19 +145,33 @@ SpanId Kernel::BeginCall(std::string_view label, uint64_t owner) {
           "uses a client of another process, or of one that has ended. Create it in main, and not in a static "
           "variable");
     }
-    const uint32_t rarity = RarityOf(label);
-    if (Strikes(Fault::kPause, rarity)) {
-      actor().process->tasks().PauseUntil(world_.now + DrawLongDelay());
-    } else if (Strikes(Fault::kCrash, 2 * rarity)) {
-      actor().process->Kill();
-    }
-    Yield();
+    MaybePauseOrCrash(label);
   }
   ++world_.counters.operations_invoked;
   return lanes_.Begin(actor().lane, Kind::kCall, label);
 }
 
+SpanId Kernel::BeginCall(std::string_view label, uint64_t owner) {
+  const SpanId call = BeginSpan(label, owner);
+  if (call == 0 || actor().is_check) return call;
+  store_.was_tried = true;
+  store_calls_.insert(call);
+  return call;
+}
+
+SpanId Kernel::BeginMessage(std::string_view label, uint64_t owner) {
+  messages_.was_tried = messages_.was_tried || !label.starts_with("Connect");
+  return BeginSpan(label, owner);
+}
+
+void Kernel::OnMessageReceived(std::string_view bytes) {
+  messages_.has_succeeded = true;
+  Log("receives " + std::string(bytes.substr(0, 400)));
+  MaybePauseOrCrash("Receive");
+}
+
 void Kernel::EndCall(SpanId call, kv::Outcome outcome, std::string_view result) {
+  if (store_calls_.erase(call) != 0 && outcome == kv::Outcome::kOk) store_.has_succeeded = true;
   if (!lanes_.End(call, result)) return;
   Counters& counters = world_.counters;
   ++(outcome == kv::Outcome::kOk        ? counters.operations_ok
@@ -134,30 +182,6 @@ void Kernel::EndCall(SpanId call, kv::Outcome outcome, std::string_view result) 
 
 SpanId Kernel::BeginLock(std::string_view name, int64_t token) {
   return lanes_.Begin(actor().lane, Kind::kLock, absl::StrCat("holds ", std::string(name), " with token ", token));
-}
-
-void Kernel::CallResource(const std::string& name, std::string_view label, const std::function<void()>& operation) {
-  RequireThread();
-  const std::string resource = Readable(name, 100);
-  const std::string text = absl::StrCat(resource, ".", std::string(label));
-  const SpanId call = BeginCall(text, ProcessId());
-  const auto delay = [&] { return Strikes(Fault::kDelay, RarityOf(text)) ? DrawLongDelay() : world_.NetworkDelay(); };
-  std::exception_ptr thrown;
-  context_.tasks.RunAfter(delay(), [&] {
-    RunOutside(resource, [&] {
-      try {
-        operation();
-      } catch (...) {
-        thrown = std::current_exception();
-      }
-    });
-    Unpark(&call);
-  });
-  Park(&call, kWaitMax);
-  Park(nullptr, std::chrono::microseconds(delay()));
-  EndCall(call, kv::Outcome::kOk, thrown == nullptr ? "returns" : "throws");
-  Yield();
-  if (thrown != nullptr) std::rethrow_exception(thrown);
 }
 
 }  // namespace lockstep::sim::app

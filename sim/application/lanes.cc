@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "runtime/crc32c.h"
 #include "sim/own/quoted.h"
 
 namespace lockstep::sim::app {
@@ -20,9 +21,13 @@ void Lanes::Log(const Lane& lane, std::string_view text) {
   Report({lane, Kind::kLog, Readable(text, 1000)}, FaultPhase::kOnce, 0);
 }
 
+void Lanes::ShowFault(const Lane& lane, std::string_view text) {
+  Report({lane, Kind::kFault, Readable(text, 1000)}, FaultPhase::kOnce, 0);
+}
+
 SpanId Lanes::Begin(const Lane& lane, Kind kind, std::string_view text) {
   const SpanId id = ++last_id_;
-  Report(open_.emplace(id, Span{lane, kind, Readable(text, 100)}).first->second, FaultPhase::kBegin, id);
+  Report(open_.emplace(id, Span{lane, kind, Readable(text, 400)}).first->second, FaultPhase::kBegin, id);
   return id;
 }
 
@@ -54,7 +59,8 @@ std::string Lanes::DescribeOpenCalls() const {
 void Lanes::Report(const Span& span, FaultPhase phase, SpanId id) {
   if (world_.over || world_.failed()) return;
   if (phase != FaultPhase::kEnd && span.kind != Kind::kFault) ++world_.counters.activities;
-  world_.digest.Add(static_cast<uint64_t>(world_.now) << 16 | span.text.size());
+  world_.digest.Add(static_cast<uint64_t>(world_.now));
+  if (digests_logs_ || span.kind != Kind::kLog) world_.digest.Add(runtime::Crc32c(span.text));
   if (world_.observer == nullptr) return;
   world_.observer->OnActivity({world_.now, span.kind, phase, id, span.lane.server, span.lane.name, span.text});
 }

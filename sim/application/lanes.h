@@ -27,7 +27,11 @@ class Lanes {
  public:
   explicit Lanes(World& world) : world_(world) {}
 
+  // Keeps the text of log lines out of the run's digest, because it may hold real times.
+  void IgnoreLogText() { digests_logs_ = false; }
   void Log(const Lane& lane, std::string_view text);
+  // Shows a fault that takes no time.
+  void ShowFault(const Lane& lane, std::string_view text);
   // `lane` outlives the span.
   SpanId Begin(const Lane& lane, Kind kind, std::string_view text);
   // Returns false if the span is not open.
@@ -45,6 +49,7 @@ class Lanes {
   void Report(const Span& span, FaultPhase phase, SpanId id);
 
   World& world_;
+  bool digests_logs_ = true;
   SpanId last_id_ = 0;
   std::map<SpanId, Span> open_;
 };

@@ -145,6 +145,7 @@ void Operator::DamageFile(Fault fault, Member& target) {
     std::erase_if(files, [&](const std::string& file) {
       return uses_copy && (absl::StrContains(file, "/member/log") || absl::StrContains(file, "/member/testimonies"));
     });
+    std::erase_if(files, [](const std::string& file) { return Overlap(file, kProgramDirectory); });
     if (files.empty()) return;
     const std::string file = DrawFile(context_, files);
     const Damage damage =

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "sim/process/directories.h"
 #include "sim/server_disk.h"
 
 namespace lockstep::sim::app {
@@ -23,7 +24,9 @@ void ProgramHost::Start() {
   kernel_.lanes().End(downtime_, "restarted");
   auto process = std::make_unique<member::Process>(context_, number_, disk_);
   process->EndStartup();
+  process->network().SetName(lane().name);
   actor_.process = process.get();
+  actor_.life = {.disk = disk_.get()};
   process_ = std::move(process);
   const auto run_main = [this] {
     // The copy keeps what a process changes in its function's captures from surviving a crash.
@@ -36,7 +39,11 @@ void ProgramHost::Start() {
 void ProgramHost::Dismantle() {
   if (process_ != nullptr) Crash();
   CancelStart();
-  disk_ = std::make_shared<runtime::MemoryDisk>();
+  runtime::DiskFaults no_faults;
+  const auto directories = runtime::MemoryFiles(*disk_, context_.tasks, no_faults).ListDirectories("");
+  for (const std::string& directory : directories.value()) {
+    if (directory != kProgramDirectory) Erase(*disk_, directory);
+  }
   actor_.has_finished = false;
 }
 
@@ -59,6 +66,17 @@ absl::StatusOr<int> ProgramHost::RunServer(const kv::ServerOptions& options) {
 }
 
 void ProgramHost::Shutdown() {
+  if (actor_.life.handles_stop) {
+    if (std::exchange(actor_.life.must_restart, true)) return;
+    kernel_.lanes().Log(lane(), "is asked to stop");
+    const int64_t grace_micros = 3 * kernel_.time_scale_micros();
+    process_->tasks().RunAfter(grace_micros, [this] {
+      kernel_.lanes().Log(lane(), "has not stopped, and is killed");
+      process_->ExitAtOnce();
+    });
+    kernel_.ExtendFaults(grace_micros);
+    return kernel_.RunAs(actor_, [this] { kernel_.RequestStop(); });
+  }
   if (server_.expired()) return process_->ExitAtOnce();
   const auto stop = [this] {
     if (const auto server = server_.lock()) server->Stop();
@@ -67,6 +85,7 @@ void ProgramHost::Shutdown() {
 }
 
 void ProgramHost::RunNextTask() {
+  if (process_->is_dead()) return;
   ShowPause();
   try {
     kernel_.RunAs(actor_, [this] { process_->tasks().RunNext(); });
@@ -77,6 +96,7 @@ void ProgramHost::RunNextTask() {
 
 void ProgramHost::StopProgram() {
   kernel_.lanes().EndAll(lane(), "the process ended");
+  cut_text_.clear();
   kernel_.Abandon(actor_);
   server_.reset();
 }
@@ -99,10 +119,10 @@ void ProgramHost::ShowPause() {
   }
 }
 
-void ProgramHost::ShowCut(const std::string& names) {
+void ProgramHost::ShowCut(const std::string& text) {
+  if (std::exchange(cut_text_, text) == text) return;
   kernel_.lanes().End(cut_, "over");
-  if (!names.empty() && !actor_.has_finished)
-    cut_ = kernel_.lanes().Begin(lane(), Kind::kFault, "cannot reach " + names);
+  if (!text.empty() && !actor_.has_finished) cut_ = kernel_.lanes().Begin(lane(), Kind::kFault, text);
 }
 
 }  // namespace lockstep::sim::app

@@ -21,25 +21,26 @@ class ProgramHost final : public Supervisor {
   ~ProgramHost() override;
 
   const Lane& lane() const { return actor_.lane; }
+  Actor& actor() { return actor_; }
   bool has_finished() const { return actor_.has_finished; }
   // Returns true if a process has ended after `micros`, and was to be restarted.
   bool HasFailedSince(int64_t micros) const { return !has_finished() && end_micros_ > micros; }
   void Hide() { actor_.is_hidden = true; }
-  // Kills the process, empties the disk, and starts no process until Reinstall.
+  // Kills the process, deletes the member's files, and starts no process until Reinstall.
   void Dismantle();
   void Reinstall();
   // Runs one of the simulator's own servers, as a main function. Returns an error that no injected fault explains.
   absl::StatusOr<int> RunServer(const kv::ServerOptions& options);
   // Shows in the lane whether the process is paused.
   void ShowPause();
-  // Shows in the lane which processes this one cannot reach. `names` may be empty.
-  void ShowCut(const std::string& names);
+  // Shows in the lane what the process is cut off from. `text` is empty if there is nothing.
+  void ShowCut(const std::string& text);
 
   bool can_be_stopped() const override { return process_ != nullptr && !actor_.is_hidden; }
   // The production clock keeps counting during a suspend.
   bool needs_steady_clock() const override { return true; }
   bool Leads() override { return actor_.process != nullptr && actor_.process->is_leading(); }
-  // Stops one of the simulator's servers gracefully. A user's program has no signal handler, so it just ends.
+  // Acts as SIGTERM does. A program that ignores the request is killed after three time scales.
   void Shutdown() override;
   void RunNextTask() override;
 
@@ -56,6 +57,7 @@ class ProgramHost final : public Supervisor {
   int64_t end_micros_ = INT64_MIN;
   SpanId pause_ = 0;
   SpanId cut_ = 0;
+  std::string cut_text_;
   SpanId downtime_ = 0;
 };
 

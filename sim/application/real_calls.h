@@ -1,4 +1,4 @@
-// A simulated program that uses the real clock, real threads or real sockets cannot be replayed. This file's source
+// A simulated program that uses the real clock, real threads, files or sockets cannot be replayed. This file's source
 // defines those functions of the C library, tells a listener of each call, and then passes the call on.
 #ifndef LOCKSTEP_SIM_APPLICATION_REAL_CALLS_H_
 #define LOCKSTEP_SIM_APPLICATION_REAL_CALLS_H_
@@ -7,14 +7,19 @@
 
 namespace lockstep::sim::app {
 
-enum class RealCall : uint8_t { kClock, kSleep, kThread, kRandom, kSocket };
+enum class RealCall : uint8_t { kClock, kSleep, kThread, kRandom, kSocket, kFile };
 
 // Returns what the call does, and what to use instead.
 const char* Explain(RealCall call);
 
 class RealCallListener {
  public:
-  virtual void OnRealCall(RealCall call) = 0;
+  // `path` is that of a file, or null.
+  virtual void OnRealCall(RealCall call, const char* path) = 0;
+  // Reports that a recursive mutex of the C library is about to be locked.
+  virtual void OnRecursiveLock(const void* mutex, bool is_held) = 0;
+  // If this returns, the real process aborts.
+  virtual void OnAbort() = 0;
   // Reports a call of exit, quick_exit or _Exit. If it returns, the real process ends.
   virtual void OnExit(int status) = 0;
 

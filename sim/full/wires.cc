@@ -46,6 +46,8 @@ std::optional<int64_t> StackWires::DelayMicros(const std::string& from, const st
   if (is_breaking_) return std::nullopt;
   const uint32_t a = ServerOf(from), b = ServerOf(to);
   const auto stream = world_.DrawAsLink(a, b);
+  if (const int64_t until = held_until != nullptr ? held_until(from.substr(1), to.substr(1)) : 0; until > world_.now)
+    return until - world_.now + world_.NetworkDelay();
   if (cut_.contains(a, b)) {
     if (world_.now >= whole_at_ || !world_.choices.Chance(hold_ppm_)) return std::nullopt;
     return InOrder(a, b, whole_at_ - world_.now + world_.NetworkDelay());

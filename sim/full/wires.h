@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -48,6 +49,10 @@ class StackWires final : public Wires, private runtime::LinkFaults {
 
   // Breaks `connection` as a fault of the network does.
   void Break(runtime::Connection& connection);
+
+  // A host whose name goes on after its server's number is a process of an application. If this is set, it gets the
+  // rest of two such names, and returns the time until which the link from one to the other holds its bytes back.
+  std::function<int64_t(const std::string& from, const std::string& to)> held_until;
 
   void Cut(LinkSet links, uint32_t hold_ppm, int64_t whole_at) override;
   LinkSet cut() const override { return cut_; }

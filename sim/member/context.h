@@ -95,6 +95,8 @@ struct Context : StackContext {
   std::function<void(uint32_t server)> on_leader_confirmed;
   // If this is set, it is called before the member on `server` applies some of `commands`.
   std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
+  // If this is set, it is called after any member has applied `command`.
+  std::function<void(std::string_view command, std::string_view reply)> after_apply;
 };
 
 }  // namespace lockstep::sim::member

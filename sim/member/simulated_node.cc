@@ -86,7 +86,10 @@ class ApplyTap final : public runtime::ForwardingMachine {
   }
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Observe(commands);
-    return inner_.ApplySome(commands, replies);
+    const size_t count = inner_.ApplySome(commands, replies);
+    for (size_t i = 0; context_.after_apply != nullptr && i < count; ++i)
+      context_.after_apply(commands[i].bytes, replies[replies.size() - count + i]);
+    return count;
   }
 
  private:

@@ -82,6 +82,11 @@ ProcessNetwork::ProcessNetwork(StackContext& context, runtime::Scheduler& schedu
       host_(std::make_unique<runtime::MemoryHost>(context.wires.network(), scheduler, StackWires::HostName(server))),
       is_dead_(is_dead) {}
 
+void ProcessNetwork::SetName(const std::string& name) {
+  host_ =
+      std::make_unique<runtime::MemoryHost>(context_.wires.network(), scheduler_, StackWires::HostName(server_) + name);
+}
+
 std::unique_ptr<runtime::Network> ProcessNetwork::Open() { return std::make_unique<Handle>(*this); }
 
 void ProcessNetwork::Inject(const std::string& address, std::unique_ptr<Connection> connection) {

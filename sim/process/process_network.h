@@ -19,6 +19,8 @@ class ProcessNetwork {
   // Nothing that the process writes is sent once `is_dead` is true. All arguments outlive this object.
   ProcessNetwork(StackContext& context, runtime::Scheduler& scheduler, uint32_t server, const bool& is_dead);
 
+  // Tells this process from others on the same server (StackWires::held_until). Call it before Open.
+  void SetName(const std::string& name);
   // Returns a handle to the network. The handle must not outlive this object.
   std::unique_ptr<runtime::Network> Open();
   // Hands `connection` to the listener at `address`. Requires: that listener exists.

@@ -11,6 +11,7 @@ namespace lockstep::sim {
 namespace {
 
 namespace this_process = kv::this_process;
+namespace files = this_process::files;
 using namespace std::chrono_literals;
 using testing::HasSubstr;
 
@@ -180,6 +181,116 @@ void RegistersOnlyOnce(Deployment& run, bool is_correct) {
   });
 }
 
+// Adds a process that answers calls at "server:1". `answer` returns nothing if the process must exit.
+void AddServer(Deployment& run, const std::function<std::optional<std::string>(const std::string&)>& answer) {
+  run.AddClient("server", [answer](const auto&) {
+    const auto messenger = this_process::Messenger::Listen("server:1").value();
+    while (const auto request = messenger->Receive(24h)) {
+      const std::optional<std::string> reply = answer(request->bytes());
+      if (!reply.has_value()) break;
+      request->Reply(*reply).IgnoreError();
+    }
+    return 1;
+  });
+}
+
+kv::Result<std::string> CallServer(const std::string& request) {
+  static this_process::PerProcess<std::unique_ptr<this_process::Messenger>> messenger;
+  if (*messenger == nullptr) *messenger = this_process::Messenger::Create().value();
+  return (*messenger)->Call("server:1", request, 500ms);
+}
+
+// A server hands out the size of the file "count", which `save` makes one byte longer.
+void CountInFile(Deployment& run, const std::function<bool(const std::string& content)>& save) {
+  AddServer(run, [save](const std::string&) -> std::optional<std::string> {
+    const std::string content = files::Read("count").value_or("") + "x";
+    return save(content) ? std::optional(std::to_string(content.size())) : std::nullopt;
+  });
+  TakeNumbers(run, [](kv::Client&) { return std::stoll(CallServer("next").value_or("0")); });
+}
+
+void AcknowledgesBeforeTheSync(Deployment& run, bool is_correct) {
+  CountInFile(run, [is_correct](const std::string& content) {
+    if (!files::WriteAt("count", 0, content).ok() || !files::Sync(".").ok()) return false;
+    if (is_correct) return files::Sync("count").ok();
+    static this_process::PerProcess<this_process::Timer> flusher;
+    *flusher = this_process::Timer::After(1ms, [] { files::Sync("count").IgnoreError(); });
+    return true;
+  });
+}
+
+void RenamesWithoutASync(Deployment& run, bool is_correct) {
+  CountInFile(run, [is_correct](const std::string& content) {
+    if (is_correct) return files::Replace("count", content).ok();
+    return files::Write("new", content).ok() && files::Rename("new", "count").ok() && files::Sync(".").ok();
+  });
+}
+
+void ObeysADeposedMaster(Deployment& run, bool is_correct) {
+  auto& obeyed = run.Make<int64_t>();
+  AddServer(run, [&, is_correct](const std::string& token) -> std::optional<std::string> {
+    if (is_correct && std::stoll(token) < std::stoll(files::Read("token").value_or("0"))) return "deposed";
+    if (is_correct && !files::Replace("token", token).ok()) return std::nullopt;
+    if (std::exchange(obeyed, std::stoll(token)) > std::stoll(token))
+      run.Fail("Mistake", "an older master's order was obeyed");
+    return "obeyed";
+  });
+  for (const char* name : {"a", "b"}) {
+    AddWorker(run, name, [&run](kv::Client& client) {
+      const auto lock = client.Lock("master", {.ttl = 2s});
+      for (; lock.ok() && lock->is_held() && !run.have_faults_ended(); this_process::Sleep(300ms))
+        CallServer(std::to_string(lock->fencing_token())).IgnoreError();
+    });
+  }
+}
+
+void RetriesWhatIsNotIdempotent(Deployment& run, bool is_correct) {
+  auto& paid = run.Make<std::set<std::string>>();
+  AddServer(run, [&, is_correct](const std::string& bill) -> std::optional<std::string> {
+    if (is_correct && files::Read(bill).ok()) return "known";
+    if (is_correct && !files::Replace(bill, "").ok()) return std::nullopt;
+    if (!paid.insert(bill).second) run.Fail("Mistake", "a bill was paid twice");
+    return "paid";
+  });
+  AddWorker(run, "a", [&last = run.Make<int>()](kv::Client&) {
+    for (const std::string bill = std::to_string(++last); !CallServer(bill).ok();) this_process::Sleep(100ms);
+  });
+}
+
+void MeasuresALeaseOnTheWallClock(Deployment& run, bool is_correct) {
+  const auto now = [is_correct] {
+    return is_correct ? this_process::Now() : std::chrono::microseconds(this_process::WallTime());
+  };
+  auto& newest = run.Make<int64_t>();
+  for (const char* name : {"a", "b"}) {
+    AddWorker(run, name, [&, now](kv::Client& client) {
+      const auto asked = now();
+      const auto lease = client.GrantLease(2s);
+      if (!lease.ok()) return;
+      const auto taken =
+          client.Txn({.when = {kv::Compare::Missing("owner")}, .then = {kv::PutOp{"owner", "", {.lease = lease->id}}}});
+      for (; taken.ok() && taken->succeeded && now() < asked + 1s; this_process::Sleep(200ms)) {
+        if (std::exchange(newest, taken->revision) > taken->revision) run.Fail("Mistake", "a former owner acts");
+      }
+    });
+  }
+}
+
+// The only writer reads its counter once after each start.
+void RestartsFromAStaleRead(Deployment& run, bool is_correct) {
+  auto& taken = run.Make<std::set<int64_t>>();
+  run.AddClient("writer", [&, is_correct](const kv::ClientOptions& options) {
+    const auto client = kv::Client::Connect(options).value();
+    const auto used = client->Range(kv::KeyRange::Prefix("used/"), {.serializable = !is_correct, .count_only = true});
+    if (!used.ok()) return 1;
+    for (int64_t next = used->count; !run.have_faults_ended(); this_process::Sleep(200ms)) {
+      while (!client->Put("used/" + std::to_string(next), "").ok()) this_process::Sleep(200ms);
+      if (!taken.insert(next++).second) run.Fail("Mistake", "a number was handed out twice");
+    }
+    return 0;
+  });
+}
+
 struct Mistake {
   const char* name;
   void (*deploy)(Deployment&, bool is_correct);
@@ -208,6 +319,12 @@ INSTANTIATE_TEST_SUITE_P(Classic, MistakeTest,
                              {"SplitsATransaction", SplitsATransaction},
                              {"LocksWithoutALease", LocksWithoutALease},
                              {"RegistersOnlyOnce", RegistersOnlyOnce},
+                             {"AcknowledgesBeforeTheSync", AcknowledgesBeforeTheSync},
+                             {"RenamesWithoutASync", RenamesWithoutASync},
+                             {"ObeysADeposedMaster", ObeysADeposedMaster},
+                             {"RetriesWhatIsNotIdempotent", RetriesWhatIsNotIdempotent},
+                             {"MeasuresALeaseOnTheWallClock", MeasuresALeaseOnTheWallClock},
+                             {"RestartsFromAStaleRead", RestartsFromAStaleRead},
                          }),
                          [](const auto& info) { return std::string(info.param.name); });
 

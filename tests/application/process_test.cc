@@ -274,7 +274,10 @@ TEST(ProcessTest, ServersAndClientsAreDestroyedAtAnyMomentAndLeaveNoCallback) {
   EXPECT_THAT(Fuzz(deploy, {.seeds = 100, .jobs = 1}), Passes());
 }
 
-TEST(ManualTest, TheExamplePasses) { EXPECT_THAT(Fuzz(::Deploy, {.seeds = 50, .jobs = 1}), Passes()); }
+TEST(ManualTest, TheExamplePasses) {
+  EXPECT_THAT(Fuzz(::Deploy, {.seeds = 50, .jobs = 1}), Passes());
+  EXPECT_THAT(Fuzz(::DeployWithCrash, {.seeds = 3, .jobs = 1}), Passes());
+}
 
 }  // namespace
 }  // namespace lockstep::sim

@@ -19,6 +19,8 @@ function(lockstep_resolve name)
       else()
         list(APPEND missing ${module})
       endif()
+    elseif(item STREQUAL "-no-pie")
+      list(APPEND links "$<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>")
     elseif(item MATCHES "tcmalloc")
       # The programs are faster with this allocator, but do not need it.
       find_library(LOCKSTEP_TCMALLOC NAMES tcmalloc_minimal libtcmalloc_minimal.so.4)

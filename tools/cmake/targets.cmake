@@ -325,7 +325,7 @@ lockstep_library(lockstep.server.member.settings
   LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
 lockstep_library(lockstep.server.embed.dispatcher
   DIRECTORY server/embed
-  SOURCES callback_gates.cc dispatcher.cc exit_hook.cc future.cc loop.cc this_process.cc
+  SOURCES call_labels.cc callback_gates.cc dispatcher.cc exit_hook.cc future.cc loop.cc this_process.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
     lockstep.runtime.runtime lockstep.server.kv.kv lockstep.server.member.settings)
@@ -335,8 +335,14 @@ lockstep_library(lockstep.server.embed.client
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
     lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv lockstep.server.member.settings)
+lockstep_library(lockstep.server.embed.program
+  DIRECTORY server/embed
+  SOURCES local_files.cc message_hub.cc messenger.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
+    lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv)
 lockstep_component(kv_client
-  LINKS Lockstep::kv lockstep.server.embed.client)
+  LINKS Lockstep::kv lockstep.server.embed.client lockstep.server.embed.program)
 lockstep_library(lockstep.kvsm.disk.disk
   DIRECTORY kvsm/disk
   SOURCES batches.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc garbage.cc
@@ -608,8 +614,8 @@ lockstep_library(lockstep.sim.node_runner
   LINKS lockstep.sim.core.core lockstep.sim.full.full lockstep.sim.sim)
 lockstep_library(lockstep.sim.campaign
   DIRECTORY sim
-  SOURCES campaign.cc
-  LINKS -pthread lockstep.sim.node_runner lockstep.sim.sim)
+  SOURCES campaign.cc first_difference.cc
+  LINKS -pthread absl::strings lockstep.sim.node_runner lockstep.sim.sim)
 lockstep_library(lockstep.sim.adapter.adapter
   DIRECTORY sim/adapter
   SOURCES adapter.cc adapter_cluster.cc adapter_node.cc adapter_runner.cc adapter_step.cc applied_commands.cc child.cc
@@ -925,21 +931,21 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
     server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
     server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
-    server/zookeeper/files/testing/memory_file_system.h sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h
-    sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc sim/disk_runner.cc
-    sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h sim/faults.cc sim/faults.h
-    sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc
-    sim/load_comparison.h sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc
-    sim/node_runner.h sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/rare_moments.cc
-    sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h
-    sim/scenario.h sim/server.h sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc
-    sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/workload.h sim/world.cc
-    sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h sim/adapter/adapter_cluster.cc
-    sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc
-    sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc sim/adapter/applied_commands.cc
-    sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h sim/adapter/child_cpu.cc
-    sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h sim/adapter/findings.cc
-    sim/adapter/findings.h sim/adapter/goals.h sim/adapter/protocol.cc sim/adapter/protocol.h
+    server/zookeeper/files/testing/memory_file_system.h sim/application_run.h sim/campaign.cc sim/campaign.h
+    sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc
+    sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h
+    sim/faults.cc sim/faults.h sim/first_difference.cc sim/first_difference.h sim/history.cc sim/history.h
+    sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h
+    sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h
+    sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/rare_moments.cc sim/rare_moments.h
+    sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h
+    sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc
+    sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc
+    sim/adapter/adapter.h sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
+    sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
+    sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
+    sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h
+    sim/adapter/findings.cc sim/adapter/findings.h sim/adapter/goals.h sim/adapter/protocol.cc sim/adapter/protocol.h
     sim/adapter/record_disk.cc sim/adapter/record_disk.h sim/adapter/transcript.cc sim/adapter/transcript.h
     sim/core/core_cluster.cc sim/core/core_cluster.h sim/core/disk.cc sim/core/disk.h sim/core/network.cc
     sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc
@@ -1050,7 +1056,8 @@ lockstep_library(lockstep.traces.readers
     lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES campaign/report.cc coverage_table.cc cpus.cc failure.cc interrupt.cc program.cc progress.cc
+  SOURCES campaign/report.cc campaign/situations.cc coverage_table.cc cpus.cc failure.cc fault_story.cc interrupt.cc
+    program.cc progress.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.cli.console lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime lockstep.sim.adapter.adapter lockstep.sim.campaign lockstep.sim.full.full
@@ -1152,7 +1159,7 @@ lockstep_library(lockstep.sim.script.script
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.sim.core.core lockstep.sim.sim)
 lockstep_library(lockstep.sim.shrink.shrink
   DIRECTORY sim/shrink
-  SOURCES draws.cc events.cc lines.cc parallel.cc streams.cc transcriber.cc
+  SOURCES coarse.cc draws.cc events.cc lines.cc parallel.cc streams.cc transcriber.cc
   PARTS 1
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
 lockstep_library(lockstep.sim.incident.incident
@@ -1200,6 +1207,11 @@ lockstep_library(lockstep.sim.rocks.rocks
     lockstep.sim.sim pkg:rocksdb)
 lockstep_component(sim_disk
   LINKS Lockstep::disk Lockstep::sim lockstep.sim.rocks.rocks)
+lockstep_library(lockstep.sim.application.hooks
+  DIRECTORY sim/application
+  SOURCES real_calls.cc repeatable_heap.cc
+  PARTS 1
+  LINKS -ldl -no-pie absl::flat_hash_set lockstep.sim.run lockstep.sim.sim)
 lockstep_library(lockstep.sim.process.process
   DIRECTORY sim/process
   SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
@@ -1235,13 +1247,14 @@ lockstep_library(lockstep.sim.member.environment
     lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.sim lockstep.sim.zookeeper.zookeeper)
 lockstep_library(lockstep.sim.application.application
   DIRECTORY sim/application
-  SOURCES deployment.cc fiber_threads.cc kernel.cc lanes.cc operator.cc program_host.cc real_calls.cc
+  SOURCES deployment.cc fiber_threads.cc kernel.cc lanes.cc lease_watch.cc operator.cc program_disk.cc
+    program_faults.cc program_host.cc resource_call.cc
   PARTS 1
-  LINKS -ldl absl::cleanup absl::status absl::strings lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
-    lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.server.embed.client
-    lockstep.server.embed.server lockstep.server.etcd.service.service lockstep.server.member.settings
-    lockstep.sim.member.environment lockstep.sim.own.own lockstep.sim.process.process lockstep.sim.rocks.rocks
-    lockstep.sim.run lockstep.sim.sim)
+  LINKS absl::cleanup absl::status absl::strings lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
+    lockstep.runtime.crc32c lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.embed.client
+    lockstep.server.embed.program lockstep.server.embed.server lockstep.server.etcd.service.service
+    lockstep.server.member.settings lockstep.sim.application.hooks lockstep.sim.member.environment
+    lockstep.sim.own.own lockstep.sim.process.process lockstep.sim.rocks.rocks lockstep.sim.run lockstep.sim.sim)
 lockstep_component(sim_kv
   LINKS Lockstep::kv_server Lockstep::sim_disk lockstep.sim.application.application)
 lockstep_library(lockstep.cli.group_verbs

@@ -4,6 +4,8 @@ Packages and Bazel offer the same headers: lockstep/NAME.h and what it includes.
 lockstep/, so they cannot collide with a directory such as `core` in the user's tree.
 """
 
+_NO_PIE_IN_PROGRAMS = "$<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>"
+
 def link_inputs(info):
     """Returns this repository's static libraries that `info` links, in order, and the linker flags for all others."""
     libraries = []
@@ -47,7 +49,7 @@ def _component_impl(ctx):
         "@SUMMARY@": ctx.attr.summary,
         "@PC_NEEDS@": " ".join(["lockstep-" + need for need in needed]),
         "@PC_FLAGS@": " ".join(flags),
-        "@CMAKE_NEEDS@": ";".join(["Lockstep::" + need for need in needed] + flags),
+        "@CMAKE_NEEDS@": ";".join(["Lockstep::" + need for need in needed] + flags).replace("-no-pie", _NO_PIE_IN_PROGRAMS),
     }
     described = []
     for template, path in {

@@ -1,0 +1,144 @@
+#include "sim/application/program_disk.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "sim/application/kernel.h"
+
+namespace lockstep::sim::app {
+namespace {
+
+using runtime::MemoryFiles;
+using runtime::OpenMode;
+
+constexpr uint64_t kFileBytesMax = 256 << 20;
+
+std::string FullPath(const std::string& path) {
+  std::string full = kProgramDirectory + std::filesystem::path("/./" + path).lexically_normal().string();
+  if (full.ends_with('/')) full.pop_back();
+  return full;
+}
+
+absl::Status CheckFile(const runtime::MemoryDisk& disk, const std::string& path, uint64_t bytes = 0) {
+  if (disk.IsDirectory(path)) return absl::FailedPreconditionError(path + ": is a directory");
+  return bytes <= kFileBytesMax ? absl::OkStatus()
+                                : absl::ResourceExhaustedError(path + ": a simulated file has at most 256 MiB");
+}
+
+absl::Status SyncFile(MemoryFiles& files, const std::string& path) {
+  const auto file = files.Open(path, OpenMode::kReadWrite);
+  return file.ok() ? (*file)->Sync() : file.status();
+}
+
+}  // namespace
+
+runtime::MemoryDisk& ProgramDisk::disk() const { return *kernel_.actor().life.disk; }
+
+absl::Status ProgramDisk::Call(const char* verb, const std::string& path, std::string_view detail, const Work& work) {
+  kernel_.RequireThread();
+  const SpanId span = kernel_.BeginSpan(
+      absl::StrCat("files.", verb, " ", path, detail.empty() ? "" : " ", std::string(detail.substr(0, 400))),
+      kernel_.ProcessId());
+  member::Process& process = *kernel_.actor().process;
+  kernel_.Park(nullptr, std::chrono::microseconds(process.DelayMicros()));
+  runtime::DiskFaults no_faults;
+  MemoryFiles(disk(), process.tasks(), no_faults).MakeDirectory(kProgramDirectory).IgnoreError();
+  MemoryFiles files(disk(), process.tasks(), process);
+  absl::Status status = path.empty() ? absl::NotFoundError("the path is empty") : work(files, FullPath(path));
+  if (!process.is_dead())
+    kernel_.EndCall(span, status.ok() ? kv::Outcome::kOk : kv::Outcome::kRefused,
+                    status.ok() ? "ok" : status.ToString());
+  kernel_.Yield();
+  return status;
+}
+
+// A read is never damaged, because a program without checksums could not notice that.
+absl::StatusOr<std::string> ProgramDisk::Read(const std::string& path, uint64_t offset, size_t bytes_max) {
+  std::string bytes;
+  const absl::Status status = Call("Read", path, "", [&](MemoryFiles& files, const std::string& full) {
+    absl::Status found = CheckFile(disk(), full);
+    found.Update(files.Open(full, OpenMode::kRead).status());
+    if (found.ok() && offset < disk().Content(full).size()) bytes = disk().Content(full).substr(offset, bytes_max);
+    return found;
+  });
+  if (!status.ok()) return status;
+  return bytes;
+}
+
+absl::Status ProgramDisk::Write(const std::string& path, Place place, uint64_t offset, std::string_view bytes) {
+  const char* const verb = place == Place::kWhole ? "Write" : place == Place::kEnd ? "Append" : "WriteAt";
+  return Call(verb, path, bytes, [&](MemoryFiles& files, const std::string& full) {
+    const bool exists = disk().Exists(full);
+    if (exists && place == Place::kEnd) offset = disk().Content(full).size();
+    if (absl::Status status = CheckFile(disk(), full, std::max(offset, offset + bytes.size())); !status.ok())
+      return status;
+    if (exists && place == Place::kWhole) disk().SetContent(full, "");
+    const auto file = files.Open(full, exists ? OpenMode::kReadWrite : OpenMode::kCreate);
+    if (!file.ok()) return file.status();
+    if (world_.now < kernel_.actor().full_until_micros && offset + bytes.size() > disk().Content(full).size())
+      return absl::ResourceExhaustedError(full + ": no space left on device");
+    // A power loss tears at the edges of sectors, which short records seldom cross. So it may also tear at any byte.
+    if (bytes.size() < 2 || !kernel_.Strikes(Fault::kTornWrite, 4 * kernel_.RarityOf("Tear")))
+      return (*file)->Write(offset, bytes);
+    absl::Status status = (*file)->Write(offset, bytes.substr(0, 1 + world_.choices.Below(bytes.size() - 1)));
+    status.Update((*file)->Sync());
+    kernel_.actor().process->CutPower();
+    return status;
+  });
+}
+
+absl::Status ProgramDisk::Sync(const std::string& path) {
+  return Call("Sync", path, "", [&](MemoryFiles& files, const std::string& full) {
+    return disk().IsDirectory(full) ? files.SyncDirectory(full) : SyncFile(files, full);
+  });
+}
+
+absl::Status ProgramDisk::Truncate(const std::string& path, uint64_t bytes) {
+  return Call("Truncate", path, absl::StrCat(bytes), [&](MemoryFiles& files, const std::string& full) {
+    absl::Status status = CheckFile(disk(), full, bytes);
+    if (status.ok()) status = SyncFile(files, full);
+    if (!status.ok()) return status;
+    std::string content = disk().Content(full);
+    content.resize(bytes);
+    disk().SetContent(full, std::move(content));
+    return status;
+  });
+}
+
+absl::Status ProgramDisk::Rename(const std::string& from, const std::string& to) {
+  return Call("Rename", from, to, [&](MemoryFiles& files, const std::string& full) {
+    const std::string target = FullPath(to);
+    if (target == full && (disk().Exists(full) || disk().IsDirectory(full))) return absl::OkStatus();
+    if (target.starts_with(full + "/")) return absl::InvalidArgumentError(full + ": cannot move into itself");
+    const absl::Status status = CheckFile(disk(), target);
+    return status.ok() ? files.Rename(full, target) : status;
+  });
+}
+
+absl::Status ProgramDisk::Remove(const std::string& path) {
+  return Call("Remove", path, "", [&](MemoryFiles& files, const std::string& full) {
+    return disk().IsDirectory(full) ? files.RemoveDirectory(full) : files.Remove(full);
+  });
+}
+
+absl::Status ProgramDisk::MakeDirectory(const std::string& path) {
+  return Call("MakeDirectory", path, "", [&](MemoryFiles& files, const std::string& full) {
+    return disk().Exists(full) ? absl::AlreadyExistsError(full + ": is a file") : files.MakeDirectory(full);
+  });
+}
+
+absl::StatusOr<std::vector<std::string>> ProgramDisk::List(const std::string& path) {
+  std::vector<std::string> names;
+  const absl::Status status = Call("List", path, "", [&](MemoryFiles& files, const std::string& full) {
+    for (const auto& some : {files.List(full), files.ListDirectories(full)}) {
+      if (!some.ok()) return some.status();
+      names.insert(names.end(), some->begin(), some->end());
+    }
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  return names;
+}
+
+}  // namespace lockstep::sim::app

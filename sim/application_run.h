@@ -1,0 +1,22 @@
+// These are the conventions by which campaigns and the shrinker talk to a run of an application (sim/application).
+#ifndef LOCKSTEP_SIM_APPLICATION_RUN_H_
+#define LOCKSTEP_SIM_APPLICATION_RUN_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "sim/draw.h"
+
+namespace lockstep::sim {
+
+// A run whose Scenario::steps_max is 0 only logs the name of each Sometimes in this lane. Other runs count them in
+// Counters::service, in the same order, after the calls that have succeeded.
+inline constexpr std::string_view kSometimesLane = "Sometimes";
+
+// Each process without a member makes one draw in a stream of this kind. If that is 0, which only a shrinker brings
+// about, the process starts when the faults end.
+inline constexpr StreamKind kPresenceStream = StreamKind::kOperator;
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_APPLICATION_RUN_H_

@@ -1,0 +1,16 @@
+// This shrinker cuts whole kinds of faults, processes, servers, spans of time and single faults out of an application's
+// run, in a few dozen attempts. It keeps every cut after which the run still fails, even if it then has more events.
+#ifndef LOCKSTEP_SIM_SHRINK_COARSE_H_
+#define LOCKSTEP_SIM_SHRINK_COARSE_H_
+
+#include "sim/shrink/draws.h"
+#include "sim/shrink/shrinker.h"
+
+namespace lockstep::sim {
+
+// Returns a run that violates the same property as `failing`.
+FailingRun ShrinkCoarsely(const FailingRun& failing, const ShrinkOptions& options);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_SHRINK_COARSE_H_

@@ -1,0 +1,154 @@
+// These tests check that a pass means something, that a failure repeats, and that its report names the cause.
+#include <unistd.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "lockstep/sim_kv.h"
+
+namespace lockstep::sim {
+namespace {
+
+namespace self = kv::this_process;
+using namespace std::chrono_literals;
+using testing::ContainsRegex;
+using testing::HasSubstr;
+
+KvApplication WithClient(const std::function<void(Deployment&, kv::Client&)>& work) {
+  return [work](Deployment& run) {
+    run.DisableRandomFaults();
+    run.AddClient("a", [&run, work](const auto& options) {
+      work(run, *kv::Client::Connect(options).value());
+      return 0;
+    });
+  };
+}
+
+std::string ReportOn(const KvApplication& application) {
+  return Fuzz(application, {.seeds = 2, .jobs = 1, .output = testing::TempDir()}).failure;
+}
+
+// Returns what a verb prints.
+std::string RunVerb(const KvApplication& application, std::vector<std::string> words) {
+  std::vector<char*> arguments;
+  arguments.reserve(words.size());
+  for (std::string& word : words) arguments.push_back(word.data());
+  testing::internal::CaptureStdout();
+  Main(static_cast<int>(arguments.size()), arguments.data(), application);
+  return testing::internal::GetCapturedStdout();
+}
+
+TEST(ReportTest, ACampaignInWhichNothingWorksFails) {
+  const auto calls_elsewhere = [](auto&, auto&) {
+    EXPECT_TRUE(self::files::Write("pid", "").ok());
+    kv::Client::Connect({.endpoints = {"http://elsewhere:1"}}).value()->Get("key").IgnoreError();
+  };
+  EXPECT_THAT(ReportOn(WithClient(calls_elsewhere)), HasSubstr("no call of the program to the store has succeeded"));
+  const auto sends_elsewhere = [](auto&, auto&) {
+    EXPECT_TRUE(self::Messenger::Create().value()->Send("elsewhere:1", "").ok());
+  };
+  EXPECT_THAT(ReportOn(WithClient(sends_elsewhere)), HasSubstr("none of its messages has arrived"));
+  const auto hopes = [](Deployment& run) {
+    WithClient([](auto&, auto&) {})(run);
+    run.Sometimes("Easy", [] { return true; });
+    run.Sometimes("Impossible", [] { return false; });
+  };
+  EXPECT_THAT(ReportOn(hopes), HasSubstr("no run has reached Sometimes(Impossible)."));
+}
+
+void FailWithHashOrders(Deployment& run, kv::Client& store) {
+  std::string order;
+  for (const int size : {5, 20, 300, 20}) {
+    absl::flat_hash_set<std::string> jobs;
+    absl::flat_hash_set<std::unique_ptr<int>> pointers;
+    for (int i = 0; i < size; ++i) {
+      jobs.insert("job/" + std::to_string(i));
+      pointers.insert(std::make_unique<int>(i));
+    }
+    for (const std::string& job : jobs) store.Get(job).IgnoreError();
+    order += *jobs.begin() + " " + std::to_string(**pointers.begin()) + " ";
+  }
+  run.Fail("Planted", order);
+}
+
+TEST(ReportDeathTest, HashTablesHaveTheSameOrderInANewProcess) {
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  GTEST_SKIP() << "a sanitizer has its own heap";
+#endif
+  // This style executes the test's program anew, which then must not write the trace again.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const KvApplication application = WithClient(FailWithHashOrders);
+  if (std::getenv("HAS_TRACE") == nullptr) {
+    EXPECT_THAT(ReportOn(application),
+                testing::AllOf(HasSubstr("FAILED: Planted"), testing::Not(ContainsRegex("differ|not the same"))));
+  }
+  setenv("HAS_TRACE", "1", 1);
+  const auto replay = [&] { return RunVerb(application, {"test", "replay", testing::TempDir() + "/seed-1.trace"}); };
+  EXPECT_EXIT(std::_Exit(replay().find("Reproduced: the same") != std::string::npos ? 0 : 1),
+              testing::ExitedWithCode(0), "");
+  unsetenv("HAS_TRACE");
+}
+
+TEST(ReportTest, TwoRunsThatDifferAreReportedWithTheirFirstDifference) {
+  const auto uses_pid = [](auto&, kv::Client& store) {
+    store.Put("same", "").IgnoreError();
+    store.Put("pid", std::to_string(getpid())).IgnoreError();
+  };
+  EXPECT_THAT(ReportOn(WithClient(uses_pid)),
+              ContainsRegex("Determinism.*one: +[0-9.]+ ms .a. Put pid.*other: [0-9.]+ ms .a. Put pid"));
+}
+
+TEST(ReportTest, LabelsShowStaleReadsWholeTransactionsExpiriesAndSides) {
+  const std::string report = ReportOn(WithClient([](Deployment& run, kv::Client& store) {
+    run.At(1min, [] {});
+    const kv::LeaseId lease = store.GrantLease(2s).value().id;
+    store.Get("owner", {.serializable = true}).IgnoreError();
+    store
+        .Txn({.when = {kv::Compare::Missing("lock")},
+              .then = {kv::PutOp{"limit", "50", {.lease = lease}}},
+              .otherwise = {kv::DeleteOp{kv::KeyRange::Prefix("old/")}}})
+        .IgnoreError();
+    run.faults().Cut("a", "server-1", 1s);
+    self::Sleep(4s);
+    run.Fail("Planted", "");
+  }));
+  for (const char* text :
+       {"Get owner (serializable)", "Txn if version(lock) = 0 then Put limit '50' (lease ", "else Delete old/*",
+        "expires; it was used for limit = '50'", "[a] cannot send to server-1", "[server-1] cannot hear a"}) {
+    EXPECT_THAT(report, HasSubstr(text));
+  }
+}
+
+// A service registers once, beside a process that fills the end of the run with calls.
+void RegisterOnce(Deployment& run) {
+  run.AddClient("service", [](const auto& options) {
+    const auto store = kv::Client::Connect(options).value();
+    const auto lock = store->Lock("service", {.ttl = 2s});
+    if (lock.ok()) self::Sleep(24h);
+    return 1;
+  });
+  run.AddClient("bystander", [](const auto& options) -> int {
+    for (const auto store = kv::Client::Connect(options).value();; self::Sleep(500ms))
+      store->Get("noise").IgnoreError();
+  });
+  run.Eventually("Registered", [](kv::Client& store) {
+    const auto keys = store.Range(kv::KeyRange::Prefix("service"));
+    return Require(keys.ok() && keys->count > 0, "the service is not registered");
+  });
+}
+
+TEST(ReportTest, AShrunkFailureOfProgressTellsItsCause) {
+  const FuzzResult found = Fuzz(RegisterOnce, {.seeds = 200, .jobs = 1, .output = testing::TempDir()});
+  ASSERT_THAT(found.failure, testing::AllOf(HasSubstr("FAILED: Registered"), HasSubstr("HEALED")));
+  const std::string trace = testing::TempDir() + "/seed-" + std::to_string(found.seeds) + ".trace";
+  const std::string story = RunVerb(RegisterOnce, {"test", "shrink", trace, "--seconds=5", "--jobs=1"});
+  EXPECT_THAT(story, ContainsRegex("The faults that remain.*expires; it was used for service/.*Registered: after"));
+}
+
+}  // namespace
+}  // namespace lockstep::sim
