@@ -16,6 +16,11 @@ class RealLoop final : public Loop {
   std::unique_ptr<runtime::Network> OpenNetwork(std::shared_ptr<runtime::TlsContext> tls) override {
     return std::make_unique<runtime::TcpNetwork>(loop_, std::move(tls));
   }
+  std::unique_ptr<runtime::Network> OpenPatientNetwork() override {
+    runtime::TcpOptions options;
+    options.unacknowledged_seconds = 0;
+    return std::make_unique<runtime::TcpNetwork>(loop_, nullptr, options);
+  }
   runtime::EventLoop* real() override { return &loop_; }
   void Post(runtime::Task task) override { loop_.Post(std::move(task)); }
   void Run() override { loop_.Run(); }

@@ -25,6 +25,8 @@ class Loop {
   virtual runtime::Scheduler& scheduler() = 0;
   // `tls` may be null. The network must not outlive the loop.
   virtual std::unique_ptr<runtime::Network> OpenNetwork(std::shared_ptr<runtime::TlsContext> tls) = 0;
+  // Returns a network without TLS whose connections last even if the other side does not read for long.
+  virtual std::unique_ptr<runtime::Network> OpenPatientNetwork() { return OpenNetwork(nullptr); }
   // Returns null in the simulator.
   virtual runtime::EventLoop* real() = 0;
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/big_endian.h"
 #include "server/embed/messenger.h"
+#include "server/embed/simulator.h"
 
 namespace lockstep::kv::internal {
 namespace {
@@ -64,6 +65,7 @@ class MessageHub::Link final : public runtime::ConnectionHandler {
     if (errand != Errand::kConnect) request.frame = Frame('M', errand == Errand::kCall ? number : 0, bytes);
     queued_bytes_ += request.frame.size();
     if (errand == Errand::kSend) {
+      has_sent_ = true;
       done(std::string());
     } else {
       request.done = std::move(done);
@@ -107,6 +109,8 @@ class MessageHub::Link final : public runtime::ConnectionHandler {
     if (std::exchange(is_closed_, true)) return;
     hub_.outgoing_.erase(address_);
     const absl::Status error = absl::UnavailableError(absl::StrCat("no connection to ", address_, ": ", why.message()));
+    if (Simulator* const simulator = Simulator::Current(); simulator != nullptr && has_sent_)
+      simulator->Log(absl::StrCat(is_greeted_ ? "may have lost" : "has lost", " messages: ", error.message()));
     while (!requests_.empty()) Fail(requests_.begin()->first, error);
     hub_.sweep_timer_.Set(
         0, [&hub = hub_] { std::erase_if(hub.links_, [](const auto& link) { return link.second->is_closed_; }); });
@@ -158,6 +162,7 @@ class MessageHub::Link final : public runtime::ConnectionHandler {
   size_t queued_bytes_ = 0;
   int silent_ticks_ = 0;
   int idle_ticks_ = 0;
+  bool has_sent_ = false;  // The link has taken a message whose sender does not learn its fate.
   bool is_greeted_ = false;
   bool is_closed_ = false;
 };

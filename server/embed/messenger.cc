@@ -5,6 +5,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/embed/call_labels.h"
 #include "server/embed/message_hub.h"
@@ -28,7 +29,9 @@ absl::Status CheckLength(const std::string& bytes) {
 
 absl::Status CheckAddress(const std::string& address) {
   const size_t colon = address.rfind(':');
-  if (colon != std::string::npos && colon + 1 < address.size()) return absl::OkStatus();
+  uint32_t port = 0;
+  if (colon != std::string::npos && absl::SimpleAtoi(address.substr(colon + 1), &port) && port <= UINT16_MAX)
+    return absl::OkStatus();
   return absl::InvalidArgumentError("'" + address + "' is no address: write host:port");
 }
 
@@ -40,8 +43,8 @@ class Messenger::Shared : public std::enable_shared_from_this<Shared> {
   void RunLoop(const std::optional<std::string>& address) {
     const auto loop = internal::Loop::Create();
     if (!loop.ok()) return Publish(loop.status(), nullptr);
-    const std::unique_ptr<runtime::Network> network = (*loop)->OpenNetwork(nullptr);
-    MessageHub hub((*loop)->scheduler(), *network, std::bind_front(&Shared::Deliver, this));
+    const std::unique_ptr<runtime::Network> network = (*loop)->OpenPatientNetwork();
+    MessageHub hub((*loop)->scheduler(), *network, std::bind_front(&Shared::Arrive, this));
     const absl::StatusOr<std::string> bound = address.has_value() ? hub.Listen(*address) : std::string();
     if (!bound.ok()) return Publish(bound, nullptr);
     hub_ = &hub;
@@ -124,6 +127,15 @@ class Messenger::Shared : public std::enable_shared_from_this<Shared> {
     std::unique_lock lock(mutex_);
     finished.Wait(lock, [&result] { return result.has_value(); });
     return *std::move(result);
+  }
+
+  // The simulator holds some messages back, like the last ones of a connection that their sender has given up.
+  void Arrive(MessageHub::Origin origin, std::string_view bytes) {
+    const int64_t delay = Simulator::Current() == nullptr ? 0 : Simulator::Current()->DrawMessageDelay();
+    if (delay == 0) return Deliver(origin, bytes);
+    loop_->scheduler().RunAfter(delay, [self = shared_from_this(), origin, kept = std::string(bytes)] {
+      if (self->hub_ != nullptr) self->Deliver(origin, kept);
+    });
   }
 
   void Deliver(MessageHub::Origin origin, std::string_view bytes) {

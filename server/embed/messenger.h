@@ -58,7 +58,7 @@ class Messenger {
   // Errors: those of Send; DeadlineExceeded; Unavailable if the connection fails, or the other process stands still for
   // five seconds.
   Result<std::string> Call(const std::string& address, const std::string& bytes, std::chrono::duration<double> timeout);
-  // Returns the next message, or nothing after `timeout`.
+  // Returns the next message, or nothing after `timeout`. While 16 MiB wait here, the rest waits at the senders.
   std::optional<Message> Receive(std::chrono::duration<double> timeout);
 
  private:

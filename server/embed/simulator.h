@@ -71,6 +71,8 @@ class Simulator : public runtime::threading::ThreadSimulator {
   virtual void OnMessageReceived(std::string_view bytes) = 0;
   // Returns for how many microseconds a request is held back, so that later ones can overtake it.
   virtual int64_t DrawRequestDelay() = 0;
+  // Returns the same for a message from another process.
+  virtual int64_t DrawMessageDelay() = 0;
   virtual void EndCall(SpanId call, Outcome outcome, std::string_view result) = 0;
   virtual SpanId BeginLock(std::string_view name, int64_t token) = 0;
   // Does nothing if the lock's span has ended already.

@@ -91,8 +91,8 @@ bool FiberThreads::is_in_user_thread() const { return running_ != nullptr && !ru
 void FiberThreads::RequireThread() {
   if (running_ != nullptr) return;
   const std::string why =
-      "waits or starts a thread outside the threads of a process. The declaration, checks, operations of resources and "
-      "log callbacks must return at once";
+      "waits, uses a file or starts a thread outside the threads of a process. The declaration, checks, operations of "
+      "resources and log callbacks must return at once";
   ReportMisuse(why);
   throw std::logic_error(why);
 }

@@ -127,6 +127,8 @@ int64_t Kernel::DrawRequestDelay() {
   return world_.faults_on && !world_.over && world_.choices.Below(4) == 3 ? world_.choices.Between(1, 5000) : 0;
 }
 
+int64_t Kernel::DrawMessageDelay() { return Strikes(Fault::kDelay, RarityOf("Arrive")) ? DrawLongDelay() : 0; }
+
 void Kernel::MaybePauseOrCrash(std::string_view label) {
   const uint32_t rarity = RarityOf(label);
   if (Strikes(Fault::kPause, rarity)) {
@@ -142,7 +144,8 @@ SpanId Kernel::BeginSpan(std::string_view label, uint64_t owner) {
   if (is_in_user_thread()) {
     if (owner != ProcessId()) {
       ReportMisuse(
-          "uses a client of another process, or of one that has ended. Create it in main, and not in a static "
+          "uses a messenger or a client of another process, or of one that has ended. Create it in main, and not in a "
+          "static "
           "variable");
     }
     MaybePauseOrCrash(label);

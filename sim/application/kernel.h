@@ -63,6 +63,7 @@ class Kernel final : public FiberThreads {
   SpanId BeginMessage(std::string_view label, uint64_t owner) override;
   void OnMessageReceived(std::string_view bytes) override;
   int64_t DrawRequestDelay() override;
+  int64_t DrawMessageDelay() override;
   void EndCall(SpanId call, kv::Outcome outcome, std::string_view result) override;
   SpanId BeginLock(std::string_view name, int64_t token) override;
   void EndLock(SpanId lock, std::string_view why) override { lanes_.End(lock, why); }

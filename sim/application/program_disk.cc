@@ -1,6 +1,7 @@
 #include "sim/application/program_disk.h"
 
 #include <algorithm>
+#include <climits>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +19,19 @@ std::string FullPath(const std::string& path) {
   std::string full = kProgramDirectory + std::filesystem::path("/./" + path).lexically_normal().string();
   if (full.ends_with('/')) full.pop_back();
   return full;
+}
+
+// Returns the errors that Linux gives for a path, which FullPath would hide.
+absl::Status CheckPath(const runtime::MemoryDisk& disk, const std::string& path) {
+  if (path.empty()) return absl::NotFoundError("the path is empty");
+  std::filesystem::path above;
+  for (const std::filesystem::path& name : std::filesystem::path(path)) {
+    if (name.native().size() > NAME_MAX) return absl::InvalidArgumentError(path + ": a name is too long");
+    if (disk.Exists(FullPath(above))) return absl::FailedPreconditionError(above.string() + ": is no directory");
+    if (name == ".." && !disk.IsDirectory(FullPath(above))) return absl::NotFoundError(above.string() + ": is missing");
+    above /= name;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckFile(const runtime::MemoryDisk& disk, const std::string& path, uint64_t bytes = 0) {
@@ -45,7 +59,8 @@ absl::Status ProgramDisk::Call(const char* verb, const std::string& path, std::s
   runtime::DiskFaults no_faults;
   MemoryFiles(disk(), process.tasks(), no_faults).MakeDirectory(kProgramDirectory).IgnoreError();
   MemoryFiles files(disk(), process.tasks(), process);
-  absl::Status status = path.empty() ? absl::NotFoundError("the path is empty") : work(files, FullPath(path));
+  absl::Status status = CheckPath(disk(), path);
+  if (status.ok()) status = work(files, FullPath(path));
   if (!process.is_dead())
     kernel_.EndCall(span, status.ok() ? kv::Outcome::kOk : kv::Outcome::kRefused,
                     status.ok() ? "ok" : status.ToString());
@@ -69,6 +84,7 @@ absl::StatusOr<std::string> ProgramDisk::Read(const std::string& path, uint64_t 
 absl::Status ProgramDisk::Write(const std::string& path, Place place, uint64_t offset, std::string_view bytes) {
   const char* const verb = place == Place::kWhole ? "Write" : place == Place::kEnd ? "Append" : "WriteAt";
   return Call(verb, path, bytes, [&](MemoryFiles& files, const std::string& full) {
+    if (path.ends_with('/')) return absl::FailedPreconditionError(path + ": names a directory");
     const bool exists = disk().Exists(full);
     if (exists && place == Place::kEnd) offset = disk().Content(full).size();
     if (absl::Status status = CheckFile(disk(), full, std::max(offset, offset + bytes.size())); !status.ok())
@@ -76,12 +92,23 @@ absl::Status ProgramDisk::Write(const std::string& path, Place place, uint64_t o
     if (exists && place == Place::kWhole) disk().SetContent(full, "");
     const auto file = files.Open(full, exists ? OpenMode::kReadWrite : OpenMode::kCreate);
     if (!file.ok()) return file.status();
-    if (world_.now < kernel_.actor().full_until_micros && offset + bytes.size() > disk().Content(full).size())
-      return absl::ResourceExhaustedError(full + ": no space left on device");
-    // A power loss tears at the edges of sectors, which short records seldom cross. So it may also tear at any byte.
-    if (bytes.size() < 2 || !kernel_.Strikes(Fault::kTornWrite, 4 * kernel_.RarityOf("Tear")))
-      return (*file)->Write(offset, bytes);
-    absl::Status status = (*file)->Write(offset, bytes.substr(0, 1 + world_.choices.Below(bytes.size() - 1)));
+    // A write that fails may leave a part. So does a power loss, which would otherwise tear only at the edges of
+    // sectors.
+    const auto write_part = [&] {
+      runtime::DiskFaults no_faults;
+      MemoryFiles reliable(disk(), kernel_.actor().process->tasks(), no_faults);
+      const size_t count = world_.choices.Below(std::max<size_t>(1, bytes.size()));
+      return reliable.Open(full, OpenMode::kReadWrite).value()->Write(offset, bytes.substr(0, count));
+    };
+    const bool is_full =
+        world_.now < kernel_.actor().full_until_micros && offset + bytes.size() > disk().Content(full).size();
+    if (is_full || bytes.size() < 2 || !kernel_.Strikes(Fault::kTornWrite, 4 * kernel_.RarityOf("Tear"))) {
+      absl::Status status =
+          is_full ? absl::ResourceExhaustedError(full + ": no space left on device") : (*file)->Write(offset, bytes);
+      if (!status.ok()) status.Update(write_part());
+      return status;
+    }
+    absl::Status status = write_part();
     status.Update((*file)->Sync());
     kernel_.actor().process->CutPower();
     return status;
@@ -111,7 +138,8 @@ absl::Status ProgramDisk::Rename(const std::string& from, const std::string& to)
     const std::string target = FullPath(to);
     if (target == full && (disk().Exists(full) || disk().IsDirectory(full))) return absl::OkStatus();
     if (target.starts_with(full + "/")) return absl::InvalidArgumentError(full + ": cannot move into itself");
-    const absl::Status status = CheckFile(disk(), target);
+    absl::Status status = CheckPath(disk(), disk().IsDirectory(full) ? to + "/" : to);
+    status.Update(CheckFile(disk(), target));
     return status.ok() ? files.Rename(full, target) : status;
   });
 }
@@ -131,6 +159,7 @@ absl::Status ProgramDisk::MakeDirectory(const std::string& path) {
 absl::StatusOr<std::vector<std::string>> ProgramDisk::List(const std::string& path) {
   std::vector<std::string> names;
   const absl::Status status = Call("List", path, "", [&](MemoryFiles& files, const std::string& full) {
+    if (disk().Exists(full)) return absl::FailedPreconditionError(full + ": is no directory");
     for (const auto& some : {files.List(full), files.ListDirectories(full)}) {
       if (!some.ok()) return some.status();
       names.insert(names.end(), some->begin(), some->end());

@@ -76,7 +76,7 @@ class CoarseShrinker {
     plan_ = {scenario, choices.labelled()};
     strikes_ = std::move(list.strikes);
     has_healed_ = list.has_healed;
-    if (options_.progress) options_.progress({"events", best_.events, original_.events, runs_});
+    if (options_.progress) options_.progress({"events", best_.events, std::max(best_.events, original_.events), runs_});
     return true;
   }
 

@@ -291,6 +291,40 @@ void RestartsFromAStaleRead(Deployment& run, bool is_correct) {
   });
 }
 
+void AppendsAfterAFailedAppend(Deployment& run, bool is_correct) {
+  run.AddClient("writer", [&, is_correct](const auto&) {
+    if (!files::Write("log", "").ok()) return 1;
+    for (std::string written; !run.have_faults_ended(); this_process::Sleep(100ms)) {
+      if (files::Append("log", "record").ok()) {
+        written += "record";
+        if (files::Read("log").value_or(written) != written) run.Fail("Mistake", "the log has a torn record");
+      } else if (is_correct && !files::Truncate("log", written.size()).ok()) {
+        return 1;
+      }
+    }
+    return 0;
+  });
+}
+
+void TrustsTheOrderOfMessages(Deployment& run, bool is_correct) {
+  run.AddClient("sender", [&, &sent = run.Make<int>()](const auto&) {
+    const auto messenger = this_process::Messenger::Create().value();
+    for (; !run.have_faults_ended(); this_process::Sleep(100ms))
+      messenger->Send("receiver:1", std::to_string(++sent)).IgnoreError();
+    return 0;
+  });
+  run.AddClient("receiver", [&, is_correct](const auto&) {
+    const auto messenger = this_process::Messenger::Listen("receiver:1").value();
+    for (int newest = 0; !run.have_faults_ended();) {
+      const auto message = messenger->Receive(1s);
+      const int version = message.has_value() ? std::stoi(message->bytes()) : newest;
+      if (is_correct && version < newest) continue;
+      if (std::exchange(newest, version) > version) run.Fail("Mistake", "an old version has replaced a newer one");
+    }
+    return 0;
+  });
+}
+
 struct Mistake {
   const char* name;
   void (*deploy)(Deployment&, bool is_correct);
@@ -325,6 +359,8 @@ INSTANTIATE_TEST_SUITE_P(Classic, MistakeTest,
                              {"RetriesWhatIsNotIdempotent", RetriesWhatIsNotIdempotent},
                              {"MeasuresALeaseOnTheWallClock", MeasuresALeaseOnTheWallClock},
                              {"RestartsFromAStaleRead", RestartsFromAStaleRead},
+                             {"AppendsAfterAFailedAppend", AppendsAfterAFailedAppend},
+                             {"TrustsTheOrderOfMessages", TrustsTheOrderOfMessages},
                          }),
                          [](const auto& info) { return std::string(info.param.name); });
 

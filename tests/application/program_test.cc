@@ -50,12 +50,15 @@ TEST(ProgramTest, FilesBehaveAlikeInBothWorlds) {
     }
     EXPECT_EQ(files::Read(b).value() + files::Read(b, 2, 2).value() + files::Read(b, 9).value(), "oNetwet");
     EXPECT_THAT(files::List(directory).value(), testing::ElementsAre("b", "c"));
-    for (const absl::Status& status :
-         {files::Read(a).status(), files::Sync(a), files::Remove(a), files::List(a).status()})
+    for (const absl::Status& status : {files::Read(a).status(), files::Sync(a), files::Remove(a),
+                                       files::List(a).status(), files::Read(a + "/../b").status()})
       EXPECT_TRUE(absl::IsNotFound(status));
     for (const absl::Status& status :
-         {files::Remove(directory), files::Write(directory, ""), files::Read(directory).status()})
-      EXPECT_TRUE(absl::IsFailedPrecondition(status));
+         {files::Remove(directory), files::Write(directory, ""), files::Read(directory).status(),
+          files::Read(b + "/").status(), files::List(b).status(), files::Write(b + "/x", ""), files::Write(a + "/", ""),
+          files::Rename(directory + "/c", b)})
+      EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+    EXPECT_TRUE(absl::IsInvalidArgument(files::Write(a + std::string(300, 'x'), "")));
     EXPECT_TRUE(files::Remove(b).ok() && files::Remove(directory + "/c").ok() && files::Remove(directory).ok());
   });
 }
@@ -71,6 +74,7 @@ TEST(ProgramTest, MessagesBehaveAlikeInBothWorlds) {
 
     const auto client = Messenger::Create().value();
     EXPECT_TRUE(absl::IsInvalidArgument(client->Send("nowhere", "")));
+    EXPECT_TRUE(absl::IsInvalidArgument(Messenger::Listen("127.0.0.1:99999").status()));
     EXPECT_TRUE(absl::IsInvalidArgument(client->Send(address, std::string(Messenger::kMessageBytesMax + 1, 'x'))));
     EXPECT_TRUE(client->Connect(address, 60s).ok());
     EXPECT_EQ(client->Call(address, "late", 10ms).outcome(), kv::Outcome::kUnknown);
@@ -95,6 +99,7 @@ TEST(ProgramTest, AReceiverThatDoesNotReadHoldsItsSenderBackAndLosesNothing) {
   for (int attempt = 0; attempt < 200; ++attempt, self::Sleep(1ms))
     sent += client->Send(server->address(), message(sent)).ok() ? 1 : 0;
   EXPECT_LT(sent, 100);
+  self::Sleep(8s);  // By default, TcpNetwork closes a connection whose data is not taken for five seconds.
   for (int i = 0; i < sent; ++i) EXPECT_EQ(std::stoi(server->Receive(60s).value().bytes()), i);
 }
 
