@@ -31,16 +31,18 @@ class Operator final : private ProcessNemesis {
     for (uint32_t client = 0; client < kClients; ++client) Think(client);
     MaybeAimAtMoments();
     Start();
-    ActCarelessly();
+    // Repairs often leave a single member, but some refusals need a whole cluster.
+    const bool provokes_at_once = world_.scenario.founders >= 3 && world_.choices.Below(5) == 4;
+    if (!provokes_at_once) ActCarelessly();
     if (world_.failed() || !world_.checks.heals) return HistoryVerdict::kNotChecked;
     Heal();
     site_.Sleep(calm_micros() - world_.now);
     if (!Repair()) return HistoryVerdict::kNotChecked;
     ReadOwedWrites();
     site_.ledger().OnRepaired();
-    for (int action = 0; action < kCalmActions && !world_.failed(); ++action) ActCalmly();
+    for (int action = 0; action < kCalmActions && !provokes_at_once && !world_.failed(); ++action) ActCalmly();
     ReadOwedWrites();
-    if (!world_.failed() && world_.choices.Below(3) == 2) {
+    if (!world_.failed() && (provokes_at_once || world_.choices.Below(3) == 2)) {
       context_.assumes_raft = false;
       site_.ProvokeRefusals([this] {
         const uint64_t write = Probe(kLongWait);

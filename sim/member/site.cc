@@ -105,7 +105,8 @@ class MemberSite final : public careless::Site {
   }
 
   void ProvokeRefusals(const std::function<std::string()>& write) override {
-    StartOnWrongFiles(*this, context_, servers_, write);
+    Await([this](const Completion& done) { BackUp(done); }).IgnoreError();
+    StartOnWrongFiles(*this, context_, servers_, write, backups_.empty() ? "" : backups_.back().bytes);
   }
 
  private:

@@ -16,11 +16,12 @@ class WrongFiles {
   WrongFiles(careless::Site& site, Context& context, std::function<std::string()> write)
       : site_(site), context_(context), write_(std::move(write)) {}
 
-  void Run(std::deque<SiteHost>& servers) {
+  void Run(std::deque<SiteHost>& servers, const std::string& backup) {
     const std::string key = write_();
     for (SiteHost& host : servers) {
       host.line().forces_new_cluster = false;
-      host.process() != nullptr&& Applies(host, key) ? members_.push_back(&host) : host.Halt();
+      const bool is_member = host.process() != nullptr && Applies(host, key);
+      is_member ? members_.push_back(&host) : host.Halt();
     }
     if (members_.empty()) return;
     host_ = context_.Pick(members_);
@@ -32,10 +33,13 @@ class WrongFiles {
     if (!Serve(members_)) return;
     older_ = StopAll();
     if (!Serve(members_)) return;
+    SyncAll(live_ = host_->disk().Clone());
+    if (!Serve(members_)) return;
     newest_ = StopAll();
+    if (!backup.empty() && host_->Restore(backup).ok()) return Fail("a restore has replaced the member's files");
     MixCopies();
-    if (context_.world.choices.Below(2) == 0 && host_->line().uses_disk_engine) return RollBackKeys();
-    if (members_.size() >= 3) context_.world.choices.Below(2) == 0 ? RollBackOne() : RollBackOthers();
+    if (members_.size() >= 3) return context_.world.choices.Below(3) != 0 ? RollBackOne() : RollBackOthers();
+    if (host_->line().uses_disk_engine) RollBackKeys();
   }
 
  private:
@@ -45,6 +49,8 @@ class WrongFiles {
   static constexpr int64_t kWaitTimeouts = 40;
   // The members report their positions to each other several times during this wait.
   static constexpr int64_t kReportMicros = 1'200'000;
+  // A start that asks the other members first takes at most this long.
+  static constexpr int64_t kInquiryMicros = 60'000'000;
   static constexpr const char* kKeysPath = "data/keys";
 
   // Some backup tools skip empty files.
@@ -117,7 +123,10 @@ class WrongFiles {
   }
 
   void ExpectRefusal(const std::string& files, Disk disk) {
-    if (Starts(files, std::move(disk))) Fail("the member has started on " + files);
+    if (Starts(files, std::move(disk))) return Fail("the member has started on " + files);
+    if (!site_.RunUntil([this] { return !host_->refusal().ok(); },
+                        kWaitTimeouts + kInquiryMicros / context_.pace_micros()))
+      context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the member keeps trying to start on " + files);
     host_->Halt();
   }
 
@@ -131,6 +140,7 @@ class WrongFiles {
       context_.world.Fail("RemedyWorks", {host_->number(), 0},
                           "inspect rejects a copy that lacks only empty files and directories: " + refusal.ToString());
     ExpectRefusal("a directory without member.json", Exchanged(newest(), {"data/member.json"}, {}));
+    ExpectRefusal("an older member/", Exchanged(newest(), {"data/member"}, older()));
     ExpectRefusal("an older copy on top of the newest", Overwritten(newest(), older()));
     ExpectRefusal("an interrupted copy onto an older one",
                   Exchanged(Overwritten(older(), newest()), {kLogPath, kRosterPath, "data/member/snapshots", kKeysPath},
@@ -139,6 +149,7 @@ class WrongFiles {
     if (!host_->line().uses_disk_engine) return;
     ExpectRefusal("keys/ alone", WithoutStamps(Exchanged({}, {kKeysPath}, newest())));
     ExpectRefusal("an older member/ beside the newest keys/", WithoutStamps(Exchanged(older(), {kKeysPath}, newest())));
+    ExpectRefusal("a volume's snapshot beside the newest keys/", Exchanged(live_, {kKeysPath}, newest()));
   }
 
   // The start may succeed if the log reaches back far enough.
@@ -179,14 +190,15 @@ class WrongFiles {
   bool is_founder_ = false;  // The flags of `host_` are those with which its cluster was founded.
   std::string last_key_;
   Disks older_;
+  Disk live_;  // This is a snapshot of the volume of `host_`, from the same start as the newest files.
   Disks newest_;
 };
 
 }  // namespace
 
 void StartOnWrongFiles(careless::Site& site, Context& context, std::deque<SiteHost>& servers,
-                       const std::function<std::string()>& write) {
-  WrongFiles(site, context, write).Run(servers);
+                       const std::function<std::string()>& write, const std::string& backup) {
+  WrongFiles(site, context, write).Run(servers, backup);
 }
 
 }  // namespace lockstep::sim::member

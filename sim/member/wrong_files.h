@@ -13,9 +13,9 @@
 
 namespace lockstep::sim::member {
 
-// Implements Site::ProvokeRefusals.
+// Implements Site::ProvokeRefusals. `backup` may be empty.
 void StartOnWrongFiles(careless::Site& site, Context& context, std::deque<SiteHost>& servers,
-                       const std::function<std::string()>& write);
+                       const std::function<std::string()>& write, const std::string& backup);
 
 }  // namespace lockstep::sim::member
 
