@@ -61,10 +61,10 @@ std::string_view Context::DigestOf(std::string_view login) {
 
 // A host uses the links of the server with whose number its name begins (StackWires). No partition cuts those of 0.
 std::string Context::NewAddress(uint32_t client) {
-  ++addresses;
-  LOCKSTEP_CHECK(addresses < 1 << 16);
-  return absl::StrCat(client % 2 == 1 ? 0 : 1 + client / 2 % world.scenario.servers, ".", client, ".", addresses >> 8,
-                      ".", addresses & 0xff);
+  const uint32_t number = ++addresses[client];
+  LOCKSTEP_CHECK(number < 1 << 16);
+  return absl::StrCat(client % 2 == 1 ? 0 : 1 + client / 2 % world.scenario.servers, ".", client, ".", number >> 8, ".",
+                      number & 0xff);
 }
 
 }  // namespace lockstep::sim::zk

@@ -77,7 +77,7 @@ struct Context {
   // Returns the ZooKeeper port of a random member of the cluster of `ledger`, or of any cluster if `ledger` is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
   const std::function<PortStamp(uint32_t server)> stamp_of;
-  uint32_t addresses = 0;
+  std::map<uint32_t, uint32_t> addresses = {};  // Counts the addresses of each client.
   std::set<std::string> digests;
   // Maps the last token of each correct SASL login to the identity that it proves.
   std::map<std::string, std::string_view, std::less<>> sasl_proofs;
