@@ -62,7 +62,10 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
 void Http2Call::OnHeaders() {
   kind_ = method_ == "POST" && content_type_.starts_with("application/grpc") ? Kind::kStream : Kind::kPage;
   UpdateCharge();
-  if (!input_.Admits(0)) return RefuseRequest();
+  if (!input_.Admits(0)) {
+    if (kind_ != Kind::kPage && service_.methods.Find(path_) != nullptr) meter_.Begin(service_, path_, metadata_);
+    return RefuseRequest();
+  }
   if (kind_ == Kind::kPage) return BeginPage();
   BeginCall();
 }
@@ -105,10 +108,12 @@ void Http2Call::UpdateWindow() {
 }
 
 void Http2Call::OnWait() {
+  meter_.OnWait();
   if (is_seated_ && !std::exchange(awaits_admission_, true)) session_->seat().OnWait();
 }
 
 void Http2Call::OnWaitEnded(bool has_started) {
+  meter_.OnWaitEnded(has_started);
   if (std::exchange(awaits_admission_, false)) session_->seat().OnWaitEnded(has_started);
 }
 
@@ -120,6 +125,7 @@ void Http2Call::LeaveSeat(bool is_answered) {
 }
 
 void Http2Call::OnLasting() {
+  meter_.OnLasting();
   LeaveSeat(/*is_answered=*/false);
   if (session_ != nullptr && !std::exchange(is_lasting_, true)) session_->CountLasting(1);
 }
@@ -138,21 +144,16 @@ void Http2Call::RefuseRequest() {
 void Http2Call::BeginCall() {
   const RpcMethod* method = service_.methods.Find(path_);
   if (method == nullptr) return End(UnknownMethod(path_));
-  auto at = service_.counters.methods.find(path_);
-  if (at == service_.counters.methods.end())
-    at = service_.counters.methods.emplace(path_, HttpCounters::Method{}).first;
-  counted_ = &at->second;
-  ++counted_->begun;
-  begun_micros_ = service_.clock.ReadMonotonic().micros;
+  meter_.Begin(service_, path_, metadata_);
   if (metadata_.timeout_micros.has_value()) {
-    deadline_micros_ = std::max<int64_t>(1, begun_micros_ + *metadata_.timeout_micros);
+    deadline_micros_ = std::max<int64_t>(1, meter_.begun_micros() + *metadata_.timeout_micros);
     session_->WatchDeadline(deadline_micros_);
   }
   if (const auto* unary = std::get_if<RpcUnary>(method)) {
     kind_ = Kind::kUnary;
     unary_ = unary;
     is_seated_ = true;
-    return session_->OnCall(begun_micros_, metadata_.timeout_micros);
+    return session_->OnCall(meter_.begun_micros(), metadata_.timeout_micros);
   }
   OnLasting();
   begin_ = &std::get<RpcBegin>(*method);
@@ -277,7 +278,7 @@ void Http2Call::DeliverMessages(std::string_view bytes) {
 
 // Returns true if the call is still open.
 bool Http2Call::DeliverMessage(std::string_view message) {
-  ++counted_->received_messages;
+  meter_.OnRequest();
   OnRequestArrived();
   if (kind_ == Kind::kStream) {
     if (stream_ != nullptr) stream_->OnMessage(message);
@@ -311,7 +312,7 @@ bool Http2Call::HasRoomFor(size_t bytes) const {
 }
 
 void Http2Call::BeginMessage(size_t bytes) {
-  ++counted_->sent_messages;
+  meter_.OnResponse();
   std::string prefix;
   AppendGrpcPrefix(bytes, prefix);
   out_.Append(prefix);
@@ -348,7 +349,7 @@ void Http2Call::Finish(RpcStatus status) {
   if (ended_) return;
   ended_ = true;
   status_ = std::move(status);
-  Count(status_.code);
+  meter_.Finish(status_.code);
   OnRequestArrived();
   LeaveSeat(/*is_answered=*/!abandoned_);
   if (!abandoned_) request_bytes_ = 0;
@@ -369,12 +370,6 @@ void Http2Call::End(RpcStatus status) {
 }
 
 void Http2Call::Release() { stream_.reset(); }
-
-void Http2Call::Count(RpcCode code) {
-  if (counted_ == nullptr) return;
-  ++counted_->ended[static_cast<size_t>(code)];
-  counted_->took.Add(service_.clock.ReadMonotonic().micros - begun_micros_);
-}
 
 std::optional<size_t> Http2Call::Read(char* out, size_t size, bool* last) {
   const size_t count = out_.Read(out, size);
@@ -409,10 +404,9 @@ void Http2Call::OnClosed() {
   // A cancelled request stays charged while a service holds it, or a client could queue any number of them there.
   abandoned_ || !ended_ ? UpdateCharge() : input_.Release();
   output_.Release();
-  if (ended_) return;
-  ended_ = true;
-  status_ = {RpcCode::kCancelled, "context canceled"};
-  Count(status_.code);
+  if (!ended_) status_ = {RpcCode::kCancelled, "context canceled"};
+  meter_.Close(status_);
+  if (std::exchange(ended_, true)) return;
   if (stream_ != nullptr) stream_->OnEnded();
   if (kind_ == Kind::kPage) TellGone();
 }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "runtime/limits/memory_budget.h"
+#include "server/http/call_meter.h"
 #include "server/http/grpc_format.h"
 #include "server/http/http_options.h"
 #include "server/http/send_queue.h"
@@ -44,6 +45,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   void OnWait() override;
   void OnWaitEnded(bool has_started) override;
   void OnLasting() override;
+  void OnExecute() override { meter_.OnExecute(); }
 
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
@@ -104,7 +106,6 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // Lets the client send more, if the budget has room for the request that is arriving.
   void UpdateWindow();
   void End(RpcStatus status);
-  void Count(RpcCode code);
 
   Http2Session* session_;
   HttpService& service_;
@@ -129,8 +130,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   std::string allowed_origin_;
   RpcMetadata metadata_;
   int64_t deadline_micros_ = 0;
-  HttpCounters::Method* counted_ = nullptr;
-  int64_t begun_micros_ = 0;         // If it is counted.
+  CallMeter meter_;
   const RpcUnary* unary_ = nullptr;  // Set until the request is delivered.
   const RpcBegin* begin_ = nullptr;  // Set until the stream has begun.
   std::unique_ptr<RpcStream> stream_;

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -51,6 +52,11 @@ inline constexpr const char* kRequestRefused =
     "etcdserver: too many requests: the server's client buffers are full, so the request was not executed; retry "
     "later, add memory, or raise --max-client-buffer-bytes";
 
+class CallMeter;
+
+enum class CallPhase : uint8_t { kWaiting, kLog, kReplication, kApplying, kSending };
+inline constexpr std::array kCallPhaseNames = {"waiting", "log", "replication", "applying", "sending"};
+
 struct HttpCounters {
   uint64_t connections = 0;  // Open now.
   uint64_t received_bytes = 0;
@@ -63,6 +69,11 @@ struct HttpCounters {
     Durations took;
   };
   std::map<std::string, Method, std::less<>> methods;
+
+  std::vector<CallMeter*> open;  // Lists the open calls, except streams and other lasting ones.
+  // The calls that wait for Raft are in this phase. Whoever samples `open` keeps it up to date.
+  CallPhase bottleneck = CallPhase::kReplication;
+  std::function<void(const CallMeter&, const RpcStatus&)> on_closed;  // This may be null.
 };
 
 // Everything outlives the connections.

@@ -1,6 +1,7 @@
 #include "server/lockstepd/log_file.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "nlohmann/json.hpp"
+#include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -42,6 +44,35 @@ bool IsOldName(const std::string& name, const std::filesystem::path& path) {
   return name.size() == stem.size() + kTimeLength + extension.size() && name.starts_with(stem + "-") &&
          name.ends_with(extension) && name[stem.size() + std::strlen("-2026-12-21")] == 'T';
 }
+
+// A LogStream drops lines while its reader takes none, so that a stuck log collector does not stop the member.
+class LogStream {
+ public:
+  explicit LogStream(int fd) : fd_(fd) {}
+
+  void Write(std::string_view line) {
+    constexpr int kPatienceMillis = 100;
+    const std::lock_guard lock(mutex_);
+    if (pollfd ready{fd_, POLLOUT, 0}; poll(&ready, 1, dropped_ == 0 ? kPatienceMillis : 0) == 0) {
+      ++dropped_;
+      return;
+    }
+    std::string text;
+    if (dropped_ > 0) {
+      text = LogLine(LogLevel::kWarn, time(nullptr) * 1000, "log lines were dropped, because nothing read them",
+                     {{"lines", absl::StrCat(std::exchange(dropped_, 0))}}) +
+             "\n";
+    }
+    text += line;
+    // A write error is ignored, because there is nowhere left to report it.
+    [[maybe_unused]] const ssize_t written = write(fd_, text.data(), text.size());
+  }
+
+ private:
+  const int fd_;
+  std::mutex mutex_;
+  uint64_t dropped_ = 0;
+};
 
 }  // namespace
 
@@ -85,11 +116,11 @@ LogFile::~LogFile() { close(fd_); }
 
 absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs,
                                          const std::optional<LogRotation>& rotation) {
-  std::vector<int> streams;
+  std::vector<std::shared_ptr<LogStream>> streams;
   std::vector<std::shared_ptr<LogFile>> files;
   for (const std::string& output : outputs) {
     if (!IsLogFile(output)) {
-      streams.push_back(output == "stdout" ? STDOUT_FILENO : STDERR_FILENO);
+      streams.push_back(std::make_shared<LogStream>(output == "stdout" ? STDOUT_FILENO : STDERR_FILENO));
       continue;
     }
     auto file = LogFile::Open(output, rotation);
@@ -97,15 +128,13 @@ absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs
     files.push_back(*std::move(file));
   }
   return [streams, files](std::string_view line) {
-    for (const int stream : streams) {
-      // A write error is ignored, because there is nowhere left to report it.
-      [[maybe_unused]] const ssize_t written = write(stream, line.data(), line.size());
-    }
+    for (const auto& stream : streams) stream->Write(line);
     for (const auto& file : files) file->Write(line);
   };
 }
 
 void LogFile::Write(std::string_view line) {
+  const std::lock_guard lock(mutex_);
   if (rotation_.has_value() && bytes_ > 0 && bytes_ + line.size() > rotation_->bytes_max) Rotate();
   if (write(fd_, line.data(), line.size()) > 0) bytes_ += line.size();
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,7 +33,8 @@ class LogFile {
   LogFile(const LogFile&) = delete;
   LogFile& operator=(const LogFile&) = delete;
 
-  // Writes `line`, which includes its newline, in one system call. The line is lost if the write fails.
+  // Writes `line`, which includes its newline, in one system call. The line is lost if the write fails. Any
+  // thread may call this.
   void Write(std::string_view line);
 
  private:
@@ -43,6 +45,7 @@ class LogFile {
 
   const std::string path_;
   const std::optional<LogRotation> rotation_;
+  std::mutex mutex_;  // The mutex guards the remaining fields.
   int fd_;
   uint64_t bytes_;
 };

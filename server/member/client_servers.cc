@@ -53,7 +53,7 @@ ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, c
 absl::Status ClientServers::Listen() {
   const auto paused = [this](const absl::Status& why, int64_t micros) {
     accept_paused_micros_ += micros;
-    seldom_.Info("not accepting new clients until idle connections are closed", {{"why", std::string(why.message())}});
+    seldom_.Warn("not accepting new clients until idle connections are closed", {{"why", std::string(why.message())}});
     client_server_->LeaveIdle(kIdleTimeoutWhenFullMicros);
   };
   auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = [this] { ++refused_; }, .paused = paused});

@@ -56,6 +56,7 @@ class ClientServers {
   size_t limited_connections() const { return client_server_->limited_connections(); }
   // Returns the client service, with its methods and call counters.
   const HttpService& service() const { return client_service_; }
+  HttpService& service() { return client_service_; }
   const CertificateExpiry& certificate_expiry() const { return networks_.certificate_expiry; }
   // Returns the number of clients whose certificate was refused.
   uint64_t refused() const { return refused_; }

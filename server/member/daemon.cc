@@ -51,7 +51,9 @@ struct Daemon::Parts {
         certificates(
             daemon.env_, daemon.log_,
             {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
-        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, *daemon.node_),
+        vitals({daemon.env_, daemon.settings_, daemon.log_, daemon.seldom_, daemon.machine_, *daemon.running_, daemon.node_watch_,
+                daemon.clients_.service().counters}),
+        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, vitals, *daemon.node_),
         metrics({.env = daemon.env_,
                  .settings = daemon.settings_,
                  .machine = daemon.machine_,
@@ -62,6 +64,7 @@ struct Daemon::Parts {
                  .clients = daemon.clients_,
                  .certificates = certificates,
                  .health = health,
+                 .vitals = vitals,
                  .zookeeper = daemon.zookeeper_.get()}),
         pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
 
@@ -69,6 +72,7 @@ struct Daemon::Parts {
   CorruptLeaderGuard corrupt_leader;
   AutoCompaction compaction;
   CertificateMonitor certificates;
+  Vitals vitals;
   HealthPages health;
   MetricsPage metrics;
   Pages pages;
@@ -126,14 +130,14 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       machine_(data_->TakeStorage()),
       timed_machine_(env.clock(), machine_),
       book_(env, settings_, machine_, data_->record()),
-      service_monitor_(log, book_, stopped_),
+      service_monitor_(log, book_, stopped_, [this] { return Problems(); }),
       services_(env.clock(), env.scheduler(), machine_,
                 MakeServiceOptions(settings_, book_.record(),
                                    std::make_shared<MemoryBudget>(env.scheduler(), MemoryLimitsOf(settings_)),
                                    env.entropy(), service_monitor_, std::move(resources.jwt), Aside(password_worker_),
                                    settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
       founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
-      node_watch_(env, log, seldom_, book_, services_, founding_, stopped_),
+      node_watch_(env, settings_, log, seldom_, book_, services_, founding_, stopped_),
       gateway_(env.scheduler(), methods_, Aside(worker_)),
       page_service_{.clock = env.clock(),
                     .scheduler = env.scheduler(),
@@ -164,6 +168,7 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       worker_(env.MakeExecutor()),
       password_worker_(env.MakeExecutor()),
       reader_(env.MakeExecutor()) {
+  gateway_.CountIn(clients_.service());
   AddMethods();
   health_.Set("", false);
 }
@@ -263,6 +268,20 @@ absl::Status Daemon::OpenZooKeeperPort() {
   if (!port.ok()) return port.status();
   zookeeper_ = *std::move(port);
   return absl::OkStatus();
+}
+
+std::vector<std::string> Daemon::Problems() const {
+  std::vector<std::string> problems;
+  if (parts_ == nullptr) return problems;
+  for (auto& [name, why] : parts_->vitals.Checks()) {
+    if (!why.empty()) problems.push_back(std::move(why));
+  }
+  if (!CheckSpace(*node_, machine_).ok()) {
+    problems.emplace_back("the disk is full");
+  } else if (const absl::Status disk = node_->status().storage; !disk.ok() && !absl::IsDeadlineExceeded(disk)) {
+    problems.emplace_back("the disk fails: see this member's log");
+  }
+  return problems;
 }
 
 std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "runtime/group/group.h"
@@ -92,6 +93,8 @@ class Daemon final : private SideChannel {
   void Drain(std::function<void()> done, int64_t until_micros);
   // What runs long work on a thread of its own.
   JsonGateway::Aside Aside(const std::unique_ptr<Executor>& executor);
+  // Implements ServiceObserver::Problems.
+  std::vector<std::string> Problems() const;
   // Of the services. As the node ends it answers what other members have asked: nobody can be told any more.
   void Send(NodeId peer, std::string bytes) override {
     if (node_ != nullptr) node_->SendNote(peer, bytes);

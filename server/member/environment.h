@@ -104,6 +104,16 @@ class RunningNode {
   virtual std::vector<absl::Status> exposed_directories() const = 0;
 };
 
+// A HostMonitor watches the member from outside its event loop, until it is destroyed. This base class does nothing.
+class HostMonitor {
+ public:
+  virtual ~HostMonitor() = default;
+  // The member calls this several times a second. If the calls cease, the monitor logs that the loop hangs.
+  virtual void OnLoopRuns() {}
+  // Adds the size and the free space of the data directory's file system.
+  virtual void AddMetrics(MetricsText& /*metrics*/) const {}
+};
+
 class MemberEnvironment {
  public:
   virtual ~MemberEnvironment() = default;
@@ -116,6 +126,9 @@ class MemberEnvironment {
   virtual std::unique_ptr<Executor> MakeExecutor() = 0;
   // Adds the metrics of the process and of its event loop.
   virtual void AddProcessMetrics(MetricsText& metrics) const = 0;
+  virtual std::unique_ptr<HostMonitor> MonitorHost(const Settings& /*settings*/) {
+    return std::make_unique<HostMonitor>();
+  }
   // The result is empty in an environment without file descriptors.
   virtual FileUsage file_usage() const { return {}; }
   // Halts the member at once, as a crash would, after an error that has been logged. Any thread may call it.

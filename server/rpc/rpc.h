@@ -71,6 +71,8 @@ class RpcControl {
   virtual void OnWaitEnded(bool /*has_started*/) {}
   // The call may wait for other clients for any time, as for a lock.
   virtual void OnLasting() {}
+  // The call needs nothing more from Raft, so the rest of its time is this member's own work.
+  virtual void OnExecute() {}
   // Asks for the request to be delivered again soon. Returns false if that is not possible. Requires: the request has
   // had no effect.
   virtual bool Postpone() { return false; }

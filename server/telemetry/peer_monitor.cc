@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "kvsm/members.h"
@@ -16,6 +17,7 @@ std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(no
 void PeerMonitor::OnConnected(NodeId peer) {
   Peer& state = peers_[peer];
   state.reach = Reach::kUp;
+  state.conflict.clear();
   if (!std::exchange(state.logged_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
 }
 
@@ -24,9 +26,18 @@ void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_
   state.reach = was_up ? Reach::kUnknown : Reach::kDown;
   if (was_up) ++state.losses;
   ++state.failures;
+  // The refusal travels as text, which this same program has written (runtime/codec/hello.cc).
+  state.conflict = absl::StrContains(why.message(), "has reached itself") ? std::string(why.message()) : "";
   const bool logged = seldom_.Info(was_up ? "lost the connection to a member" : "a member cannot be reached",
                                    {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
   if (logged) state.logged_up = false;
+}
+
+std::string PeerMonitor::AddressConflict() const {
+  for (const auto& [id, peer] : peers_) {
+    if (!peer.conflict.empty()) return peer.conflict;
+  }
+  return "";
 }
 
 void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeId self) {
@@ -41,7 +52,7 @@ void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeI
   for (const NodeId id : configuration.Members()) {
     if (configuration.IsVoter(id) && is_missing(id)) missing.push_back(name_of_(id));
   }
-  seldom_.Info("waiting for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
+  seldom_.Warn("waiting for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
 }
 
 void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,

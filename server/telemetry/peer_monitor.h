@@ -32,6 +32,10 @@ class PeerMonitor {
   // Logs the unreachable voters if they prevent a quorum. Call it while no leader is known.
   void LogUnreachableVoters(const Configuration& configuration, NodeId self);
 
+  // Returns the error of an attempt to call a peer that has reached this member itself, or the empty string. The error
+  // stays until the next attempt has another result.
+  std::string AddressConflict() const;
+
   // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
   void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
                   const std::map<NodeId, Durations>& round_trips) const;
@@ -45,6 +49,7 @@ class PeerMonitor {
     // This flag is true if the last log line about the peer said "connected". It ensures that a reconnection is
     // logged after each logged disconnection.
     bool logged_up = false;
+    std::string conflict;
     uint64_t losses = 0;
     uint64_t failures = 0;  // Counts lost connections and failed attempts to connect.
   };

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "runtime/memory/memory_clock.h"
-#include "server/telemetry/round_trips.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -56,24 +55,11 @@ TEST_F(PeerMonitorTest, LogsDisconnectionWithReasonAndReconnection) {
 
 TEST_F(PeerMonitorTest, ExportsPeerMetrics) {
   watch.OnDisconnected({2, 0}, Refused(), false);
-  RoundTrips trips(clock);
-  const auto step = [&trips](const std::vector<Effect>& effects, const MessageBody& received) {
-    EffectSink sink;
-    for (const Effect& effect : effects) sink.Add(effect);
-    trips.OnStep({.event = input::Receive{{.source = {2, 0}, .dest = {1, 0}, .term = 1, .body = received}}}, sink);
-  };
-  const auto beat = [](uint64_t round) -> Effect {
-    return effect::Send{{.source = {1, 0}, .dest = {2, 0}, .term = 1, .body = Heartbeat{.round = round}}};
-  };
-  step({beat(1)}, TimeoutNow{});
-  clock.Advance(3000);
-  step({beat(2)}, HeartbeatReply{.round = 1});
-  step({beat(3)}, HeartbeatReply{.round = 1});  // A duplicate reply is ignored.
-  clock.Advance(20'000);
-  step({beat(1)}, HeartbeatReply{.round = 3});  // The reply to round 2 was lost, and a new term begins.
-  step({}, HeartbeatReply{.round = 2});
+  Durations trips;
+  trips.Add(3000);
+  trips.Add(20'000);
   MetricsText metrics;
-  watch.AddMetrics(metrics, self, {{{2, 0}, {.sent_bytes = 5, .received_bytes = 6}}}, trips.durations());
+  watch.AddMetrics(metrics, self, {{{2, 0}, {.sent_bytes = 5, .received_bytes = 6}}}, {{{2, 0}, trips}});
   for (const char* line :
        {"etcd_network_peer_sent_failures_total{To=\"2\"} 1", "etcd_network_peer_sent_bytes_total{To=\"2\"} 5",
         "etcd_network_peer_received_bytes_total{From=\"2\"} 6",

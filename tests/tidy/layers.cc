@@ -30,6 +30,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/peers",
     "runtime/driver",
     "runtime/recording",
+    "runtime/timing",
     "runtime/group/bootstrap",
     "runtime/group/clients",
     "runtime/group",

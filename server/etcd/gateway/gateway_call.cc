@@ -18,6 +18,10 @@ constexpr size_t kServiceBytes = 512;
 // A queued response takes this much memory in addition to its own bytes.
 constexpr size_t kResponseOverheadBytes = 32;
 
+std::string GrpcNameOf(const google::protobuf::MethodDescriptor& method) {
+  return absl::StrCat("/", method.service()->full_name(), "/", method.name());
+}
+
 size_t SizeOf(const std::vector<std::string>& pieces) {
   size_t bytes = 0;
   for (const std::string& piece : pieces) bytes += piece.size();
@@ -38,7 +42,9 @@ GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const 
   if (const auto holder = reply_->holder()) metadata_.connection = holder->number();
 }
 
-void GatewayCall::Begin(const HttpRequest& request) {
+void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
+  if (counted != nullptr) meter_.Begin(*counted, GrpcNameOf(method_), metadata_);
+  if (method_.server_streaming() || request.is_websocket) meter_.OnLasting();
   // As in etcd, the JSON gateway does not take the user from a client certificate. A browser would present the
   // certificate on behalf of any web page.
   metadata_.token = request.token;
@@ -134,8 +140,9 @@ void GatewayCall::DeliverRequests() {
 }
 
 void GatewayCall::Deliver(std::string_view request) {
+  meter_.OnRequest();
   if (stream_ == nullptr) {
-    const std::string name = absl::StrCat("/", method_.service()->full_name(), "/", method_.name());
+    const std::string name = GrpcNameOf(method_);
     const RpcMethod* const method = methods_.Find(name);
     if (method == nullptr) return Finish(UnknownMethod(name));
     if (const auto* unary = std::get_if<RpcUnary>(method)) {
@@ -157,6 +164,7 @@ void GatewayCall::Send(std::string message) {
 
 void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   if (ended()) return;
+  meter_.OnResponse();
   const size_t bytes = SizeOf(pieces);
   for (std::string& piece : pieces) responses_.Adopt(std::move(piece));
   response_sizes_.push_back(bytes);
@@ -167,6 +175,7 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
 
 void GatewayCall::Finish(RpcStatus status) {
   if (ended()) return;
+  meter_.Finish(status.code);
   status_ = std::move(status);
   AdvanceSoon();
 }
@@ -194,6 +203,7 @@ void GatewayCall::Abort(RpcStatus status) {
 
 void GatewayCall::Close() {
   is_closed_ = true;
+  meter_.Close(status_.value_or(RpcStatus()));
   stream_.reset();
   std::exchange(requests_, {});
   writer_.reset();

@@ -19,6 +19,7 @@
 #include "server/etcd/gateway/json_gateway.h"
 #include "server/etcd/gateway/json_messages.h"
 #include "server/etcd/gateway/json_writer.h"
+#include "server/http/call_meter.h"
 #include "server/http/send_queue.h"
 
 namespace lockstep::runtime {
@@ -30,7 +31,8 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
               const google::protobuf::MethodDescriptor& method, std::shared_ptr<HttpReply> reply);
 
   // Starts the call. The HttpReply keeps this object alive until the whole response is sent or the client disconnects.
-  void Begin(const HttpRequest& request);
+  // The call is counted in `counted`, unless that is null.
+  void Begin(const HttpRequest& request, HttpService* counted);
 
   const RpcMetadata& metadata() const override { return metadata_; }
   bool ended() const override { return status_.has_value(); }
@@ -41,6 +43,10 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   // for another response, the result is inflated by kCongestedBytes, so that the service pauses.
   size_t unsent_bytes() const override;
   bool HasRoomFor(size_t bytes) const override;
+  void OnWait() override { meter_.OnWait(); }
+  void OnWaitEnded(bool has_started) override { meter_.OnWaitEnded(has_started); }
+  void OnLasting() override { meter_.OnLasting(); }
+  void OnExecute() override { meter_.OnExecute(); }
 
  private:
   void ParseRequests(std::string text);
@@ -71,6 +77,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   MemoryCharge input_;
   mutable MemoryCharge output_;
   RpcMetadata metadata_;
+  CallMeter meter_;
   bool is_websocket_ = false;
 
   RequestBuffer requests_;

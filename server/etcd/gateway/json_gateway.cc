@@ -22,7 +22,7 @@ bool JsonGateway::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
     reply->Respond({.status = 405, .body = "Method Not Allowed\n"});
     return true;
   }
-  std::make_shared<GatewayCall>(scheduler_, methods_, aside_, *method, reply)->Begin(request);
+  std::make_shared<GatewayCall>(scheduler_, methods_, aside_, *method, reply)->Begin(request, counted_);
   return true;
 }
 

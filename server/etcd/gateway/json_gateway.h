@@ -18,6 +18,8 @@
 
 namespace lockstep::runtime {
 
+struct HttpService;
+
 class JsonGateway {
  public:
   // Does `work` where it holds up nobody, then `done` on the host's thread.
@@ -28,6 +30,9 @@ class JsonGateway {
   JsonGateway(Scheduler& scheduler, const RpcMethods& methods, Aside aside = nullptr)
       : scheduler_(scheduler), methods_(methods), aside_(std::move(aside)) {}
 
+  // From now on, calls are counted with the gRPC calls of `service`, which must outlive them.
+  void CountIn(HttpService& service) { counted_ = &service; }
+
   // Answers, now or later, if the path is in the gateway's part of the world; returns whether it is. A call ends with
   // gRPC's code and text, and the HTTP status that etcd has for that code.
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
@@ -36,6 +41,7 @@ class JsonGateway {
   Scheduler& scheduler_;
   const RpcMethods& methods_;
   const Aside aside_;
+  HttpService* counted_ = nullptr;
 };
 
 }  // namespace lockstep::runtime

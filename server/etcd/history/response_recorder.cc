@@ -38,6 +38,9 @@ class ResponseRecorder::Call final : public RpcCall {
   size_t unsent_bytes() const override { return call_->unsent_bytes(); }
   bool HasRoomFor(size_t bytes) const override { return call_->HasRoomFor(bytes); }
   void Finish(RpcStatus status) override { call_->Finish(std::move(status)); }
+  void OnWait() override { call_->OnWait(); }
+  void OnWaitEnded(bool has_started) override { call_->OnWaitEnded(has_started); }
+  void OnExecute() override { call_->OnExecute(); }
   void Send(std::string message) override {
     Keep(message);
     call_->Send(std::move(message));

@@ -127,6 +127,7 @@ void AuthService::QueuePasswordJob(const Call& call, std::function<void()> work,
     context_.scheduler.RunAfter(0, std::move(done));
     return;
   }
+  call->OnExecute();
   AdmitCall(password_queue_, context_.options, call, /*bytes=*/0,
             [this, call, work = std::move(work), done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
               password_jobs_.push_back({call, std::move(work), std::move(done), turn});

@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KV_MACHINE_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KV_MACHINE_H_
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
@@ -39,11 +40,9 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns how often OnRestored has been called. Callers compare this count to detect that state() was replaced.
   uint64_t restores() const { return restores_; }
 
-  // Returns the number of bytes that the state occupies in its storage engine.
-  int64_t stored_bytes() const {
-    const int64_t bytes = storage_->stored_bytes();
-    return bytes > 0 ? bytes : state_->bytes();
-  }
+  // Returns the number of bytes that the state occupies in its storage engine, but at least the size that counts
+  // against the quota. The disk engine compresses, and etcd's tools compare this number with the quota.
+  int64_t stored_bytes() const { return std::max(storage_->stored_bytes(), state_->bytes()); }
 
   // `applied` is called after commands have been applied or a snapshot has been restored. It runs on the node's event
   // loop thread, from within the driver, and must not call the driver. The same rules apply to the callbacks below.

@@ -118,6 +118,7 @@ template <typename Request>
 void KvService::Read(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
                      const AdmissionQueue::Turn& turn) {
   if (call->ended()) return turn->Finish(/*is_delivered=*/false);
+  call->OnExecute();
   if (context_.keys().is_in_memory()) return Answer(request, asked, call, turn);
   const auto answer = [this, request, asked, call, turn] { Answer(request, asked, call, turn); };
   if (!context_.prefetcher.Await(*request, answer)) answer();

@@ -62,6 +62,7 @@ void ComposeStatus(const ServiceContext& context, Draft& draft) {
   response.set_islearner(state.configuration().learners.contains(state.id));
   draft.Append(response);
   if (state.leader == kNoNode) draft.AppendField(kErrors, kvsm::InfoOf(Error::kNoLeader).text);
+  for (const std::string& problem : context.observer.Problems()) draft.AppendField(kErrors, problem);
   for (const auto& [member, type] : keys.alarms()) {
     draft.AppendField(kErrors, absl::StrCat("memberID:", member, " alarm:", etcdserverpb::AlarmType_Name(type), " "));
   }
@@ -92,6 +93,7 @@ void MaintenanceService::Alarm(std::string_view bytes, Call call) {
 // Waits for garbage collection, then has the log trimmed and the storage engine's files rewritten.
 void MaintenanceService::Defragment(std::string_view, Call call) {
   if (call->ended()) return;
+  call->OnExecute();
   // It waits for the collector, which goes at its own pace.
   if (context_.machine.state()->Collect(1)) {
     context_.collection.WakeUp();

@@ -77,6 +77,7 @@ bool ResponseBudget::MayAnswerAtOnce(size_t bytes) const {
 void ResponseBudget::Build(Response response) {
   if (response.omit != nullptr) return Begin(std::move(response), nullptr);
   const std::shared_ptr<RpcControl> call = response.call;
+  call->OnExecute();
   AdmitCall(admission_, options_, call, /*bytes=*/0,
             [this, response = std::move(response)](const AdmissionQueue::Turn& turn) mutable {
               Begin(std::move(response), turn);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 
@@ -30,6 +31,9 @@ class ServiceObserver {
   // Called once if the log holds a command that this release does not know. Nothing more is applied, and the server
   // must stop the node.
   virtual void OnUnsupportedCommand(const absl::Status& /*why*/) {}
+
+  // Returns the reasons why this member cannot serve that the services do not know, for the errors of a Status call.
+  virtual std::vector<std::string> Problems() const { return {}; }
 };
 
 }  // namespace lockstep::runtime

@@ -67,6 +67,11 @@ void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<
     return answer("NOSPACE: the disk is full");
   }
   if (HasQueryParameter(request, "serializable", "true")) return answer("");
+  for (const auto& [name, why] : vitals_.Checks()) {
+    // Some liveness probes use this page, and restarting an overloaded member would overload the others.
+    const bool counts = name != "admission" && !HasQueryParameter(request, "exclude", name);
+    if (counts && !why.empty()) return answer(absl::StrCat("the check ", name, " fails: see /readyz/", name));
+  }
   if (!services_.figures().has_leader) return answer("RAFT NO LEADER");
   CheckRead([answer](bool fresh) { answer(fresh ? "" : "RANGE ERROR: no fresh read within five seconds"); });
 }
@@ -84,6 +89,7 @@ HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
   checks["non_learner"] =
       node.configuration.configuration.learners.contains(node.id) ? "not supported for learner" : "";
   checks["published"] = publication_.is_done() ? "" : "this member's URLs are not published yet";
+  for (auto& [name, why] : vitals_.Checks()) checks[name] = std::move(why);
   return checks;
 }
 
@@ -108,8 +114,12 @@ bool HealthPages::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
     Respond(checks, is_verbose, *reply);
     return true;
   }
-  CheckRead([checks = std::move(checks), is_verbose, reply](bool fresh) mutable {
-    if (!fresh) checks.find(kReading)->second = "no fresh read within five seconds";
+  CheckRead([this, checks = std::move(checks), is_verbose, reply](bool fresh) mutable {
+    if (!fresh) {
+      checks.find(kReading)->second = !services_.figures().has_leader ? "no leader is known"
+                                      : !node_.status().storage.ok()  ? "the log cannot be written"
+                                                                      : "no fresh read within five seconds";
+    }
     Respond(checks, is_verbose, *reply);
   });
   return true;

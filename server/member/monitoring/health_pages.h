@@ -18,6 +18,7 @@
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_pages.h"
+#include "server/member/monitoring/vitals.h"
 #include "server/member/publication.h"
 
 namespace lockstep::runtime {
@@ -26,8 +27,13 @@ class HealthPages {
  public:
   // All references must outlive this object.
   HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
-              Group& node)
-      : scheduler_(scheduler), machine_(machine), services_(services), publication_(publication), node_(node) {}
+              const Vitals& vitals, Group& node)
+      : scheduler_(scheduler),
+        machine_(machine),
+        services_(services),
+        publication_(publication),
+        vitals_(vitals),
+        node_(node) {}
 
   // Returns false if the path is not a health endpoint. Otherwise responds, possibly later, and returns true.
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
@@ -49,6 +55,7 @@ class HealthPages {
   const KvMachine& machine_;
   const Services& services_;
   const Publication& publication_;
+  const Vitals& vitals_;
   Group& node_;
   Lifetime lifetime_;
   uint64_t successes_ = 0;

@@ -12,6 +12,7 @@
 #include "kvsm/members.h"
 #include "kvsm/znodes/state.h"
 #include "runtime/protos/descriptors.h"
+#include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 
 namespace lockstep::runtime {
@@ -65,6 +66,7 @@ std::string MetricsPage::Write() const {
   AddStorage(metrics);
   AddNetwork(metrics);
   AddZooKeeper(metrics);
+  from_.vitals.AddMetrics(metrics);
   from_.env.AddProcessMetrics(metrics);
   return metrics.text();
 }
@@ -101,14 +103,14 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Value(1, {{"cluster_version",
                      from_.settings.advertised_version.substr(0, from_.settings.advertised_version.rfind('.'))}});
   metrics.Histogram("etcd_disk_wal_fsync_duration_seconds", "Writes of the log, until they are on the disk.",
-                    from_.node_watch.write_times().durations());
+                    from_.node_watch.latency().syncs());
   metrics.Histogram("etcd_disk_backend_commit_duration_seconds",
                     "Batches of commands, until the store has them. It has no file of its own.",
                     from_.timed_machine.applied());
   metrics.Histogram("etcd_server_apply_duration_seconds", "Batches of commands being applied.",
                     from_.timed_machine.applied());
   metrics.Gauge("etcd_mvcc_db_total_size_in_bytes",
-                "What keys and values take where they are kept, with what is compacted and not gone yet.",
+                "The size in use, or that of the disk engine's files if it is larger.",
                 static_cast<double>(from_.machine.stored_bytes()));
   metrics.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Keys and values, versions included.",
                 static_cast<double>(figures.bytes));
@@ -140,7 +142,8 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
                 static_cast<double>(status.snapshot.last_included.index));
   metrics.Gauge("lockstep_founders_awaited", "Founders that must be met before this member takes part.",
                 static_cast<double>(status.awaited.size()));
-  metrics.Gauge("lockstep_storage_ok", "Whether the disk works.", status.storage.ok());
+  metrics.Gauge("lockstep_storage_ok", "Whether the disk works.",
+                status.storage.ok() && from_.vitals.Checks()["disk"].empty() && CheckSpace(from_.node, from_.machine).ok());
 }
 
 void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
@@ -180,6 +183,7 @@ void MetricsPage::AddStorage(MetricsText& metrics) const {
   const auto* const disk = dynamic_cast<const kvsm::DiskDatabase*>(&from_.machine.storage());
   if (disk == nullptr) return;
   const kvsm::DiskStatistics figures = disk->figures();
+  metrics.Gauge("lockstep_storage_file_bytes", "The size of the disk engine's files.", static_cast<double>(figures.file_bytes));
   metrics.Gauge("lockstep_storage_memory_bytes", "Memory in use of --cache-bytes.",
                 static_cast<double>(figures.memory_bytes));
   metrics.Counter("lockstep_storage_lookups_total", "Keys looked up: found in memory, or looked for in files.");
@@ -201,7 +205,7 @@ void MetricsPage::AddNetwork(MetricsText& metrics) const {
   metrics.Counter("etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
                   static_cast<double>(counters.sent_bytes));
   from_.node_watch.peers().AddMetrics(metrics, from_.node.options().id, from_.node.traffic(),
-                                      from_.node_watch.round_trips().durations());
+                                      from_.node_watch.latency().round_trips());
   metrics.Counter("lockstep_refused_total", "Calls that were refused: of whom no certificate was accepted.");
   metrics.Value(static_cast<double>(from_.clients.refused()), {{"from", "clients"}});
   metrics.Value(static_cast<double>(from_.node_watch.refused()), {{"from", "members"}});
@@ -248,7 +252,8 @@ void MetricsPage::AddCalls(MetricsText& metrics) const {
   each([&metrics](const Method& method, MetricsText::Labels labels) {
     labels.emplace_back("grpc_code", "");
     for (size_t code = 0; code < method.ended.size(); ++code) {
-      if (method.ended[code] == 0 && code != 0) continue;
+      // Prometheus sees no increase in a series that appears only with its first failures.
+      if (method.begun == 0 && code != 0) continue;
       labels.back().second = CodeName(code);
       metrics.Value(static_cast<double>(method.ended[code]), labels);
     }

@@ -13,6 +13,7 @@
 #include "server/member/monitoring/certificate_monitor.h"
 #include "server/member/monitoring/health_pages.h"
 #include "server/member/monitoring/node_monitor.h"
+#include "server/member/monitoring/vitals.h"
 #include "server/member/settings.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/timed_machine.h"
@@ -35,6 +36,7 @@ class MetricsPage {
     const ClientServers& clients;
     const CertificateMonitor& certificates;
     const HealthPages& health;
+    const Vitals& vitals;
     const ZooKeeperPort* zookeeper = nullptr;  // The port is null if the member has no ZooKeeper address.
   };
 

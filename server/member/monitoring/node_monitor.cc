@@ -7,8 +7,8 @@
 
 namespace lockstep::runtime {
 
-NodeMonitor::NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
-                         Services& services, BootstrapMonitor& founding,
+NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+                         const MemberBook& book, Services& services, BootstrapMonitor& founding,
                          std::function<void(const absl::Status&)> stopped)
     : env_(env),
       log_(log),
@@ -17,13 +17,11 @@ NodeMonitor::NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLine
       founding_(founding),
       stopped_(std::move(stopped)),
       peers_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }),
-      write_times_(env.clock()),
-      round_trips_(env.clock()),
+      latency_(settings, log, [&book](NodeId member) { return book.NameOf(member); }),
       snapshots_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }) {}
 
-void NodeMonitor::OnStep(const Input& input, const State&, const EffectSink& effects) {
-  write_times_.OnStep(input, effects);
-  round_trips_.OnStep(input, effects);
+void NodeMonitor::OnStep(const Input& input, const State& state, const EffectSink& effects) {
+  latency_.OnStep(input, state, effects);
   snapshots_.OnStep(input, effects);
 }
 

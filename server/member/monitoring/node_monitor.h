@@ -14,11 +14,10 @@
 #include "server/member/environment.h"
 #include "server/member/member_book.h"
 #include "server/member/monitoring/bootstrap_monitor.h"
+#include "server/member/monitoring/latency_monitor.h"
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/peer_monitor.h"
-#include "server/telemetry/round_trips.h"
 #include "server/telemetry/snapshot_monitor.h"
-#include "server/telemetry/write_times.h"
 
 namespace lockstep::runtime {
 
@@ -26,8 +25,9 @@ class NodeMonitor final : public NodeObserver {
  public:
   // `stopped` is called from a later task with the reason why the node has stopped permanently. All references must
   // outlive this object.
-  NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
-              Services& services, BootstrapMonitor& founding, std::function<void(const absl::Status&)> stopped);
+  NodeMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+              const MemberBook& book, Services& services, BootstrapMonitor& founding,
+              std::function<void(const absl::Status&)> stopped);
 
   // The Raft node invokes the following callbacks, which must not call back into it.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
@@ -42,8 +42,8 @@ class NodeMonitor final : public NodeObserver {
 
   PeerMonitor& peers() { return peers_; }
   const PeerMonitor& peers() const { return peers_; }
-  const WriteTimes& write_times() const { return write_times_; }
-  const RoundTrips& round_trips() const { return round_trips_; }
+  LatencyMonitor& latency() { return latency_; }
+  const LatencyMonitor& latency() const { return latency_; }
   uint64_t leader_changes() const { return leader_changes_; }
   // Returns the number of peer connections whose certificate was refused.
   uint64_t refused() const { return refused_; }
@@ -57,8 +57,7 @@ class NodeMonitor final : public NodeObserver {
   const std::function<void(const absl::Status&)> stopped_;
   Lifetime lifetime_;
   PeerMonitor peers_;
-  WriteTimes write_times_;
-  RoundTrips round_trips_;
+  LatencyMonitor latency_;
   SnapshotMonitor snapshots_;
   NodeId leader_;  // Identifies the last known leader.
   uint64_t leader_changes_ = 0;

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/etcd/service/service_observer.h"
@@ -17,9 +19,10 @@ namespace lockstep::runtime {
 
 class ServiceMonitor final : public ServiceObserver {
  public:
-  // All arguments must outlive this object.
-  ServiceMonitor(const LogLines& log, MemberBook& book, const std::function<void(const absl::Status&)>& stop)
-      : log_(log), book_(book), stop_(stop) {}
+  // All references must outlive this object.
+  ServiceMonitor(const LogLines& log, MemberBook& book, const std::function<void(const absl::Status&)>& stop,
+                 std::function<std::vector<std::string>()> problems)
+      : log_(log), book_(book), stop_(stop), problems_(std::move(problems)) {}
 
   void OnAlarm(uint64_t member, const std::string& type, bool is_active) override;
   void OnClusterVersion(uint32_t version, bool is_downgraded) override;
@@ -27,11 +30,13 @@ class ServiceMonitor final : public ServiceObserver {
   void OnHasUsers() override;
   void OnHasZnodes() override;
   void OnUnsupportedCommand(const absl::Status& why) override { stop_(why); }
+  std::vector<std::string> Problems() const override { return problems_(); }
 
  private:
   const LogLines& log_;
   MemberBook& book_;
   const std::function<void(const absl::Status&)>& stop_;
+  const std::function<std::vector<std::string>()> problems_;
 };
 
 }  // namespace lockstep::runtime

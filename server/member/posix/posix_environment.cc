@@ -19,9 +19,11 @@
 #include "runtime/posix/folders.h"
 #include "runtime/posix/posix_files.h"
 #include "runtime/posix/worker.h"
+#include "runtime/timing/episode.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/recording_page.h"
 #include "server/member/posix/tcp_networks.h"
+#include "server/member/posix/watchdog.h"
 #include "server/telemetry/metrics.h"
 
 namespace lockstep::runtime {
@@ -91,6 +93,10 @@ class PosixNode final : public RunningNode {
 }  // namespace
 
 std::unique_ptr<Executor> PosixEnvironment::MakeExecutor() { return std::make_unique<ThreadExecutor>(loop_); }
+
+std::unique_ptr<HostMonitor> PosixEnvironment::MonitorHost(const Settings& settings) {
+  return std::make_unique<Watchdog>(log_, settings.data_dir, ReportUnitMicros(settings.election_timeout_micros));
+}
 
 void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
   const LoopTurns& turns = loop_.turns();

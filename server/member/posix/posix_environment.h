@@ -28,6 +28,7 @@ class PosixEnvironment final : public MemberEnvironment {
   Entropy& entropy() override { return entropy_; }
   std::unique_ptr<Executor> MakeExecutor() override;
   void AddProcessMetrics(MetricsText& metrics) const override;
+  std::unique_ptr<HostMonitor> MonitorHost(const Settings& settings) override;
   FileUsage file_usage() const override { return ReadFileUsage(); }
   [[noreturn]] void Exit() override;
 

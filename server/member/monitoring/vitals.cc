@@ -1,0 +1,69 @@
+#include "server/member/monitoring/vitals.h"
+
+#include <utility>
+
+#include "runtime/group/group.h"
+#include "runtime/recording/recorder.h"
+#include "server/member/space_guard.h"
+#include "server/telemetry/metrics.h"
+
+namespace lockstep::runtime {
+
+Vitals::Vitals(const Sources& sources)
+    : from_(sources),
+      unit_micros_(ReportUnitMicros(sources.settings.election_timeout_micros)),
+      calls_(sources.log, unit_micros_, sources.calls),
+      host_(sources.env.MonitorHost(sources.settings)),
+      timer_(sources.env.scheduler()),
+      period_begun_micros_(sources.env.clock().ReadMonotonic().micros) {
+  timer_.Set(0, [this] { Poll(); });
+}
+
+void Vitals::Poll() {
+  const int64_t now = from_.env.clock().ReadMonotonic().micros;
+  timer_.Set(from_.node_monitor.latency().poll_micros(), [this] { Poll(); });
+  const Group& node = from_.node.group();
+  host_->OnLoopRuns();
+  from_.node_monitor.latency().Poll(now, node.state());
+  calls_.Poll(now, node.state());
+  if (now - period_begun_micros_ >= unit_micros_) EndPeriod(now);
+  if (Recorder* const recorder = from_.node.recorder()) {
+    // The member refuses new data before any write fails, so its core does not notice a full disk.
+    const absl::Status space = CheckSpace(node, from_.machine);
+    if (std::exchange(was_full_, !space.ok()) == space.ok()) recorder->OnStorage(space);
+    if (std::exchange(was_recording_, recorder->status().ok()) && !was_recording_)
+      from_.seldom.Warn(
+          "the recording is suspended, so a replay will lack this time",
+          {{"why", absl::StatusCodeToString(recorder->status().code())}, {"check", "the data directory's disk"}});
+  }
+}
+
+void Vitals::EndPeriod(int64_t now_micros) {
+  ServiceSummary summary = calls_.EndPeriod(std::exchange(period_begun_micros_, now_micros), now_micros);
+  const int64_t blocked = from_.node_monitor.latency().blocked_micros();
+  summary.blocked_micros = blocked - std::exchange(blocked_before_micros_, blocked);
+  if (summary == ServiceSummary() || from_.node.recorder() == nullptr) return;
+  from_.node.recorder()->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, summary.ToText());
+}
+
+std::map<std::string, std::string> Vitals::Checks() const {
+  // A slower disk than this makes the calls that wait for it time out.
+  const int64_t sync_micros = from_.node_monitor.latency().open_sync_micros();
+  const bool is_stalled = sync_micros > 5 * unit_micros_;
+  return {{"admission", calls_.Overload()},
+          {"disk", is_stalled ? "the disk is stalled: a sync is unfinished after " + SecondsText(sync_micros) : ""},
+          {"peer_address", from_.node_monitor.peers().AddressConflict()}};
+}
+
+void Vitals::AddMetrics(MetricsText& metrics) const {
+  const LatencyMonitor& latency = from_.node_monitor.latency();
+  metrics.Gauge("lockstep_open_sync_seconds", "The age of the oldest unfinished sync of the log.",
+                static_cast<double>(latency.open_sync_micros()) / 1e6);
+  metrics.Counter("lockstep_loop_blocked_seconds_total", "Time for which the event loop was blocked or did not run.",
+                  static_cast<double>(latency.blocked_micros()) / 1e6);
+  metrics.Counter("lockstep_calls_dropped_total", "Calls that were refused, or expired before their turn.",
+                  static_cast<double>(calls_.dropped()));
+  host_->AddMetrics(metrics);
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,55 @@
+// Vitals drives the member's periodic measurements, keeps their results in the recording, and knows why the member
+// cannot serve.
+#ifndef LOCKSTEP_SERVER_MEMBER_MONITORING_VITALS_H_
+#define LOCKSTEP_SERVER_MEMBER_MONITORING_VITALS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "runtime/clock.h"
+#include "server/etcd/service/kv_machine.h"
+#include "server/member/environment.h"
+#include "server/member/monitoring/call_monitor.h"
+#include "server/member/monitoring/node_monitor.h"
+
+namespace lockstep::runtime {
+
+class Vitals {
+ public:
+  // All of these must outlive the Vitals.
+  struct Sources {
+    MemberEnvironment& env;
+    const Settings& settings;
+    const LogLines& log;
+    SeldomLines& seldom;
+    const KvMachine& machine;
+    RunningNode& node;
+    NodeMonitor& node_monitor;
+    HttpCounters& calls;
+  };
+  explicit Vitals(const Sources& sources);
+
+  // Maps the name of each readiness check to the reason for its failure, which is empty if it passes.
+  std::map<std::string, std::string> Checks() const;
+  void AddMetrics(MetricsText& metrics) const;
+
+ private:
+  void Poll();
+  void EndPeriod(int64_t now_micros);
+
+  const Sources from_;
+  const int64_t unit_micros_;
+  CallMonitor calls_;
+  const std::unique_ptr<HostMonitor> host_;
+  Timer timer_;
+  int64_t period_begun_micros_;
+  int64_t blocked_before_micros_ = 0;
+  bool was_recording_ = true;
+  bool was_full_ = false;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MONITORING_VITALS_H_
