@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
+#include <map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/story.h"
@@ -25,13 +27,14 @@ constexpr size_t kPeriodRecordsMax = 200'000;
 constexpr size_t kPeriodsBytesMax = 32 << 20;
 
 // This observer makes the timeline. Its items are in order of importance: the first violation and the first
-// divergence, the outages from the longest down, the leaders, and the gaps in the recordings.
+// divergence, the outages from the longest down, the leaders, the troubles, and the gaps in the recordings.
 class TimelineBuilder final : public sim::IncidentObserver {
  public:
   void OnMoment(const sim::Happened& happened) override {
     if (const int64_t time = happened.moment.time_micros; time != 0) {
       timeline_.from = timeline_.from == 0 ? time : std::min(timeline_.from, time);
       timeline_.until = std::max(timeline_.until, time);
+      ExtendSpan(happened);
     }
     story_.OnMoment(happened);
   }
@@ -57,6 +60,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
            reign.from_micros, reign.until_micros},
           reign.from_micros);
     }
+    AddDiagnosis();
     for (const sim::StoryLine& gap : gaps_) {
       // A file that is damaged before its first event gives no time.
       const int64_t time = std::max(gap.time_micros, timeline_.from);
@@ -73,6 +77,54 @@ class TimelineBuilder final : public sim::IncidentObserver {
     timeline_.items.push_back(std::move(item));
   }
 
+  void ExtendSpan(const sim::Happened& happened) {
+    using Kind = sim::RecordedEventKind;
+    if (happened.moment.kind != Kind::kStep) {
+      if (happened.moment.kind != Kind::kNote) open_spans_.erase(happened.member);
+      return;
+    }
+    const State& state = happened.state;
+    const char* const role = state.role == Role::kLeader               ? "leader"
+                             : state.role != Role::kFollower           ? "candidate"
+                             : state.configuration().IsVoter(state.id) ? "follower"
+                                                                       : "learner";
+    const int64_t now = happened.moment.time_micros;
+    const auto open = open_spans_.find(happened.member);
+    if (open != open_spans_.end()) timeline_.spans[open->second].until = now;
+    if (open == open_spans_.end() || timeline_.spans[open->second].role != role) {
+      open_spans_[happened.member] = timeline_.spans.size();
+      timeline_.spans.push_back({"member " + ToString(state.id), role, now, now});
+    }
+    if (happened.pause_micros > 0) open_spans_.erase(happened.member);
+  }
+
+  void AddDiagnosis() {
+    for (const sim::Trouble& cause : story_.diagnosis().causes()) {
+      std::string text = sim::TroubleText(cause);
+      text[0] = absl::ascii_toupper(text[0]);
+      const int64_t from = cause.period.from_micros;
+      Add({"trouble", "member " + ToString(cause.member), LabelOf(cause.kind), text, from, cause.period.until_micros},
+          from + kLeadInMicros);
+    }
+    const auto add = [this](const std::string& lane, const char* name, const char* unit, const sim::Series& series) {
+      timeline_.tracks.push_back({lane, name, unit, series.width_micros(), series.buckets()});
+    };
+    const sim::Impact::Requests& requests = story_.impact().requests();
+    add("clients", "requests", "/s", requests.ended);
+    add("clients", "errors", "/s", requests.failed);
+    add("clients", "slowest request", "us", requests.slowest_micros);
+    for (const auto& [id, tracks] : story_.diagnosis().tracks()) {
+      const std::string lane = "member " + ToString(id);
+      add(lane, "sync latency", "us", tracks.sync_micros);
+      add(lane, "lag", "entries", tracks.lag_entries);
+      add(lane, "round trip", "us", tracks.round_trip_micros);
+    }
+    const sim::Impact::Headline headline = story_.headline();
+    timeline_.has_suffered = headline.has_suffered;
+    timeline_.impact = headline.impact;
+    timeline_.cause = headline.cause;
+  }
+
   void TakeLine(const sim::StoryLine& line) {
     const std::string kind = line.kind;
     if (kind == "unknown") gaps_.push_back(line);
@@ -84,6 +136,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
   }
 
   Timeline timeline_;
+  std::map<size_t, size_t> open_spans_;  // Maps each running member to the index of its last span.
   std::vector<sim::StoryLine> gaps_;
   sim::Story story_{[this](const sim::StoryLine& line) { TakeLine(line); }};
 };
@@ -119,7 +172,7 @@ class PeriodPages final : public sim::IncidentObserver {
       page_of.push_back(fits ? static_cast<int>(timeline.pages.size()) : -1);
       if (!fits) continue;
       period.window.End();
-      period.page.UseTimeAxis();
+      period.page.UseWallClock(period.from);
       timeline.pages.push_back(period.page.Finish("Steps from " + sim::TimeText(period.from) + " UTC"));
       bytes += timeline.pages.back().size();
     }

@@ -73,6 +73,29 @@ void PrintOutages(const sim::Story& story) {
               DurationText(pause.commit_micros - pause.elected_micros).c_str());
 }
 
+void PrintCauses(const sim::Story& story) {
+  if (!story.diagnosis().causes().empty()) std::printf("\nWhat went wrong:\n");
+  for (const sim::Trouble& cause : story.diagnosis().causes())
+    std::printf("  %s  %s\n", TimeText(cause.period.from_micros).c_str(), sim::TroubleText(cause).c_str());
+  const sim::Impact::Headline headline = story.headline();
+  std::printf("\n%s\n%s\n", headline.impact.c_str(), headline.cause.c_str());
+}
+
+Json CausesJson(const sim::Story& story) {
+  Json causes = Json::array();
+  for (const sim::Trouble& cause : story.diagnosis().causes()) {
+    Json peers = Json::array();
+    for (const NodeId peer : cause.peers) peers.push_back(ToString(peer));
+    causes.push_back({{"kind", ToString(cause.kind)},
+                      {"member", ToString(cause.member)},
+                      {"peers", std::move(peers)},
+                      {"fromMicros", cause.period.from_micros},
+                      {"micros", cause.period.micros()},
+                      {"words", sim::TroubleText(cause)}});
+  }
+  return causes;
+}
+
 void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, const Palette& palette) {
   if (!story.reigns().empty()) std::printf("\nWho led:\n");
   for (const sim::Reign& reign : story.reigns()) {
@@ -89,6 +112,7 @@ void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, co
     std::printf("\n%llu requests ended with an outcome unknown to their clients.\n",
                 static_cast<unsigned long long>(story.unknown_requests()));
   }
+  PrintCauses(story);
   std::printf("\n%llu steps were replayed.", static_cast<unsigned long long>(totals.steps));
   if (totals.unexplained_messages > 0) {
     std::printf(" The send time of %llu messages was not recorded.",
@@ -119,6 +143,9 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
                {"unexplainedMessages", totals.unexplained_messages},
                {"leaders", std::move(reigns)}};
   summary["timeZone"] = "UTC";
+  const sim::Impact::Headline headline = story.headline();
+  summary["headline"] = headline.impact + " " + headline.cause;
+  summary["causes"] = CausesJson(story);
   summary["outages"] = summary["forcedRestarts"] = Json::array();
   for (const sim::Pause& outage : story.outages()) {
     summary["outages"].push_back(

@@ -99,7 +99,7 @@ absl::Status ShowRecordings(const std::vector<std::string>& paths, const std::st
                                               " UTC; leave out --at and --seconds to see the whole recording"));
   }
   window.End();
-  page.UseTimeAxis();
+  page.UseWallClock(*when - half);
   page.AddFact("from " + sim::TimeText(*when - half) + " UTC");
   return absl::OkStatus();
 }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "runtime/timing/service_summary.h"
 #include "traces/convert.h"
 
 namespace lockstep::sim {
@@ -110,6 +111,8 @@ void Story::OnMoment(const Happened& happened) {
     case RecordedEventKind::kEnd:
       break;
   }
+  diagnosis_.Take(happened);
+  impact_.Take(happened);
   if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) ReportForced(*restart);
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
     if (const Pause* outage = leadership_.Take(happened)) ReportOutage(*outage);
@@ -131,6 +134,7 @@ void Story::OnMoment(const Happened& happened) {
 }
 
 void Story::OnEnd() {
+  diagnosis_.Finish();
   if (const Pause* outage = leadership_.Finish()) ReportOutage(*outage);
 }
 
@@ -290,7 +294,7 @@ void Story::ReportNote(const traces::proto::Note& note) {
     case traces::proto::NOTE_KIND_RECORDING_LOST:
       return AddLine("unknown", "was not recorded for a while before this" + why);
     default:
-      return AddLine("note", note.words());
+      if (!runtime::ServiceSummary::FromText(note.words()).has_value()) AddLine("note", note.words());
   }
 }
 

@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "sim/incident/diagnosis.h"
 #include "sim/incident/forced_restart.h"
+#include "sim/incident/impact.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/leadership.h"
 
@@ -37,6 +39,11 @@ class Story final : public IncidentObserver {
   const std::vector<Pause>& outages() const { return leadership_.outages(); }
   const std::optional<Pause>& longest_pause() const { return leadership_.longest(); }
   const std::vector<ForcedRestart>& forced_restarts() const { return forced_restarts_; }
+  // These three are complete after OnEnd.
+  const Diagnosis& diagnosis() const { return diagnosis_; }
+  const Impact& impact() const { return impact_; }
+  Impact::Headline headline() const { return impact_.Summarize(diagnosis_, outages()); }
+
   uint64_t unknown_requests() const { return unknown_requests_; }
 
  private:
@@ -67,6 +74,8 @@ class Story final : public IncidentObserver {
   View* view_ = nullptr;  // Points to the member whose event is being reported.
   int64_t now_ = 0;
   Leadership leadership_;
+  Diagnosis diagnosis_;
+  Impact impact_;
   ForcedRestarts forced_;
   std::vector<ForcedRestart> forced_restarts_;
   bool has_reported_former_cluster_ = false;

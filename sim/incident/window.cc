@@ -15,8 +15,10 @@ constexpr int64_t kSaveSkewMicros = 500'000;
 
 void Window::OnMoment(const Happened& happened) {
   const int64_t time = happened.moment.time_micros;
-  if (time < from_micros_ || time > until_micros_) return;
   const State& state = happened.state;
+  if (const int64_t rest = time + happened.pause_micros - from_micros_; time < from_micros_ && rest > 0 && steps_ == 0)
+    recorder_.OnFault({0, Fault::kPause, FaultPhase::kOnce, state.id, kNoNode, rest});
+  if (time < from_micros_ || time > until_micros_) return;
   const RecordedEventKind kind = happened.moment.kind;
   if (kind == RecordedEventKind::kLost) return;
   EndSilentLanes(happened, time - from_micros_);

@@ -22,6 +22,10 @@
       check(byId('details').textContent.includes(data.meta.property), 'the details name the property');
       check(data.meta.rests.length > 0, 'the violation rests on something');
     }
+    check(!data.meta.entry || document.querySelector('td.marked') !== null, 'the entry in question is marked');
+    check([...document.querySelectorAll('.row')].every((row) => row.scrollWidth <= row.clientWidth), 'no row is cut off');
+    press(document, 'r');
+    check(document.querySelector('.row.folded') === null, 'routine events can be shown');
     // Zoom and pan.
     page.showAll();
     const before = page.scale;

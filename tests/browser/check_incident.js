@@ -5,8 +5,14 @@ window.addEventListener('load', async () => {
   const check = (holds, what) => { if (!holds) failures.push(what); };
   const once = (target, type) => new Promise((done) => target.addEventListener(type, done, {once: true}));
   const follow = (link) => { link.click(); return once(window, 'hashchange'); };
-  const bars = [...document.querySelectorAll('.track a')], summary = document.getElementById('summary');
+  const bars = [...document.querySelectorAll('.track a.leader, .track a.outage')], summary = document.getElementById('summary');
   check(bars.length === 18 && !summary.hidden, 'it opens with nine leaders and nine outages');
+  check(document.getElementById('badge').classList.contains('bad') && document.getElementById('cause').textContent.startsWith('Likely cause'), 'the headline names a cause');
+  const ticks = () => document.querySelector('.track').textContent, before = ticks();
+  document.getElementById('in').click();
+  check(ticks() !== before && bars.some((bar) => bar.hidden), 'the axis zooms');
+  document.getElementById('all').click();
+  check(ticks() === before, 'the whole recording is back');
   for (const bar of bars) {
     await follow(bar);
     const frame = document.querySelector('iframe');

@@ -305,7 +305,7 @@ lockstep_library(lockstep.server.rpc.rpc
   LINKS lockstep.core.core lockstep.runtime.limits.limits)
 lockstep_library(lockstep.server.http.http
   DIRECTORY server/http
-  SOURCES grpc_format.cc http1_parser.cc http1_request.cc http1_session.cc http2_call.cc http2_client.cc
+  SOURCES call_meter.cc grpc_format.cc http1_parser.cc http1_request.cc http1_session.cc http2_call.cc http2_client.cc
     http2_session.cc http_access.cc http_connection.cc http_get.cc http_server.cc send_queue.cc shared_port.cc
     websocket.cc
   PARTS 1
@@ -350,6 +350,11 @@ lockstep_library(lockstep.kvsm.disk.disk
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm
     lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
+lockstep_library(lockstep.runtime.timing.timing
+  DIRECTORY runtime/timing
+  SOURCES service_summary.cc step_times.cc
+  PARTS 1
+  LINKS absl::strings lockstep.core.core)
 lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
   PROTOS server/etcd/files/etcd_files.proto
   LINKS lockstep.runtime.protos.protos)
@@ -421,10 +426,11 @@ lockstep_library(lockstep.server.rpc.services
     lockstep.server.rpc.introspection_proto lockstep.server.rpc.rpc pkg:protobuf)
 lockstep_library(lockstep.server.telemetry.telemetry
   DIRECTORY server/telemetry
-  SOURCES log_lines.cc peer_monitor.cc process_metrics.cc snapshot_monitor.cc
+  SOURCES log_lines.cc peer_monitor.cc process_metrics.cc snapshot_monitor.cc symptom.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.kvsm
-    lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
+    lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime
+    lockstep.runtime.timing.timing)
 lockstep_library(lockstep.server.zookeeper.hashes
   DIRECTORY server/zookeeper
   SOURCES hashes.cc
@@ -451,23 +457,24 @@ lockstep_library(lockstep.server.member.member
   SOURCES auth_token.cc auto_compaction.cc client_servers.cc corrupt_leader.cc daemon.cc former_sessions.cc
     full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc
     member_file.cc member_file_writer.cc member_monitor.cc member_server.cc member_stamps.cc members_page.cc
-    monitoring/bootstrap_monitor.cc monitoring/certificate_monitor.cc monitoring/health_pages.cc
-    monitoring/metrics_page.cc monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc
-    networks.cc publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc
-    restore/etcd_replay.cc restore/restore.cc restore/restore_finish.cc restore/restored_member.cc
-    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
+    monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc monitoring/certificate_monitor.cc
+    monitoring/health_pages.cc monitoring/latency_monitor.cc monitoring/metrics_page.cc monitoring/node_monitor.cc
+    monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc publication.cc recovery_plan.cc
+    refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc
+    restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_import.cc service_options.cc space_guard.cc
+    stale_files.cc survivor.cc zookeeper_port.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
     lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.recording.recording
     lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp
-    lockstep.server.etcd.files.files lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway
-    lockstep.server.etcd.history.history lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys
-    lockstep.server.etcd.service.service lockstep.server.http.http lockstep.server.member.settings
-    lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes lockstep.server.zookeeper.server
-    pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
+    lockstep.runtime.timing.timing lockstep.server.etcd.files.files lockstep.server.etcd.files.imports
+    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
+    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
+    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
+    lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
   DIRECTORY server/kv
   SOURCES local_client.cc
@@ -475,12 +482,14 @@ lockstep_library(lockstep.server.kv.local_client
 lockstep_library(lockstep.server.member.posix.posix
   DIRECTORY server/member/posix
   SOURCES backup_path.cc certificates.cc memory_limit.cc posix_environment.cc recording_page.cc tcp_networks.cc
+    watchdog.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.kvsm.disk.disk lockstep.runtime.descriptors.descriptors
     lockstep.runtime.limits.limits lockstep.runtime.node.node lockstep.runtime.posix.posix lockstep.runtime.runtime
-    lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore lockstep.server.http.http
-    lockstep.server.member.member lockstep.server.member.settings lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto pkg:libssl)
+    lockstep.runtime.timing.timing lockstep.server.etcd.files.imports lockstep.server.etcd.restore.restore
+    lockstep.server.http.http lockstep.server.member.member lockstep.server.member.settings
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.traces.traces pkg:libcrypto
+    pkg:libssl)
 lockstep_library(lockstep.server.embed.server_loop
   DIRECTORY server/embed
   SOURCES loader.cc server_loop.cc server_options.cc
@@ -815,38 +824,39 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_open.cc
     runtime/storage/wal/log_read.cc runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h
     runtime/storage/wal/record.cc runtime/storage/wal/record.h runtime/storage/wal/replay.cc
-    runtime/storage/wal/replay.h server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h
-    server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h
-    server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h server/common/request_error.cc
-    server/common/request_error.h server/common/request_router.cc server/common/request_router.h
-    server/common/sha256.h server/common/side_channel.h server/etcd/files/bbolt_format.h
-    server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc
-    server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h
-    server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto
-    server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h
-    server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc
-    server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h
-    server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc
-    server/etcd/gateway/json_reader.h server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h
-    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
-    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
-    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
-    server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
-    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admit_call.h
-    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc
-    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
-    server/etcd/service/cluster_versions.h server/etcd/service/composed_response.cc
-    server/etcd/service/composed_response.h server/etcd/service/context.cc server/etcd/service/context.h
-    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/draft.cc
-    server/etcd/service/draft.h server/etcd/service/errors.cc server/etcd/service/errors.h
-    server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc
-    server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.cc
-    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
-    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
-    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
-    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
-    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
-    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    runtime/storage/wal/replay.h runtime/timing/episode.h runtime/timing/service_summary.cc
+    runtime/timing/service_summary.h runtime/timing/step_times.cc runtime/timing/step_times.h
+    server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h
+    server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h server/common/peer_request.proto
+    server/common/pieces.cc server/common/pieces.h server/common/request_error.cc server/common/request_error.h
+    server/common/request_router.cc server/common/request_router.h server/common/sha256.h server/common/side_channel.h
+    server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
+    server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
+    server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h
+    server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc
+    server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h
+    server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc
+    server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h
+    server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h server/etcd/gateway/json_writer.cc
+    server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc server/etcd/gateway/paths.h
+    server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc
+    server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h
+    server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h server/etcd/restore/staging.cc
+    server/etcd/restore/staging.h server/etcd/service/access.cc server/etcd/service/access.h
+    server/etcd/service/admit_call.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
+    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
+    server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
+    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
+    server/etcd/service/draft.cc server/etcd/service/draft.h server/etcd/service/errors.cc
+    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
+    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
+    server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
+    server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
+    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
+    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
+    server/etcd/service/line.h server/etcd/service/lock_service.cc server/etcd/service/lock_service.h
+    server/etcd/service/long_writes.cc server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/parsed_request.cc server/etcd/service/parsed_request.h server/etcd/service/passwords.cc
     server/etcd/service/passwords.h server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h
@@ -859,38 +869,42 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/services.h server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h
     server/etcd/service/submitter.cc server/etcd/service/submitter.h server/etcd/service/watch_hub.cc
     server/etcd/service/watch_hub.h server/etcd/service/watch_service.cc server/etcd/service/watch_service.h
-    server/http/body_reservation.h server/http/grpc_format.cc server/http/grpc_format.h server/http/http1_parser.cc
-    server/http/http1_parser.h server/http/http1_request.cc server/http/http1_request.h server/http/http1_session.cc
-    server/http/http1_session.h server/http/http2_call.cc server/http/http2_call.h server/http/http2_client.cc
-    server/http/http2_client.h server/http/http2_session.cc server/http/http2_session.h server/http/http_access.cc
-    server/http/http_access.h server/http/http_connection.cc server/http/http_connection.h server/http/http_get.cc
-    server/http/http_get.h server/http/http_options.h server/http/http_pages.h server/http/http_server.cc
-    server/http/http_server.h server/http/send_queue.cc server/http/send_queue.h server/http/shared_port.cc
-    server/http/shared_port.h server/http/websocket.cc server/http/websocket.h server/kv/administration.cc
-    server/kv/administration.h server/kv/backup_stream.cc server/kv/backup_stream.h server/kv/caller.cc
-    server/kv/caller.h server/kv/client_core.h server/kv/contender.cc server/kv/contender.h server/kv/endpoints.cc
-    server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h server/kv/invoke.h server/kv/lease_keeper.cc
-    server/kv/lease_keeper.h server/kv/local_client.cc server/kv/local_client.h server/kv/local_reads.cc
-    server/kv/local_reads.h server/kv/messages.cc server/kv/messages.h server/kv/operations.cc server/kv/operations.h
-    server/kv/result.h server/kv/types.cc server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h
-    server/member/auth_token.cc server/member/auth_token.h server/member/auto_compaction.cc
-    server/member/auto_compaction.h server/member/client_servers.cc server/member/client_servers.h
-    server/member/corrupt_leader.cc server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h
-    server/member/environment.h server/member/former_sessions.cc server/member/former_sessions.h
-    server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/inspection.cc
-    server/member/inspection.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
-    server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
+    server/http/body_reservation.h server/http/call_meter.cc server/http/call_meter.h server/http/grpc_format.cc
+    server/http/grpc_format.h server/http/http1_parser.cc server/http/http1_parser.h server/http/http1_request.cc
+    server/http/http1_request.h server/http/http1_session.cc server/http/http1_session.h server/http/http2_call.cc
+    server/http/http2_call.h server/http/http2_client.cc server/http/http2_client.h server/http/http2_session.cc
+    server/http/http2_session.h server/http/http_access.cc server/http/http_access.h server/http/http_connection.cc
+    server/http/http_connection.h server/http/http_get.cc server/http/http_get.h server/http/http_options.h
+    server/http/http_pages.h server/http/http_server.cc server/http/http_server.h server/http/send_queue.cc
+    server/http/send_queue.h server/http/shared_port.cc server/http/shared_port.h server/http/websocket.cc
+    server/http/websocket.h server/kv/administration.cc server/kv/administration.h server/kv/backup_stream.cc
+    server/kv/backup_stream.h server/kv/caller.cc server/kv/caller.h server/kv/client_core.h server/kv/contender.cc
+    server/kv/contender.h server/kv/endpoints.cc server/kv/endpoints.h server/kv/errors.cc server/kv/errors.h
+    server/kv/invoke.h server/kv/lease_keeper.cc server/kv/lease_keeper.h server/kv/local_client.cc
+    server/kv/local_client.h server/kv/local_reads.cc server/kv/local_reads.h server/kv/messages.cc
+    server/kv/messages.h server/kv/operations.cc server/kv/operations.h server/kv/result.h server/kv/types.cc
+    server/kv/types.h server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc
+    server/member/auth_token.h server/member/auto_compaction.cc server/member/auto_compaction.h
+    server/member/client_servers.cc server/member/client_servers.h server/member/corrupt_leader.cc
+    server/member/corrupt_leader.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
+    server/member/former_sessions.cc server/member/former_sessions.h server/member/full_disk_batch.cc
+    server/member/full_disk_batch.h server/member/inspection.cc server/member/inspection.h
+    server/member/introduction.cc server/member/introduction.h server/member/join.cc server/member/join.h
+    server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
     server/member/member_file.h server/member/member_file_writer.cc server/member/member_file_writer.h
     server/member/member_monitor.cc server/member/member_monitor.h server/member/member_server.cc
     server/member/member_server.h server/member/member_stamps.cc server/member/member_stamps.h
     server/member/members_page.cc server/member/members_page.h server/member/monitoring/bootstrap_monitor.cc
-    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/certificate_monitor.cc
+    server/member/monitoring/bootstrap_monitor.h server/member/monitoring/call_monitor.cc
+    server/member/monitoring/call_monitor.h server/member/monitoring/certificate_monitor.cc
     server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
-    server/member/monitoring/health_pages.h server/member/monitoring/metrics_page.cc
+    server/member/monitoring/health_pages.h server/member/monitoring/latency_monitor.cc
+    server/member/monitoring/latency_monitor.h server/member/monitoring/metrics_page.cc
     server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
     server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
-    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h server/member/networks.cc
+    server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h
+    server/member/monitoring/vitals.cc server/member/monitoring/vitals.h server/member/networks.cc
     server/member/networks.h server/member/publication.cc server/member/publication.h server/member/recovery_plan.cc
     server/member/recovery_plan.h server/member/refusals.cc server/member/refusals.h
     server/member/restore/backup_file.cc server/member/restore/backup_file.h server/member/restore/etcd_advice.cc
@@ -908,22 +922,22 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
     server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
     server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
-    server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/round_trips.h
-    server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h server/telemetry/timed_machine.h
-    server/telemetry/write_times.h server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc
-    server/zookeeper/channel.h server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
-    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
-    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc
-    server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
-    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
-    server/zookeeper/hashes.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc
-    server/zookeeper/lease.h server/zookeeper/local_requests.cc server/zookeeper/local_requests.h
-    server/zookeeper/options.h server/zookeeper/output_queue.cc server/zookeeper/output_queue.h
-    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
-    server/zookeeper/principal_rules.h server/zookeeper/replica.h server/zookeeper/request_queue.cc
-    server/zookeeper/request_queue.h server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h
-    server/zookeeper/traffic.h server/zookeeper/watch_table.cc server/zookeeper/watch_table.h
-    server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
+    server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/snapshot_monitor.cc
+    server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc server/telemetry/symptom.h
+    server/telemetry/timed_machine.h server/zookeeper/batcher.cc server/zookeeper/batcher.h
+    server/zookeeper/channel.cc server/zookeeper/channel.h server/zookeeper/client_connection.cc
+    server/zookeeper/client_connection.h server/zookeeper/context.h server/zookeeper/credentials.cc
+    server/zookeeper/credentials.h server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h
+    server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc
+    server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
+    server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h server/zookeeper/kerberos.cc
+    server/zookeeper/kerberos.h server/zookeeper/lease.cc server/zookeeper/lease.h server/zookeeper/local_requests.cc
+    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
+    server/zookeeper/output_queue.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
+    server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
+    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
+    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
+    server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
     server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
     server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
     server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
@@ -1094,7 +1108,8 @@ lockstep_generated(lockstep.traces.view.page_template_cc
     traces/view/incident.js traces/view/application.html traces/view/application.js)
 lockstep_library(lockstep.traces.view.view
   DIRECTORY traces/view
-  SOURCES application_page.cc campaign_page.cc columns.cc incident_page.cc page.cc trace_page.cc
+  SOURCES application_page.cc campaign_page.cc columns.cc explanation.cc incident_page.cc known_log.cc page.cc
+    trace_page.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces
     lockstep.traces.view.page_template_cc pkg:nlohmann_json)
@@ -1164,13 +1179,14 @@ lockstep_library(lockstep.sim.shrink.shrink
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
 lockstep_library(lockstep.sim.incident.incident
   DIRECTORY sim/incident
-  SOURCES answers.cc excerpt.cc forced_restart.cc incident.cc leadership.cc member.cc order.cc reenactment.cc
-    schedule.cc story.cc window.cc
+  SOURCES answers.cc diagnosis.cc excerpt.cc forced_restart.cc impact.cc incident.cc leadership.cc member.cc order.cc
+    reenactment.cc schedule.cc story.cc trouble.cc window.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
-    lockstep.sim.recording.recording lockstep.sim.script.script lockstep.sim.shrink.shrink lockstep.sim.sim
-    lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
-    lockstep.spec.refinement.refinement lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces)
+    lockstep.runtime.timing.timing lockstep.sim.recording.recording lockstep.sim.script.script
+    lockstep.sim.shrink.shrink lockstep.sim.sim lockstep.spec.linearizability.linearizability
+    lockstep.spec.properties.properties lockstep.spec.refinement.refinement lockstep.traces.readers
+    lockstep.traces.trace_proto lockstep.traces.traces)
 lockstep_library(lockstep.sim.recording.playback
   DIRECTORY sim/recording
   SOURCES alignment.cc play_record.cc recorded_check.cc replay.cc

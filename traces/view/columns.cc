@@ -12,6 +12,7 @@ namespace lockstep::traces::view {
 namespace {
 
 constexpr int kDown = 4;
+constexpr int kPaused = 5;
 // How far the chain of causes is followed.
 constexpr size_t kCausesMax = 24;
 
@@ -90,6 +91,7 @@ void Columns::Take(const proto::Record& record) {
       TakeState(event, node, start.state());
       TakeWrites(event, node, start.effects(), start.effects_size());
       if (start.has_exchange()) TakeExchange(event, node, start.exchange(), start.state());
+      TakeLog(event, node, start.effects(), start.state());
       return;
     }
     case proto::Record::kStep:
@@ -97,12 +99,7 @@ void Columns::Take(const proto::Record& record) {
     case proto::Record::kCrash: {
       const uint32_t node = narrator_.ServerOf(record.group(), record.crash().node());
       const int event = AddEvent(record, EventKind::kCrash, node);
-      StateColumns& s = states[node];
-      s.event.push_back(event);
-      s.role.push_back(kDown);
-      for (std::vector<uint64_t>* column : {&s.term, &s.commit, &s.last}) {
-        column->push_back(column->empty() ? 0 : column->back());
-      }
+      Suspend(event, node, kDown);
       std::erase_if(open_writes_, [node](const auto& write) { return write.first.first == node; });
       return;
     }
@@ -169,6 +166,7 @@ void Columns::TakeStep(const proto::Record& record) {
   if (input.has_write_done()) EndWrite(event, node, input.write_done().write_id(), 1);
   if (input.has_write_failed()) EndWrite(event, node, input.write_failed().write_id(), 2);
   TakeState(event, node, step.state());
+  TakeLog(event, node, step.effects(), step.state());
   TakeWrites(event, node, step.effects(), static_cast<int>(step.effects_done()));
 }
 
@@ -186,13 +184,36 @@ void Columns::TakeState(int event, uint32_t node, const proto::NodeState& state)
   s.last.push_back(last);
 }
 
+void Columns::Suspend(int event, uint32_t node, int role) {
+  StateColumns& s = states[node];
+  s.event.push_back(event);
+  s.role.push_back(role);
+  for (std::vector<uint64_t>* column : {&s.term, &s.commit, &s.last})
+    column->push_back(column->empty() ? 0 : column->back());
+}
+
+void Columns::AddLog(int event, uint32_t node, std::vector<uint64_t> log) {
+  LogColumns& l = logs[node];
+  if (!l.log.empty() && l.log.back() == log) return;
+  l.event.push_back(event);
+  l.log.push_back(std::move(log));
+}
+
+void Columns::TakeLog(int event, uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects,
+                      const proto::NodeState& state) {
+  if (has_adapter) return;
+  KnownLog& known = known_logs_[node];
+  known.Take(effects, state);
+  std::vector<uint64_t> log = {state.base().index(), state.durable_index()};
+  known.AppendRuns(log);
+  AddLog(event, node, std::move(log));
+}
+
 void Columns::TakeExchange(int event, uint32_t node, const proto::Exchange& exchange, const proto::NodeState& state) {
   std::vector<uint64_t> log = {state.base().index(), state.durable_index()};
   for (const proto::LogPosition& last : exchange.terms()) log.insert(log.end(), {last.term(), last.index()});
-  if (LogColumns& l = logs[node]; l.log.empty() || l.log.back() != log) {
-    l.event.push_back(event);
-    l.log.push_back(std::move(log));
-  }
+  has_adapter = true;
+  AddLog(event, node, std::move(log));
   uint64_t id = 0;
   const std::vector<absl::string_view> input = absl::StrSplit(exchange.input(), absl::ByAnyChar(" \n"));
   if (input.size() > 2 && input[0] == "synced" && absl::SimpleAtoi(input[2], &id)) EndWrite(event, node, id, 1);
@@ -312,6 +333,9 @@ void Columns::TakeFault(const proto::Record& record) {
   const proto::Fault& fault = record.fault();
   const int event = AddEvent(record, EventKind::kFault, fault.node().number());
   const std::string name = fault.name();
+  const bool pauses =
+      (name == "pause" || name == "pause-within" || name == "suspend") && fault.phase() != proto::PHASE_END;
+  if (pauses && fault.node().number() != 0) Suspend(event, fault.node().number(), kPaused);
   const auto open = open_spans_.find(name);
   if (open != open_spans_.end() && fault.phase() != proto::PHASE_ONCE) {
     spans.end[open->second] = event;

@@ -14,6 +14,7 @@
 
 #include "traces/text.h"
 #include "traces/trace.pb.h"
+#include "traces/view/known_log.h"
 
 namespace lockstep::traces::view {
 
@@ -72,11 +73,11 @@ struct MessageColumns {
 
 struct StateColumns {  // Of one node, whenever something of it changed.
   std::vector<int> event;
-  std::vector<int> role;  // As proto::Role; 4: down.
+  std::vector<int> role;  // As proto::Role; 4: down; 5: paused.
   std::vector<uint64_t> term, commit, last;
 };
 
-struct LogColumns {  // These hold one node's log in a run of an adapter, whenever it changed.
+struct LogColumns {  // These hold one node's log, whenever it changed.
   std::vector<int> event;
   // Each element is the last compacted index, the last durable index, and then each term with its last index.
   std::vector<std::vector<uint64_t>> log;
@@ -126,6 +127,7 @@ class Columns {
   std::optional<proto::Violation> violation;
   uint64_t steps = 0;
   bool ended = false;
+  bool has_adapter = false;
 
  private:
   int AddEvent(const proto::Record& record, EventKind kind, uint32_t node);
@@ -137,6 +139,11 @@ class Columns {
   void TakeEnd(const proto::Record& record);
   void TakeState(int event, uint32_t node, const proto::NodeState& state);
   void TakeExchange(int event, uint32_t node, const proto::Exchange& exchange, const proto::NodeState& state);
+  void TakeLog(int event, uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects,
+               const proto::NodeState& state);
+  void AddLog(int event, uint32_t node, std::vector<uint64_t> log);
+  // Gives a node that is down or paused that `role` until its next step.
+  void Suspend(int event, uint32_t node, int role);
   void TakeWrites(int event, uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects, int done);
   void BeginWrite(int event, uint32_t node, uint64_t write_id);
   void EndWrite(int event, uint32_t node, uint64_t write_id, int state);
@@ -149,6 +156,7 @@ class Columns {
   int LastTurn(uint32_t node, int before) const;
 
   Narrator narrator_;
+  std::map<uint32_t, KnownLog> known_logs_;
   int64_t last_time_ = 0;
   std::map<uint64_t, std::vector<int>> open_messages_;           // By number, those on their way.
   std::map<int, int> taken_;                                     // By event: the message that it took.

@@ -9,7 +9,17 @@ namespace lockstep::traces::view {
 std::string IncidentPage(const std::string& name, const Timeline& timeline) {
   nlohmann::ordered_json data = {
       {"title", name}, {"from", timeline.from}, {"until", timeline.until}, {"facts", timeline.facts}};
-  data["items"] = nlohmann::ordered_json::array();
+  data["headline"] = {{"hasSuffered", timeline.has_suffered}, {"impact", timeline.impact}, {"cause", timeline.cause}};
+  for (const char* const list : {"items", "spans", "tracks"}) data[list] = nlohmann::ordered_json::array();
+  for (const Timeline::Span& span : timeline.spans)
+    data["spans"].push_back({{"lane", span.lane}, {"kind", span.role}, {"from", span.from}, {"until", span.until}});
+  for (const Timeline::Track& track : timeline.tracks) {
+    data["tracks"].push_back({{"lane", track.lane},
+                              {"name", track.name},
+                              {"unit", track.unit},
+                              {"width", track.width},
+                              {"values", track.values}});
+  }
   for (const Timeline::Item& item : timeline.items) {
     data["items"].push_back({{"kind", item.kind},
                              {"lane", item.lane},

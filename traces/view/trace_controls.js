@@ -5,14 +5,14 @@ function fill(box, i) {
   box.textContent = '';
   if (i === null) { box.append(line('em', 'No event is selected. Choose one in the list or in the picture.')); return; }
   const node = events.node[i];
-  box.append(line('em', '#' + (i + 1) + ' · ' + millis(time[i]) + (node ? ' · node ' + node : '') + (events.step[i] ? ' · step ' + events.step[i] : '')));
+  box.append(line('em', '#' + (i + 1) + ' · ' + millis(time[i]) + (node ? ` · ${NODE} ${node}` : '') + (events.step[i] ? ' · step ' + events.step[i] : '')));
   const [first, ...rest] = words(i);
   box.append(line('b', first));
   for (const text of rest) if (text) box.append(line('span', text));
   const k = messageOf(i);
   if (k !== undefined && takenBy.get(i) !== k) {
     const fate = messages.fate[k];
-    box.append(line('em', fate === 1 ? 'arrives at node ' + messages.to[k] + ' as event #' + (messages.end[k] + 1) + (words(messages.end[k]).length > 1 ? ', and changes' : '') :
+    box.append(line('em', fate === 1 ? `arrives at ${NODE} ` + messages.to[k] + ' as event #' + (messages.end[k] + 1) + (words(messages.end[k]).length > 1 ? ', and changes' : '') :
       fate === LOST ? 'is lost' : 'never arrives'));
     if (fate === 1) for (const text of words(messages.end[k]).slice(1)) box.append(line('span', text));
   } else if (k !== undefined) {
@@ -22,7 +22,7 @@ function fill(box, i) {
 }
 function line(tag, text) { const element = document.createElement(tag); element.textContent = text; return element; }
 
-// ---- Logs: a run of an adapter has each node's log, which is shown as it was after event i.
+// ---- Logs: a violation and a run of an adapter have each node's log, which is shown as it was after event i.
 const LOG_CELLS = 32, LOG_CELLS_MAX = 400;
 function showLogs(i) {
   const table = byId('logs');
@@ -32,12 +32,13 @@ function showLogs(i) {
   const nodes = Object.entries(data.logs).map(([node, {event, log}]) => {
     const [base, durable, ...runs] = log[lastAt(event)] || [0, 0], state = states[node], s = lastAt(state.event);
     const termAt = (index) => { for (let r = 0; r < runs.length; r += 2) if (index <= runs[r + 1]) return runs[r]; };
-    const name = 'node ' + node + (s < 0 ? '' : ', ' + ROLES[state.role[s]] + ', term ' + state.term[s]);
+    const name = NODE + ' ' + node + (s < 0 ? '' : ', ' + ROLES[state.role[s]] + ', term ' + state.term[s]);
     return {name, base, durable, termAt, last: runs.length ? runs[runs.length - 1] : base, commit: s < 0 ? 0 : state.commit[s]};
   });
-  // The table reaches back to the end of the shortest log, where logs usually differ.
-  const ends = nodes.map((node) => node.last).filter((last) => last > 0), high = Math.max(0, ...ends);
-  const low = Math.max(1, high - LOG_CELLS_MAX + 1, Math.min(high - LOG_CELLS + 1, Math.min(...ends) - 8));
+  // The table is centred on the entry in question. Without one, it reaches back to the end of the shortest log, where logs usually differ.
+  const ends = nodes.map((node) => node.last).filter((last) => last > 0), longest = Math.max(0, ...ends);
+  const shows = meta.entry > 0 && meta.entry <= longest, high = shows ? Math.min(longest, meta.entry + 8) : longest;
+  const low = shows ? Math.max(1, meta.entry - 8) : Math.max(1, high - LOG_CELLS_MAX + 1, Math.min(high - LOG_CELLS + 1, Math.min(...ends) - 8));
   table.textContent = '';
   const head = table.insertRow();
   head.append(line('th', 'index, after event #' + (i + 1)));
@@ -45,10 +46,11 @@ function showLogs(i) {
   for (const node of nodes) {
     const row = table.insertRow();
     row.append(line('th', node.name));
-    for (let index = low; index <= node.last; ++index) {
+    for (let index = low; index <= high; ++index) {
       const cell = row.insertCell();
-      cell.textContent = index <= node.base ? '\u00b7' : node.termAt(index);
-      cell.className = (index <= node.commit ? 'committed' : '') + (index > node.durable ? ' unsynced' : '');
+      cell.textContent = index > node.last ? '' : index <= node.base ? '\u00b7' : node.termAt(index) || '?';
+      cell.className = index > node.last ? 'absent' : (index <= node.commit ? 'committed' : '') + (index > node.durable ? ' unsynced' : '');
+      cell.classList.toggle('marked', index === meta.entry);
     }
   }
 }
@@ -142,10 +144,10 @@ let hits = [], hitSet = new Set(), hit = -1;
 function matcher(query) {
   const tests = [];
   for (const token of query.toLowerCase().match(/\S+/g) || []) {
-    const pair = token.match(/^(node|term|index|kind|step|client):(.+)$/);
+    const pair = token.match(/^(node|member|term|index|kind|step|client):(.+)$/);
     if (!pair) { tests.push((i) => lower(i).includes(token)); continue; }
     const [, name, value] = pair, number = Number(value);
-    if (name === 'node') tests.push((i) => events.node[i] === number || lower(i).includes('->' + value + ' '));
+    if (name === 'node' || name === 'member') tests.push((i) => events.node[i] === number || lower(i).includes('->' + value + ' '));
     if (name === 'term') tests.push((i) => events.term[i] === number);
     if (name === 'index') tests.push((i) => events.low[i] <= number && number <= events.high[i]);
     if (name === 'step') tests.push((i) => events.step[i] === number);
@@ -188,38 +190,54 @@ byId('search').addEventListener('keydown', (e) => {
 
 // ---- The list: only the rows in view exist.
 const list = byId('list'), rows = byId('rows'), ROW = 22, TALL = 8e6;
-const rowScale = n * ROW > TALL ? TALL / (n * ROW) : 1;  // browsers limit how tall an element may be
-rows.style.height = Math.min(n * ROW, TALL) + 'px';
 byId('count').textContent = n.toLocaleString('en');
-const firstRow = () => Math.floor(list.scrollTop / (ROW * rowScale));
+// Each row is the first of its events. Routine events that follow each other share a row until one of them is selected.
+let listed = [], rowStep = ROW;
+const expanded = new Set();
+function listEvents() {
+  const folds = (i) => !showsRoutine && !expanded.has(i) && isRoutine(i);
+  listed = [];
+  for (let i = 0; i < n; ++i) if (!folds(i) || !folds(i - 1)) listed.push(i);
+  rowStep = Math.min(ROW, TALL / listed.length);  // Browsers limit how tall an element may be.
+  byId('extent').style.height = (listed.length - 1) * rowStep + 'px';
+}
+const sizeOfRow = (at) => (listed[at + 1] ?? n) - listed[at];
+function makeRow(at) {
+  const i = listed[at], kind = KINDS[events.kind[i]], isFolded = sizeOfRow(at) > 1, row = document.createElement('div');
+  row.className = 'row' + (isFolded ? ' folded' : '') + (i === selected ? ' selected' : '') + (hitSet.has(i) ? ' hit' : '') + (rests.has(i) || i === meta.violation ? ' rest' : '') +
+    (['crash', 'fault', 'cut', 'lost', 'violation', 'write failed'].includes(kind) ? ' bad' : '');
+  row.id = 'event-' + i;
+  row.setAttribute('role', 'option');
+  row.setAttribute('aria-selected', String(i === selected));
+  row.setAttribute('aria-posinset', String(at + 1));
+  row.setAttribute('aria-setsize', String(listed.length));
+  row.append(line('time', millis(time[i])), line('i', !isFolded && events.node[i] ? String(events.node[i]) : '·'),
+    line('span', isFolded ? `\u25b8 ${sizeOfRow(at).toLocaleString('en')} routine events` : events.text[i].replace(/\n+/g, ' ')));
+  row.addEventListener('click', () => select(i));
+  return row;
+}
+// Rows wrap, so their heights differ. The scroll position only chooses the first one.
 function renderRows() {
-  const first = Math.max(0, Math.min(firstRow() - 2, n - 1)), count = Math.ceil(list.clientHeight / ROW) + 5;
+  const first = Math.round(list.scrollTop / rowStep), end = Math.min(listed.length, first + Math.ceil(list.clientHeight / ROW) + 1);
+  rows.style.height = list.clientHeight + 'px';
   rows.textContent = '';
-  for (let i = first; i < Math.min(n, first + count); ++i) {
-    const row = document.createElement('div');
-    const kind = KINDS[events.kind[i]];
-    row.className = 'row' + (i === selected ? ' selected' : '') + (hitSet.has(i) ? ' hit' : '') + (rests.has(i) || i === meta.violation ? ' rest' : '') +
-      (kind === 'crash' || kind === 'fault' || kind === 'cut' || kind === 'lost' || kind === 'violation' || kind === 'write failed' ? ' bad' : '');
-    row.id = 'event-' + i;
-    row.setAttribute('role', 'option');
-    row.setAttribute('aria-selected', String(i === selected));
-    row.setAttribute('aria-posinset', String(i + 1));
-    row.setAttribute('aria-setsize', String(n));
-    row.style.top = (first * ROW * rowScale + (i - first) * ROW) + 'px';
-    const when = document.createElement('time');
-    when.textContent = millis(time[i]);
-    row.append(when, line('i', events.node[i] ? String(events.node[i]) : '·'), events.text[i].replace(/\n+/g, ' '));
-    row.addEventListener('click', () => select(i));
-    rows.append(row);
-  }
+  for (let at = first; at < end; ++at) rows.append(makeRow(at));
   if (selected !== null) list.setAttribute('aria-activedescendant', 'event-' + selected);
 }
 function showRow() {
-  if (selected !== null) {
-    const top = selected * ROW * rowScale, view = list.clientHeight;
-    if (top < list.scrollTop + ROW || top > list.scrollTop + view - 2 * ROW) list.scrollTop = top - view / 2;
+  if (selected === null) return renderRows();
+  let at = listed.findLastIndex((i) => i <= selected);
+  if (sizeOfRow(at) > 1) {
+    for (let i = 0; i < sizeOfRow(at); ++i) expanded.add(listed[at] + i);
+    at += selected - listed[at];
+    listEvents();
   }
   renderRows();
+  const isInView = () => byId('event-' + selected)?.getBoundingClientRect().bottom <= list.getBoundingClientRect().bottom;
+  for (let above = 5; above >= 0 && !isInView(); --above) {
+    list.scrollTop = (at - above) * rowStep;
+    renderRows();
+  }
 }
 list.addEventListener('scroll', renderRows);
 list.addEventListener('keydown', (e) => {
@@ -245,10 +263,16 @@ function togglePanel() {
   byId('panel').setAttribute('aria-pressed', String(!side.hidden));
   resize();
 }
+function toggleRoutine() {
+  showsRoutine = !showsRoutine;
+  byId('routine').setAttribute('aria-pressed', String(showsRoutine));
+  expanded.clear();
+  listEvents(); showRow(); draw();
+}
 const actions = {
   v: showViolation, '0': showAll, '+': () => zoomAt((width + GUTTER) / 2, 1.5), '=': () => zoomAt((width + GUTTER) / 2, 1.5),
   '-': () => zoomAt((width + GUTTER) / 2, 1 / 1.5), t: () => setClock(!byTime), d: () => setDark(!isDark()), l: togglePanel,
-  n: () => go(1), p: () => go(-1), '/': () => byId('search').focus(),
+  r: toggleRoutine, n: () => go(1), p: () => go(-1), '/': () => byId('search').focus(),
   ']': () => select(Math.min(n - 1, selected === null ? 0 : selected + 1)), '[': () => select(Math.max(0, selected === null ? 0 : selected - 1)),
   ArrowLeft: () => { left -= (width - GUTTER) / scale * .15; clampView(); draw(); },
   ArrowRight: () => { left += (width - GUTTER) / scale * .15; clampView(); draw(); },
@@ -257,7 +281,7 @@ document.addEventListener('keydown', (e) => {
   if (e.ctrlKey || e.metaKey || e.altKey || !actions[e.key]) return;
   actions[e.key](); e.preventDefault();
 });
-for (const [id, key] of [['goto', 'v'], ['all', '0'], ['in', '+'], ['out', '-'], ['clock', 't'], ['theme', 'd'], ['panel', 'l'], ['next', 'n'], ['previous', 'p']]) {
+for (const [id, key] of [['goto', 'v'], ['all', '0'], ['in', '+'], ['out', '-'], ['clock', 't'], ['routine', 'r'], ['theme', 'd'], ['panel', 'l'], ['next', 'n'], ['previous', 'p']]) {
   byId(id).addEventListener('click', actions[key]);
 }
 byId('clock').setAttribute('aria-pressed', String(byTime));
@@ -266,11 +290,11 @@ byId('goto').hidden = meta.violation === null;
 // ---- The words around it
 byId('title').textContent = meta.title;
 byId('badge').textContent = meta.verdict;
-byId('badge').className = 'badge ' + meta.mood;
+byId('badge').className = 'badge ' + (meta.origin && meta.mood === 'good' ? '' : meta.mood);  // An outage is no good news.
 byId('facts').textContent = meta.facts.join(' · ');
-byId('why').textContent = meta.why;
+byId('why').textContent = reworded(meta.why);
 // What stands above already need not be said again.
-byId('story').textContent = meta.story.split('\n').filter((text) => text === '' || text !== meta.why).join('\n').trim();
+byId('story').textContent = meta.story.split('\n').filter((text) => text === '' || text !== meta.evidence).join('\n').trim();
 byId('story').hidden = byId('story').textContent === '';
 function legend() {
   const box = byId('legend');
@@ -301,6 +325,7 @@ function legend() {
 }
 function resize() { layout(); overviewImage = null; clampView(); renderRows(); draw(); }
 legend();
+listEvents();
 if (window.matchMedia('(prefers-color-scheme: dark)').matches) document.documentElement.classList.add('dark');
 readColours();
 layout();

@@ -11,6 +11,7 @@
 #include "nlohmann/json.hpp"
 #include "traces/text.h"
 #include "traces/view/columns.h"
+#include "traces/view/explanation.h"
 #include "traces/view/page.h"
 #include "traces/view/page_template.h"
 
@@ -47,7 +48,7 @@ Json KindNames() {
 struct TracePage::Columns : view::Columns {
   std::vector<std::string> facts;
   std::string story;
-  bool by_time = false;
+  int64_t origin_micros = 0;
 };
 
 TracePage::TracePage() : columns_(std::make_unique<Columns>()) {}
@@ -56,7 +57,7 @@ TracePage::~TracePage() = default;
 void TracePage::Take(const proto::Record& record) { columns_->Take(record); }
 void TracePage::AddFact(const std::string& fact) { columns_->facts.push_back(fact); }
 void TracePage::SetStory(const std::string& story) { columns_->story = story; }
-void TracePage::UseTimeAxis() { columns_->by_time = true; }
+void TracePage::UseWallClock(int64_t origin_micros) { columns_->origin_micros = origin_micros; }
 
 std::string TracePage::Finish(const std::string& name) {
   Columns& c = *columns_;
@@ -70,9 +71,14 @@ std::string TracePage::Finish(const std::string& name) {
   c.facts.insert(c.facts.begin(), absl::StrCat(c.steps, " steps"));
   c.facts.insert(c.facts.begin() + 1, absl::StrCat(c.messages.from.size(), " messages"));
   meta["facts"] = c.facts;
-  meta["why"] = broken ? c.violation->evidence() : "";
+  const Explanation why = broken ? Explain(*c.violation) : Explanation();
+  meta["why"] = why.text;
+  meta["evidence"] = broken ? c.violation->evidence() : "";
+  if (broken) c.events.text.back() = absl::StrCat("VIOLATION of ", c.violation->property(), "\n", why.text);
+  meta["entry"] = why.index;
   meta["story"] = c.story;
-  meta["byTime"] = c.by_time;
+  meta["byTime"] = c.origin_micros != 0;
+  meta["origin"] = c.origin_micros;
   meta["property"] = broken ? c.violation->property() : "";
   meta["violation"] = broken ? Json(c.ViolationEvent()) : Json();
   meta["rests"] = rests;
@@ -88,6 +94,7 @@ std::string TracePage::Finish(const std::string& name) {
   data["messages"] = {{"begin", m.begin}, {"end", m.end},   {"from", m.from},
                       {"to", m.to},       {"kind", m.kind}, {"fate", m.fate}};
   data["states"] = ToJson(c.states);
+  if (!broken && !c.has_adapter) c.logs.clear();
   for (const auto& [node, l] : c.logs) data["logs"][std::to_string(node)] = {{"event", l.event}, {"log", l.log}};
   data["writes"] = ToJson(c.writes);
   data["spans"] = {{"name", c.spans.name}, {"begin", c.spans.begin}, {"end", c.spans.end}};

@@ -6,6 +6,7 @@
 #ifndef LOCKSTEP_TRACES_VIEW_TRACE_PAGE_H_
 #define LOCKSTEP_TRACES_VIEW_TRACE_PAGE_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,8 +28,9 @@ class TracePage {
   void AddFact(const std::string& fact);
   // Lines that tell what the run is about.
   void SetStory(const std::string& story);
-  // Makes the page open with its events placed by time instead of by order.
-  void UseTimeAxis();
+  // Declares that the run is a part of a real cluster's recordings, which begins at this Unix time. The page then
+  // places its events by time, shows UTC, and calls the nodes members.
+  void UseWallClock(int64_t origin_micros);
   // The page. `name` is what the run is called. Cost: about 150 bytes for each event.
   std::string Finish(const std::string& name);
 

@@ -60,7 +60,7 @@ let labels = [], commits = [];
 function paintLabels() {
   pen.textBaseline = 'middle';
   for (const [, at, y, term, role, room] of labels) {
-    const long = 'term ' + term + (role ? ' ' + ROLES[role] : ''), short = 'T' + term;
+    const long = role === 5 ? 'paused' : 'term ' + term + ' ' + ROLES[role], short = role === 5 ? 'paused' : 'T' + term;
     pen.font = font(11, 600);
     const text = pen.measureText(long).width <= room ? long : pen.measureText(short).width <= room ? short : '';
     if (!text) continue;
@@ -140,7 +140,7 @@ function messagesInView(from, to, visit) {
     const end = Math.min(m, (block + 1) * BLOCK);
     for (let k = block * BLOCK; k < end; ++k) {
       if (messages.begin[k] > to) return;
-      if (endOf(k) >= from) visit(k);
+      if (endOf(k) >= from && (showsRoutine || to - from < 60 || !isRoutineMessage(k))) visit(k);
     }
   }
 }
@@ -289,13 +289,6 @@ function paintSpanLabels() {
   }
 }
 
-// As much of a text as has room, if that says anything.
-function fitted(text, room) {
-  const wide = pen.measureText(text).width;
-  if (wide <= room) return text;
-  const count = Math.floor(text.length * room / wide) - 1;
-  return count >= 5 ? text.slice(0, count) + '\u2026' : '';
-}
 function paintOperations(from, to) {
   if (!rowEnds.length) return;
   pen.fillStyle = colour.panel; pen.fillRect(0, clientsTop, width, height - clientsTop);
@@ -320,8 +313,8 @@ function paintOperations(from, to) {
     if (verdict !== 1) { pen.fillStyle = colour.open; pen.fillRect(x2 - 2, y, 2, h); }
     if (h > 9 && x2 - x1 > 26) {
       pen.font = font(10.5); pen.textBaseline = 'middle'; pen.fillStyle = verdict === 1 ? colour.ground : colour.ink;
-      const text = fitted(operations.text[i], x2 - x1 - 7);
-      if (text) pen.fillText(text, x1 + 4, y + h / 2 + .5);
+      const text = operations.text[i];
+      if (pen.measureText(text).width <= x2 - x1 - 7) pen.fillText(text, x1 + 4, y + h / 2 + .5);
     }
   }
 }
@@ -344,7 +337,7 @@ function paintAxis(from, to) {
   const step = byTime ? unit : Math.max(1, Math.round(unit));
   for (let p = Math.max(0, Math.ceil(left / step) * step); p <= lastPlace(); p += step) {
     const px = GUTTER + (p - left) * scale;
-    if (px > width - 62) break;
+    if (px > width - 84) break;
     if (px < GUTTER) continue;
     pen.fillStyle = colour.line; pen.fillRect(px, AXIS - 6, 1, 5);
     pen.fillStyle = colour.faint;
@@ -352,9 +345,10 @@ function paintAxis(from, to) {
     pen.fillText(byTime ? millis(p) : '#' + (p + 1).toLocaleString('en'), px + 3, AXIS / 2);
   }
   pen.fillStyle = colour.ground; pen.fillRect(0, 0, GUTTER, AXIS);
-  pen.fillStyle = colour.faint; pen.fillText(byTime ? 'time' : 'event', 12, AXIS / 2);
+  pen.fillStyle = colour.faint; pen.fillText(!byTime ? 'event' : meta.origin ? 'UTC' : 'time', 12, AXIS / 2);
 }
-const millis = (micros) => (micros / 1000).toLocaleString('en', {maximumFractionDigits: 3}) + ' ms';
+const millis = (micros) => (meta.origin ? new Date((meta.origin + micros) / 1000).toISOString().slice(11, 23) :
+  (micros / 1000).toLocaleString('en', {maximumFractionDigits: 3}) + ' ms');
 
 function paintGutter() {
   pen.fillStyle = colour.ground; pen.fillRect(0, AXIS, GUTTER, clientsTop - AXIS);
@@ -362,7 +356,7 @@ function paintGutter() {
   for (const node of meta.nodes) {
     const y = laneY(node);
     pen.font = font(13, 600); pen.textBaseline = 'middle'; pen.fillStyle = colour.ink;
-    pen.fillText('node ' + node, 12, laneHeight < 40 ? y : y - 7);
+    pen.fillText(NODE + ' ' + node, 12, laneHeight < 40 ? y : y - 7);
     if (laneHeight < 40) continue;
     // How it is at the selected event.
     const at = selected === null ? n - 1 : selected;
@@ -371,7 +365,7 @@ function paintGutter() {
     while (low < high) { const middle = (low + high) >> 1; if (list.event[middle] <= at) low = middle + 1; else high = middle; }
     if (low === 0) continue;
     pen.font = font(10.5); pen.fillStyle = colour.faint;
-    pen.fillText('log ' + list.last[low - 1] + ' · c' + list.commit[low - 1], 12, y + 8);
+    pen.fillText('log ' + list.last[low - 1] + ' · c' + list.commit[low - 1], 12, y + 8, GUTTER - 16);
   }
   if (!rowEnds.length) return;
   pen.fillStyle = colour.panel; pen.fillRect(0, clientsTop + 1, GUTTER - 1, height - clientsTop);

@@ -7,13 +7,17 @@ const {meta, events, messages, states, writes, spans, cuts, operations} = data;
 const n = events.kind.length;
 const KINDS = meta.kinds;  // names of kinds of events
 const KIND = Object.fromEntries(KINDS.map((name, i) => [name, i]));
-const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader', 'down'];
-const ROLE_COLOURS = ['follower', 'precandidate', 'candidate', 'leader', 'down'];
+const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader', 'down', 'paused'];
+const ROLE_COLOURS = ['follower', 'precandidate', 'candidate', 'leader', 'down', 'bad-soft'];
+// Recordings of a real cluster keep the words and the clock of their overview.
+const NODE = meta.origin ? 'member' : 'node';
+const reworded = (text) => (meta.origin ? text.replace(/\bnode(s?)\b/g, 'member$1').replace(/\bNode\b/g, 'Member') : text);
+if (meta.origin) events.text = events.text.map((text) => reworded(text).replace(/^FAULT pause, (\d+)/, (_, micros) => `is paused for ${(micros / 1e6).toFixed(2)} s`));
 const FAMILY_OF = {RequestVote: 'vote', RequestVoteReply: 'vote', AppendEntries: 'append', AppendEntriesReply: 'append',
   Heartbeat: 'heartbeat', HeartbeatReply: 'heartbeat', InstallSnapshot: 'snapshot', InstallSnapshotReply: 'snapshot',
   TimeoutNow: 'transfer', ReadRequest: 'read', ReadReply: 'read'};
 const LOST = 2, OPEN = 0;
-const AXIS = 22, GUTTER = 108, BAND = 10, LINES_MAX = 2600;
+const AXIS = 22, GUTTER = 132, BAND = 10, LINES_MAX = 2600;
 
 // ---- Places: an event has a place by its order or by its time.
 const time = new Float64Array(n);
@@ -49,6 +53,14 @@ for (let k = 0; k < m; ++k) {
 }
 const messageOf = (i) => (takenBy.has(i) ? takenBy.get(i) : sentBy.get(i));
 const rests = new Set(meta.rests);
+// ---- Routine traffic: heartbeats that arrive and change no role, and in recordings also ordinary replication.
+const ROUTINE_FAMILIES = meta.origin ? ['heartbeat', 'append', 'read'] : ['heartbeat'];
+const ROUTINE_KINDS = ['heartbeat timeout', 'quorum check timeout', ...(meta.origin ? ['propose', 'read', 'write done', 'applied'] : [])];
+const turns = new Set(Object.values(states).flatMap((s) => s.event.filter((_, i) => s.role[i] !== s.role[i - 1] || s.term[i] !== s.term[i - 1])));
+const matters = (i) => turns.has(i) || rests.has(i) || i === meta.violation || i === 0 || i === n - 1;
+const isRoutineMessage = (k) => ROUTINE_FAMILIES.includes(families[k]) && messages.fate[k] === 1 && !matters(messages.end[k]);
+const isRoutine = (i) => !matters(i) && (messageOf(i) === undefined ? ROUTINE_KINDS.includes(KINDS[events.kind[i]]) : isRoutineMessage(messageOf(i)));
+let showsRoutine = false;
 // ---- Cuts: for each, whom a node cannot reach: [node, from event, to event, words, whether both ways].
 const cutStretches = new Map(meta.nodes.map((node) => [node, []]));
 cuts.event.forEach((begin, i) => {

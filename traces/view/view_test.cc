@@ -6,6 +6,7 @@
 #include "traces/trace.pb.h"
 #include "traces/view/campaign_page.h"
 #include "traces/view/columns.h"
+#include "traces/view/explanation.h"
 #include "traces/view/trace_page.h"
 
 namespace lockstep::traces::view {
@@ -93,6 +94,36 @@ TEST(ColumnsTest, AMessageHasItsTwoEnds) {
   EXPECT_EQ(columns.events.low[2], 7u);
   EXPECT_EQ(columns.events.high[2], 7u);
   EXPECT_EQ(columns.events.term[2], 3u);
+}
+
+TEST(ExplanationTest, NamesTheEntryWithoutNotationAndLeavesOtherTextAlone) {
+  proto::Violation violation = End("LeaderCompleteness", 1).end().violation();
+  violation.set_evidence("leads term 2 without 7:1, at 127.0.0.1:80");
+  EXPECT_EQ(Explain(violation).index, 7u);
+  EXPECT_TRUE(Explain(violation).text.ends_with(
+      "safe.\nNode 2: leads term 2 without entry 7 (written in term 1), at 127.0.0.1:80"));
+  violation.set_property("ACheckOfTheUser");
+  EXPECT_EQ(Explain(violation).text, violation.evidence());
+}
+
+TEST(KnownLogTest, FollowsReplacedEntriesAndAdmitsWhatItHasNotSeen) {
+  KnownLog log;
+  const auto append = [&log](uint64_t first, const std::vector<uint64_t>& terms) {
+    proto::Step step;
+    proto::AppendLog& effect = *step.add_effects()->mutable_append_log();
+    effect.set_first(first);
+    for (const uint64_t term : terms) effect.add_entries()->set_term(term);
+    step.mutable_state()->mutable_last_log()->set_index(first + terms.size() - 1);
+    step.mutable_state()->mutable_last_log()->set_term(terms.back());
+    log.Take(step.effects(), step.state());
+    std::vector<uint64_t> runs;
+    log.AppendRuns(runs);
+    std::string cells;
+    for (size_t i = 0; i < runs.size(); i += 2) cells.resize(runs[i + 1], static_cast<char>('0' + runs[i]));
+    return cells;
+  };
+  EXPECT_EQ(append(3, {2, 2, 2, 2, 3}), "0022223");
+  EXPECT_EQ(append(6, {4}), "002224");
 }
 
 TEST(ColumnsTest, ADuplicateArrivesTwice) {
@@ -210,7 +241,7 @@ TEST(TracePageTest, ThePageHoldsTheRunAndNothingElse) {
   const Json data = DataOf(html);
   EXPECT_EQ(data["meta"]["title"], "a</script>.trace");
   EXPECT_EQ(data["meta"]["verdict"], "ElectionSafetyInv");
-  EXPECT_EQ(data["meta"]["why"], "<b>two & more</b>");
+  EXPECT_TRUE(data["meta"]["why"].get<std::string>().ends_with("<b>two & more</b>"));
   EXPECT_EQ(data["meta"]["violation"], 3);
   EXPECT_EQ(data["meta"]["nodes"], Json::parse("[1,2]"));
   const size_t events = data["events"]["kind"].size();

@@ -1,0 +1,137 @@
+#include "sim/incident/trouble.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
+#include "sim/incident/story.h"
+
+namespace lockstep::sim {
+namespace {
+
+struct KindWords {
+  const char* name;
+  const char* label;
+  const char* sentence;  // The arguments are the member, the duration, the worst sample and the peers.
+};
+
+constexpr auto kKindWords = std::to_array<KindWords>({
+    {"down", "down", "member $0 was down for $1"},
+    {"paused", "paused", "member $0 was paused for $1: its process did not run"},
+    {"unreachable", "no response",
+     "member $0 neither responded nor was recorded for $1: it was down, paused or cut off"},
+    {"diskError", "cannot write", "the disk of member $0 was full or failed for $1"},
+    {"stalledDisk", "disk stalled", "the disk of member $0 stalled for $1"},
+    {"lostLink", "link lost", "the network between member $0 and $3 was cut for $1"},
+    {"starved", "short of CPU", "member $0 was short of CPU for $1: its event loop ran late"},
+    {"slowDisk", "slow disk", "the disk of member $0 was slow for $1: syncs took up to $2"},
+    {"slowApply", "slow apply", "member $0 applied entries slowly for $1: a batch took up to $2"},
+    {"slowLink", "slow link", "the network between member $0 and $3 was slow for $1: messages took up to $2"},
+    {"overload", "overloaded", "member $0 was overloaded for $1: calls were refused, or waited long for their turn"},
+});
+
+const KindWords& WordsOf(TroubleKind kind) { return kKindWords[static_cast<size_t>(kind)]; }
+
+int64_t Overlap(const runtime::Episode& a, const runtime::Episode& b, int64_t slack = 0) {
+  return std::max<int64_t>(
+      0, std::min(a.until_micros + slack, b.until_micros) - std::max(a.from_micros - slack, b.from_micros));
+}
+
+bool CanExplain(const Trouble& cause, const Trouble& effect) {
+  if (cause.kind >= effect.kind) return false;
+  // Calls queue up behind any trouble. Overload in turn makes a member short of CPU.
+  if (effect.kind == TroubleKind::kOverload) return cause.kind != TroubleKind::kStarved;
+  if (!effect.Involves(cause.member)) return false;
+  switch (cause.kind) {
+    case TroubleKind::kDown:
+    case TroubleKind::kPaused:
+    case TroubleKind::kStarved:
+      return true;
+    case TroubleKind::kUnreachable:
+      return !effect.peers.empty();
+    case TroubleKind::kLostLink:
+      return effect.kind == TroubleKind::kSlowLink && effect.Involves(cause.peers.front());
+    default:
+      return effect.peers.empty() && effect.kind != TroubleKind::kStarved;
+  }
+}
+
+bool IsExplained(const Trouble& effect, const std::vector<Trouble>& causes, int64_t unit_micros) {
+  // Connections take a while to come back after their cause has gone.
+  const int64_t slack = effect.peers.empty() ? unit_micros : 3 * unit_micros;
+  int64_t covered = 0;
+  for (const Trouble& cause : causes)
+    covered += CanExplain(cause, effect) ? Overlap(cause.period, effect.period, slack) : 0;
+  return 4 * covered > 3 * effect.period.micros();
+}
+
+// Removes the links of one member from `links`, and returns them as one trouble. That member is the end of the first
+// link that has trouble with more peers at that time.
+Trouble TakeLinks(std::vector<Trouble>& links, int64_t unit_micros) {
+  const Trouble first = links.front();
+  const auto coincides = [&](const Trouble& link) {
+    return link.kind == first.kind && Overlap(link.period, first.period, unit_micros) > 0;
+  };
+  std::map<NodeId, std::set<NodeId>> peers;
+  for (const Trouble& link : links) {
+    if (!coincides(link)) continue;
+    peers[link.member].insert(link.peers.front());
+    peers[link.peers.front()].insert(link.member);
+  }
+  Trouble joined = first;
+  if (peers[first.peers.front()].size() > peers[first.member].size()) joined.member = first.peers.front();
+  joined.peers.assign(peers[joined.member].begin(), peers[joined.member].end());
+  links.erase(links.begin());
+  std::erase_if(links, [&](const Trouble& link) {
+    if (!coincides(link) || !link.Involves(joined.member)) return false;
+    joined.period.from_micros = std::min(joined.period.from_micros, link.period.from_micros);
+    joined.period.until_micros = std::max(joined.period.until_micros, link.period.until_micros);
+    joined.period.worst_micros = std::max(joined.period.worst_micros, link.period.worst_micros);
+    return true;
+  });
+  return joined;
+}
+
+}  // namespace
+
+const char* ToString(TroubleKind kind) { return WordsOf(kind).name; }
+const char* LabelOf(TroubleKind kind) { return WordsOf(kind).label; }
+
+bool Trouble::Involves(NodeId id) const { return id == member || std::ranges::count(peers, id) != 0; }
+
+std::string TroubleText(const Trouble& trouble) {
+  std::string peers = trouble.peers.size() == 1 ? "member" : "members";
+  for (const NodeId peer : trouble.peers)
+    absl::StrAppend(&peers,
+                    peer == trouble.peers.front()  ? " "
+                    : peer == trouble.peers.back() ? " and "
+                                                   : ", ",
+                    ToString(peer));
+  std::string text =
+      absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), ToString(trouble.member),
+                       DurationText(trouble.period.micros()), DurationText(trouble.period.worst_micros), peers);
+  if (!trouble.detail.empty()) absl::StrAppend(&text, " (", trouble.detail, ")");
+  return trouble.has_cost_leadership ? text + ", and it gave up leadership because of its disk" : text;
+}
+
+std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros) {
+  std::ranges::stable_sort(observed, {},
+                           [](const Trouble& trouble) { return std::pair(trouble.kind, -trouble.period.micros()); });
+  std::vector<Trouble> unexplained, causes, links;
+  for (Trouble& trouble : observed) {
+    if (!IsExplained(trouble, unexplained, unit_micros)) unexplained.push_back(std::move(trouble));
+  }
+  for (Trouble& trouble : unexplained) {
+    std::vector<Trouble>& list = trouble.peers.empty() ? causes : links;
+    list.push_back(std::move(trouble));
+  }
+  while (!links.empty()) causes.push_back(TakeLinks(links, unit_micros));
+  std::ranges::stable_sort(causes, {}, [](const Trouble& trouble) { return trouble.period.from_micros; });
+  return causes;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,55 @@
+// A Trouble is something that was wrong with a member or its links for a while.
+#ifndef LOCKSTEP_SIM_INCIDENT_TROUBLE_H_
+#define LOCKSTEP_SIM_INCIDENT_TROUBLE_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/types.h"
+#include "runtime/timing/episode.h"
+
+namespace lockstep::sim {
+
+// A kind can only be the effect of one that is listed before it.
+enum class TroubleKind : uint8_t {
+  kDown,
+  kPaused,
+  kUnreachable,  // The member does not respond, and is not recorded at that time.
+  kDiskError,    // The disk is full, or fails.
+  kStalledDisk,
+  kLostLink,
+  kStarved,  // The event loop runs late.
+  kSlowDisk,
+  kSlowApply,
+  kSlowLink,
+  kOverload,
+};
+
+// Returns a machine-readable name, such as "stalledDisk".
+const char* ToString(TroubleKind kind);
+// Returns a label, such as "disk stalled".
+const char* LabelOf(TroubleKind kind);
+
+struct Trouble {
+  TroubleKind kind = TroubleKind::kDown;
+  NodeId member;
+  std::vector<NodeId> peers = {};  // For links, this lists the other ends.
+  runtime::Episode period{0};
+  int64_t worst_from_micros = 0;  // The longest operation of the period began at this time.
+  std::string detail = {};
+  bool has_cost_leadership = false;  // The member handed over or stepped down meanwhile.
+
+  bool Involves(NodeId id) const;
+};
+
+// Returns text like "the disk of member 3 stalled for 10.02 s".
+std::string TroubleText(const Trouble& trouble);
+
+// Returns the causes among `observed`, in the order of time. It drops the troubles that others explain, such as the
+// silence of a member that is down, and joins the links that have a member in common.
+std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_INCIDENT_TROUBLE_H_
