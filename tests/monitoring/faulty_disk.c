@@ -1,0 +1,49 @@
+// A process that preloads this library has a disk that is slow, stalled or full while a file exists whose
+// path is $DISK_FAULT with that suffix.
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+static int Has(const char* fault) {
+  char path[PATH_MAX];
+  snprintf(path, sizeof(path), "%s.%s", getenv("DISK_FAULT"), fault);
+  return access(path, F_OK) == 0;
+}
+
+static void Delay(void) {
+  if (Has("slow")) usleep(700000);
+  while (Has("stalled")) usleep(10000);
+}
+
+// Without io_uring, the log is synced by one of the next two calls.
+int io_uring_queue_init(unsigned entries, void* ring, unsigned flags) { return -ENOSYS; }
+
+int fdatasync(int fd) {
+  Delay();
+  return (int)syscall(SYS_fdatasync, fd);
+}
+
+ssize_t pwritev2(int fd, const struct iovec* parts, int count, off_t offset, int flags) {
+  if (flags != 0) Delay();
+  if (!Has("full")) return syscall(SYS_pwritev2, fd, parts, count, offset, 0L, flags);
+  errno = ENOSPC;
+  return -1;
+}
+
+ssize_t pwritev(int fd, const struct iovec* parts, int count, off_t offset) {
+  return pwritev2(fd, parts, count, offset, 0);
+}
+
+int statvfs(const char* path, struct statvfs* disk) {
+  int (*real)(const char*, struct statvfs*) = dlsym(RTLD_NEXT, "statvfs");
+  const int result = real(path, disk);
+  if (result == 0) disk->f_bavail = Has("full") ? 0 : disk->f_blocks;
+  return result;
+}

@@ -1,0 +1,118 @@
+#!/usr/bin/env -S python3 -B
+"""Injects faults into real members, and reads their logs, health pages and recordings as an operator would."""
+import fcntl
+import json
+import os
+import subprocess
+import time
+import unittest
+
+from faulty_cluster import FaultyCluster, pause, put, wait_for
+
+
+def lines(member, message):
+    entries = map(json.loads, member.log().split('\n')[:-1])
+    return [entry for entry in entries if entry['msg'] == message]
+
+
+def await_line(member, message, condition=lambda line: True):
+    return wait_for(lambda: next(filter(condition, lines(member, message)), None), f'{member} logs {message!r}')
+
+
+def errors(member):
+    return ' '.join(member.call_until_answered('maintenance/status', {}).get('errors', []))
+
+
+def seconds(text):
+    return float(text.removesuffix('s'))
+
+
+class SymptomsTest(unittest.TestCase):
+    def assert_replay_names(self, cluster, kind, member):
+        number = member.call_until_answered('maintenance/status', {})['header']['member_id']
+        for each in cluster.members:
+            each.stop()
+        directories = [each.data for each in cluster.members]
+        output = subprocess.check_output([os.environ['LOCKSTEP'], 'replay', '--json', *directories])
+        summary = json.loads(output.splitlines()[-1])['summary']
+        self.assertIn((kind, number), [(cause['kind'], cause['member']) for cause in summary['causes']], summary)
+        return summary['headline']
+
+    def test_a_stalled_follower_says_so_while_it_hangs(self):
+        cluster = FaultyCluster(self).start()
+        member = cluster.follower()
+        with cluster.disk(member, 'stalled'):
+            put(cluster.leader())
+            call = cluster.begin(member, 'kv/range', {'key': 'aw=='})
+            await_line(member, 'slow sync', lambda line: 'unfinished-after' in line and 'disk' in line['check'])
+            slow = await_line(member, 'slow request',
+                              lambda line: 'unfinished-after' in line and seconds(line['log']) > 0)
+            phases = [seconds(slow[name]) for name in ('waiting', 'log', 'replication', 'applying', 'sending')]
+            self.assertAlmostEqual(sum(phases), seconds(slow['unfinished-after']), delta=0.01)
+            self.assertEqual(slow['method'], '/etcdserverpb.KV/Range')
+            wait_for(lambda: 'the disk is stalled' in errors(member), 'the status names the disk')
+            self.assertEqual([member.fetch(path)[0] for path in ('/readyz/disk', '/health', '/livez')], [503, 503, 200])
+            call.close()
+            await_line(member, 'failed calls')
+        await_line(member, 'recovered', lambda line: line['from'] == 'slow sync')
+        wait_for(lambda: member.fetch('/readyz')[0] == 200 and not errors(member), 'the member is healthy again')
+        self.assertRegex(self.assert_replay_names(cluster, 'stalledDisk', member), r'^\d+ of \d+ requests failed')
+
+    def test_a_paused_member_and_its_leader_both_report_it(self):
+        cluster = FaultyCluster(self).start()
+        member = cluster.follower()
+        pause(member, 4)
+        await_line(member, 'blocked event loop')
+        self.assertTrue(any(lines(other, 'late reply to heartbeats') for other in cluster.members))
+        self.assert_replay_names(cluster, 'paused', member)
+
+    def test_followers_report_a_silent_leader(self):
+        cluster = FaultyCluster(self).start()
+        cluster.leader().kill()
+        cluster.running()[0].kill()
+        await_line(cluster.running()[0], 'late heartbeats')
+
+    def test_a_member_that_drops_most_calls_is_not_ready(self):
+        cluster = FaultyCluster(self, ['memory']).start()
+        member = cluster.members[0]
+
+        def is_unready():
+            calls = [cluster.begin(member) for _ in range(100)]
+            time.sleep(0.2)
+            for call in calls:
+                call.close()
+            return member.fetch('/readyz/admission')[0] == 503
+
+        with cluster.disk(member, 'stalled'):
+            wait_for(is_unready, 'the readiness check fails')
+            await_line(member, 'failed calls', lambda line: int(line['failed']) > 0)
+        wait_for(lambda: member.fetch('/readyz')[0] == 200, 'the member is ready again')
+
+    def test_a_log_that_nobody_reads_does_not_stop_the_member(self):
+        member = FaultyCluster(self, ['memory']).members[0]
+        reader, writer = os.pipe()
+        os.write(writer, b'\n' * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+        member.process = subprocess.Popen(member.command(), stderr=writer)
+        os.close(writer)
+        with open(reader, 'rb') as log:
+            member.revision()
+            log.read1(1 << 20)
+            member.stop()
+            self.assertIn(b'log lines were dropped', log.read())
+
+    def test_members_with_swapped_peer_ports_are_not_healthy(self):
+        cluster = FaultyCluster(self).start()
+        first, second, _ = cluster.members
+        for member in cluster.members:
+            put(member)
+        cluster.kill_all()
+        first.flags['listen-peer-urls'], second.flags['listen-peer-urls'] = second.peer_url, first.peer_url
+        for member in cluster.members:
+            member.launch()
+        for member in first, second:
+            wait_for(lambda member=member: 'has reached itself' in errors(member), 'the status names the addresses')
+            wait_for(lambda member=member: b'peer_address' in member.fetch('/health')[1], 'the health check fails')
+
+
+if __name__ == '__main__':
+    unittest.main()
