@@ -2,7 +2,7 @@
 # Tests `./run test` in an empty workspace, with a script in the place of Bazel.
 set -euo pipefail
 work="$TEST_TMPDIR/workspace"
-mkdir -p "$work"/{tools,tests,third_party,bin,bazel-testlogs/a/b,.cache/lockstep-etcd}
+mkdir -p "$work"/{tools,tests,third_party,bin,bazel-testlogs/a/b,.cache/lockstep-{etcd,prometheus}}
 cp run "$work"
 cp tools/{progress,test_report}.py "$work/tools"
 cd "$work"
