@@ -190,7 +190,7 @@ class Simulation final : public Declaration {
       const auto main = [this, own = client.function](ProgramHost&) {
         kv::ClientOptions options = client_options_;
         const auto first = static_cast<ptrdiff_t>(faults_.DrawFirstMember(members_.size()));
-        std::ranges::rotate(options.endpoints, options.endpoints.begin() + first);
+        std::rotate(options.endpoints.begin(), options.endpoints.begin() + first, options.endpoints.end());
         return own(options);
       };
       ProgramHost& host = AddHost(client.name, main, world_.choices.Between(0, 2 * kBootstrapMicros));

@@ -145,8 +145,7 @@ SpanId Kernel::BeginSpan(std::string_view label, uint64_t owner) {
     if (owner != ProcessId()) {
       ReportMisuse(
           "uses a messenger or a client of another process, or of one that has ended. Create it in main, and not in a "
-          "static "
-          "variable");
+          "static variable");
     }
     MaybePauseOrCrash(label);
   }

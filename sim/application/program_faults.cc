@@ -21,6 +21,7 @@ void ProgramFaults::Start(size_t members) {
     if (world_.Strikes(fault))
       members > 1 && world_.choices.Below(2) != 0 ? LetMemberLag(fault, members) : CutAtRandom(fault);
   }
+  MaybeStrandWatchers(members);
   context_.tasks.RunAfter(world_.scenario.fault_interval_micros, [this, members] { Start(members); });
 }
 
@@ -55,6 +56,23 @@ void ProgramFaults::LetMemberLag(Fault fault, size_t members) {
       world_.Inject(Fault::kCrash, FaultPhase::kOnce, {client.number(), 0});
       client.Crash();
     });
+  }
+}
+
+// A watch falls behind a compaction only if its client alone is away for long, while the others write.
+void ProgramFaults::MaybeStrandWatchers(size_t members) {
+  constexpr int64_t kStrandedMicros = 9'000'000;  // By then, a client has given up a silent connection.
+  const auto stream = world_.DrawAs(StreamKind::kNemesis, 3);
+  for (size_t i = members; i < hosts_.size() && members > 0; ++i) {
+    const Lane& client = hosts_[i].lane();
+    if (!hosts_[i].actor().moments.contains("Watch") || IsCut(client, hosts_[0].lane())) continue;
+    if (!context_.has_fault(Fault::kPartition) || !world_.Strikes(Fault::kPartition, 200'000)) continue;
+    world_.Inject(Fault::kPartition, FaultPhase::kOnce, {client.server, 0});
+    const int64_t end = kernel_.ExtendFaults(kStrandedMicros);
+    for (size_t member = 0; member < members; ++member) {
+      Hold(client.name, hosts_[member].lane().name, end);
+      Hold(hosts_[member].lane().name, client.name, end);
+    }
   }
 }
 

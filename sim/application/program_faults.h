@@ -48,6 +48,7 @@ class ProgramFaults final : public FaultScript {
   void Hold(std::string_view from, std::string_view to, int64_t until_micros);
   void CutAtRandom(Fault fault);
   void LetMemberLag(Fault fault, size_t members);
+  void MaybeStrandWatchers(size_t members);
   bool IsCut(const Lane& from, const Lane& to) const;
   std::string DescribeCuts(const Lane& own) const;
 

@@ -77,8 +77,7 @@ const Trouble& Impact::LikelyCause(const Diagnosis& diagnosis, const std::vector
   return *std::ranges::max_element(diagnosis.causes(), {}, [&](const Trouble& cause) {
     // Requests are counted when they end, which may be after their cause has.
     const int64_t from = cause.period.from_micros, until = cause.period.until_micros + 2 * unit;
-    int64_t waited =
-        std::max(requests().slowest_micros.Over(from, until), LeaderlessMicros(outages, from, until));
+    int64_t waited = std::max(requests().slowest_micros.Over(from, until), LeaderlessMicros(outages, from, until));
     // A request waits for only a few syncs or messages, so these cannot explain any longer wait.
     if (cause.kind >= TroubleKind::kSlowDisk) waited = std::min(waited, 4 * cause.period.worst_micros);
     return std::tuple(requests().failed.Over(from, until), waited / unit, cause.period.slow_micros);

@@ -1,4 +1,5 @@
 // These tests check that a pass means something, that a failure repeats, and that its report names the cause.
+#include <dlfcn.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -77,9 +78,7 @@ void FailWithHashOrders(Deployment& run, kv::Client& store) {
 }
 
 TEST(ReportDeathTest, HashTablesHaveTheSameOrderInANewProcess) {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  GTEST_SKIP() << "a sanitizer has its own heap";
-#endif
+  if (dlsym(RTLD_DEFAULT, "__sanitizer_get_heap_size") != nullptr) GTEST_SKIP() << "a sanitizer has its own heap";
   // This style executes the test's program anew, which then must not write the trace again.
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const KvApplication application = WithClient(FailWithHashOrders);
