@@ -124,8 +124,10 @@ class WrongFiles {
 
   void ExpectRefusal(const std::string& files, Disk disk) {
     if (Starts(files, std::move(disk))) return Fail("the member has started on " + files);
-    if (!site_.RunUntil([this] { return !host_->refusal().ok(); },
-                        kWaitTimeouts + kInquiryMicros / context_.pace_micros()))
+    // A member that may be joining rightly tries again until another one answers.
+    const bool can_ask = std::ranges::any_of(Others(), [](SiteHost* other) { return other->is_ready(); });
+    if (can_ask && !site_.RunUntil([this] { return !host_->refusal().ok(); },
+                                   kWaitTimeouts + kInquiryMicros / context_.pace_micros()))
       context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the member keeps trying to start on " + files);
     host_->Halt();
   }
