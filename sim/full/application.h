@@ -49,7 +49,8 @@ struct ReplicaHost {
   std::function<absl::Status()> restore_error;
   // The machine within the sessions passes each command that reaches it to this function.
   std::function<void(const runtime::Command&)> on_command;
-  uint32_t supported_version = 0;  // This is the highest cluster version that the process supports.
+  uint32_t supported_version = 0;          // This is the highest cluster version that the process supports.
+  std::function<bool()> is_writing_state;  // Returns true while the disk writes a snapshot or a backup.
 };
 inline constexpr const char* kStateFolder = "state";
 

@@ -155,6 +155,7 @@ void StackNode::MakeReplica() {
     checks_.versions.OnCommand(id_, command);
   };
   host.supported_version = checks_.versions.ReleaseOf(number_);
+  host.is_writing_state = [this] { return is_backing_up_ || snapshots_->taking(); };
   replica_ = application_.MakeReplica(host);
   if (runtime::DurableMachine* durable = replica_->machine().durable(); durable != nullptr) {
     // Until the driver has begun, the state is the one that was found on the disk.

@@ -49,7 +49,9 @@ std::string ServiceReplica::DescribeHeld() const {
   add("watches", figures.watches);
   add("waiting calls", figures.calls_waiting);
   add("admitted calls", figures.calls_admitted);
-  add("pinned revisions", figures.pinned_revisions);
+  // A snapshot that waits for the disk pins one revision, whether the core or an operator has asked for it.
+  const size_t own_pins = state().snapshot_wanted || host_.is_writing_state() ? 1 : 0;
+  add("pinned revisions", std::max(figures.pinned_revisions, own_pins) - own_pins);
   add("waits for memory", memory.waiting());
   add("bytes for watches", memory.used(runtime::Account::kWatches));
   add("bytes for work", memory.used(runtime::Account::kWork));
@@ -60,8 +62,7 @@ std::string ServiceReplica::DescribeHeld() const {
 // What clients have used must be free once they have left. The watches' memory must be free once those have ended.
 void ServiceReplica::CheckNothingHeld(bool awaits_cluster) {
   std::string held;
-  // A snapshot that waits for the disk pins a revision.
-  if (calls_.empty() && !awaits_cluster && !state().snapshot_wanted) {
+  if (calls_.empty() && !awaits_cluster) {
     held = DescribeHeld();
   } else if (const size_t bytes = services_.memory()->used(runtime::Account::kWatches);
              bytes > 0 && services_.figures().watches == 0) {

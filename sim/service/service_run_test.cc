@@ -132,5 +132,10 @@ TEST(ServiceOverloadTest, WritesSucceedAgainAfterACollapse) {
   EXPECT_GT(result.counters.operations_unknown, 64u);
 }
 
+// In this run, the clients leave while a slow disk still writes a snapshot that the core has not asked for.
+TEST(ServiceRunTest, ASlowSnapshotIsNoLeak) {
+  EXPECT_EQ(RunOf(Drawn(96'996'621'693)).violation.value_or(Violation()).evidence, "");
+}
+
 }  // namespace
 }  // namespace lockstep::sim
