@@ -20,6 +20,20 @@ absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
       listing.DescribeSilence()));
 }
 
+// An operator discards a drained process, so a replica that is no member must not stay there unnoticed.
+absl::Status CheckMovesEverything(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
+  for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
+    if (replica->id.number != from || replica->is_changing) continue;
+    if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
+    return runtime::WithRemedy(
+        absl::FailedPreconditionError(
+            absl::StrCat("process ", from, " keeps a replica of group ", replica->group,
+                         " that is no member, and may have writes that the group lacks: save those, and `remove` it")),
+        {runtime::Remedy::Action::kRemoveReplica, from});
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // ---- Surveys -------------------------------------------------------------------------------------------
@@ -171,8 +185,14 @@ void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done
 }
 
 void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
-  const auto choose = [from](const Survey& listing) { return ChooseReplacements(listing, from, 0); };
-  MoveAll(from, voters, choose, std::move(done));
+  const auto rest = std::make_shared<absl::Status>();
+  const auto choose = [from, rest](const Survey& listing) {
+    std::vector<Assignment> moves = ChooseReplacements(listing, from, 0);
+    *rest = CheckMovesEverything(listing, from, moves);
+    return moves;
+  };
+  MoveAll(from, voters, choose,
+          [rest, done = std::move(done)](const absl::Status& status) { done(status.ok() ? *rest : status); });
 }
 
 void AdminCaller::Replicate(uint32_t voters, Done done) {

@@ -338,6 +338,16 @@ TEST_F(AdminCallerTest, ADrainKeepsTheReplicaOfAFormerMember) {
   EXPECT_TRUE(absl::StrContains(At(2).status(7)->health().message(), "by force"));
 }
 
+TEST_F(AdminCallerTest, ADrainFailsWhileItLeavesAReplicaBehind) {
+  Begin();
+  for (const uint32_t number : {2, 3}) Kill(number);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  for (const uint32_t number : {2, 3}) Serve(number);
+  clock_.Advance(10 * kSecond);
+  const absl::Status status = Call([](auto& admin, const auto& done) { admin.Drain(2, 0, done); });
+  EXPECT_TRUE(absl::StrContains(status.message(), "keeps a replica of group 7")) << status;
+}
+
 TEST_F(AdminCallerTest, AFormerMemberCanBeRestartedOnceTheSurvivorIsLost) {
   Begin();
   for (const uint32_t number : {2, 3}) Kill(number);
