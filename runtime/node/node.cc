@@ -11,11 +11,20 @@
 #include "runtime/node/addresses.h"
 #include "runtime/node/node_metrics.h"
 #include "runtime/posix/absolute_path.h"
+#include "runtime/posix/worker.h"
 
 namespace lockstep::runtime {
 namespace {
 
 absl::Status Invalid(const std::string& what) { return absl::InvalidArgumentError("node options: " + what); }
+
+absl::StatusOr<std::unique_ptr<PosixFiles>> CreateBackupDirectory(EventLoop& loop, const std::string& directory) {
+  if (directory.empty()) return absl::InvalidArgumentError("the backup's directory has no name");
+  if (std::error_code error; std::filesystem::exists(directory, error) && !std::filesystem::is_empty(directory, error)) {
+    return absl::AlreadyExistsError(absl::StrCat(directory, " is not an empty directory: choose a new one"));
+  }
+  return PosixFiles::Make(loop, directory, SyncMethod::kThread);
+}
 
 }  // namespace
 
@@ -46,6 +55,9 @@ Node::Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer)
 
 Node::~Node() {
   if (group_ != nullptr) group_->Flush();
+  if (opening_backup_ != nullptr) {
+    opening_backup_({.status = absl::UnavailableError("this node has stopped"), .reason = effect::Reason::kHalted});
+  }
 }
 
 absl::Status Node::OpenFiles(StateMachine& machine) {
@@ -112,22 +124,28 @@ std::string Node::Metrics() const { return MetricsOf(*group_); }
 std::string Node::metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
 
 void Node::Backup(const std::string& directory, ReadLevel level, AnswerDone done) {
-  absl::Status status;
-  std::error_code error;
-  if (is_backing_up_) {
-    status = absl::UnavailableError("this node is writing a backup already");
-  } else if (directory.empty()) {
-    status = absl::InvalidArgumentError("the backup's directory has no name");
-  } else if (std::filesystem::exists(directory, error) && !std::filesystem::is_empty(directory, error)) {
-    status = absl::AlreadyExistsError(absl::StrCat(directory, " is not an empty directory: choose a new one"));
-  }
-  auto files = status.ok() ? PosixFiles::Make(loop_, directory, SyncMethod::kThread) : status;
-  if (!files.ok()) {
-    loop_.RunAfter(0, [why = files.status(), done = std::move(done)] { done({.status = why}); });
+  if (std::exchange(is_backing_up_, true)) {
+    loop_.RunAfter(0, [done = std::move(done)] {
+      done({.status = absl::UnavailableError("this node is writing a backup already")});
+    });
     return;
   }
+  opening_backup_ = std::move(done);
+  // Backups often go to remote storage, whose hanging must stop neither the loop nor the log's background work.
+  if (backup_opener_ == nullptr) backup_opener_ = std::make_unique<Worker>();
+  const auto files = std::make_shared<absl::StatusOr<std::unique_ptr<PosixFiles>>>();
+  backup_opener_->Add([&loop = loop_, directory, files,
+                       opened = lifetime_.Guard([this, files, level] { WriteBackup(std::move(*files), level); })] {
+    *files = CreateBackupDirectory(loop, directory);
+    loop.Post(opened);
+  });
+}
+
+void Node::WriteBackup(absl::StatusOr<std::unique_ptr<PosixFiles>> files, ReadLevel level) {
+  AnswerDone done = std::exchange(opening_backup_, nullptr);
+  is_backing_up_ = files.ok();
+  if (!files.ok()) return done({.status = files.status()});
   backup_files_ = *std::move(files);
-  is_backing_up_ = true;
   group_->Backup(*backup_files_, level,
                  [this, alive = lifetime_.alive(), done = std::move(done)](const Answer& answer) {
                    // If the node has stopped, its background may still write to the files.

@@ -160,6 +160,7 @@ class Node final : public Consensus {
   absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy) const;
   absl::Status StartGroup(StateMachine& machine);
   absl::Status ServeMetrics();
+  void WriteBackup(absl::StatusOr<std::unique_ptr<PosixFiles>> files, ReadLevel level);
 
   EventLoop& loop_;
   const NodeOptions options_;
@@ -181,6 +182,8 @@ class Node final : public Consensus {
   std::unique_ptr<Group> group_;
   std::unique_ptr<TcpNetwork> metrics_network_;
   std::unique_ptr<MetricsPort> metrics_port_;
+  AnswerDone opening_backup_;  // This callback is set while `backup_opener_` opens a backup's directory.
+  std::unique_ptr<Worker> backup_opener_;
   Lifetime lifetime_;
 };
 

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <future>
 #include <thread>
 #include <vector>
 
@@ -97,6 +98,31 @@ class NodeTest : public testing::Test {
   std::unique_ptr<StateMachine> machines_[5];
   std::unique_ptr<NodeThread> nodes_[5];
 };
+
+TEST_F(NodeTest, BackupStorageThatHangsDoesNotStopTheLoop) {
+  struct HangingCalls final : SystemCalls {
+    int MkDir(const char* path, mode_t mode) override {
+      if (std::string_view(path).ends_with("/remote")) {
+        has_ended_in_time = release.get_future().wait_for(std::chrono::seconds(60)) == std::future_status::ready;
+      }
+      return SystemCalls::MkDir(path, mode);
+    }
+    std::promise<void> release;
+    bool has_ended_in_time = false;
+  } calls;
+  EventLoop loop(calls);
+  MapMachine machine;
+  auto node = Node::Start(loop, OptionsOf(1), machine, nullptr).value();
+  node->Backup(root_ + "/remote", ReadLevel::kStale, [&loop](const Answer&) { loop.Stop(); });
+  loop.RunAfter(0, [&calls] { calls.release.set_value(); });
+  loop.Run();
+  EXPECT_TRUE(calls.has_ended_in_time);
+
+  Answer unfinished;
+  node->Backup(root_ + "/other", ReadLevel::kStale, [&unfinished](const Answer& answer) { unfinished = answer; });
+  node.reset();
+  EXPECT_EQ(unfinished.reason, effect::Reason::kHalted);
+}
 
 // A majority is lost for good: an embedding program says whose files these are, and the node goes on alone.
 TEST_F(NodeTest, TheLastOneGoesOnAsANewCluster) {
