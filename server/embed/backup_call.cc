@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/descriptors/standard_streams.h"
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/folders.h"
@@ -54,7 +55,7 @@ class RealBackupFile final : public BackupFile {
 
   absl::Status Append(std::string_view bytes) override {
     if (status_.ok() && !file_.has_value()) {
-      const int fd = mkostemp(temporary_.data(), O_CLOEXEC);
+      const int fd = runtime::AvoidStandardStreams([this] { return mkostemp(temporary_.data(), O_CLOEXEC); });
       if (fd < 0) return status_ = runtime::ErrnoStatus(errno, path_, "create the backup");
       file_.emplace(SystemCalls::Kernel(), fd);
     }

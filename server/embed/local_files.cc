@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "runtime/descriptors/standard_streams.h"
 #include "server/embed/local_disk.h"
 #include "server/embed/simulator.h"
 
@@ -98,7 +99,7 @@ class RealDisk final : public LocalDisk {
   // Runs `work` on the open file. It returns false, and sets errno, if it fails.
   template <typename Work>
   static absl::Status WithFile(const char* verb, const std::string& path, int flags, const Work& work) {
-    const int fd = open(path.c_str(), flags | O_CLOEXEC, 0666);
+    const int fd = runtime::AvoidStandardStreams([&] { return open(path.c_str(), flags | O_CLOEXEC, 0666); });
     absl::Status status = Check(verb, path, fd >= 0 && work(fd));
     if (fd >= 0) status.Update(Check(verb, path, close(fd) == 0));
     return status;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/posix/system_calls.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -57,7 +58,7 @@ template <typename Write>
 bool WriteWhole(const std::string& path, const Write& write) {
   const std::string fresh = path + ".new";
   std::remove(fresh.c_str());
-  const int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  const int fd = SystemCalls::Kernel().Open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   Stream file(fd < 0 ? nullptr : fdopen(fd, "w"));
   const bool written = file != nullptr && write(file.get()) && std::fflush(file.get()) == 0;
   return written && std::rename(fresh.c_str(), path.c_str()) == 0;
