@@ -75,13 +75,14 @@ void SayStart(const Inspection& member, const std::string& flags) {
 }
 
 // Prints how `member` joins as a new member. `peer` runs by then, or is null if no such member is known.
-void SayJoin(const Inspection& member, const Inspection* peer) {
+void SayJoin(const Inspection& member, bool is_learner, const Inspection* peer) {
   std::error_code error;
   if (const std::string node = member.directory + "/member"; std::filesystem::exists(node, error)) {
     Say("    mv -T --backup=numbered ", ShellWord(node), " ", ShellWord(node + ".old"));
   }
   const auto entry = [](const Inspection& each) { return each.record->name + "=" + PeerUrlOf(each); };
-  Say("    etcdctl member add ", ShellWord(member.record->name), " --peer-urls=", ShellWord(PeerUrlOf(member)));
+  Say("    etcdctl member add ", ShellWord(member.record->name), " --peer-urls=", ShellWord(PeerUrlOf(member)),
+      is_learner ? " --learner" : "");
   SayStart(member, " --initial-cluster-state=existing" +
                        (peer == nullptr || peer->record->name.empty()
                             ? ""
@@ -101,7 +102,7 @@ void SayStep(const RecoveryStep& step, const Inspection* peer) {
       return Say(step.directory == nullptr ? "  Only if its data is lost: " : "    ", "etcdctl member remove ",
                  HexId(step.member));
     case RecoveryStep::Action::kJoin:
-      return SayJoin(*step.directory, peer);
+      return SayJoin(*step.directory, step.is_learner, peer);
   }
 }
 

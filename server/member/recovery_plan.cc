@@ -46,19 +46,23 @@ bool IsMajorityOf(const Configuration& members, const NodeSet& working) {
 
 void AddSteps(RecoveryPlan& plan) {
   using enum RecoveryStep::Action;
+  const auto join = [&plan](const Inspection* member) {
+    const bool is_learner = plan.newest != nullptr && plan.newest->members.learners.contains(member->record->self);
+    return RecoveryStep{.action = kJoin, .directory = member, .is_learner = is_learner};
+  };
   for (const Inspection* member : plan.usable) {
     if (member->stage != Inspection::Stage::kRunning) plan.repair.push_back({kStart, member});
   }
   // A cluster adds no voter while it misses one.
   for (const NodeId member : plan.unseen) plan.repair.push_back({kRemove, nullptr, member});
   for (const Inspection* member : plan.unusable) plan.repair.push_back({kRemove, member, member->record->self});
-  for (const Inspection* member : plan.unusable) plan.repair.push_back({kJoin, member});
+  for (const Inspection* member : plan.unusable) plan.repair.push_back(join(member));
   if (plan.newest == nullptr) return;
   if (plan.newest->record->was_forced) plan.forced.push_back({kStartAndStop, plan.newest});
   plan.forced.push_back({kForce, plan.newest});
   for (const auto* members : {&plan.usable, &plan.unusable}) {
     for (const Inspection* member : *members) {
-      if (member->record->self != plan.newest->record->self) plan.forced.push_back({kJoin, member});
+      if (member->record->self != plan.newest->record->self) plan.forced.push_back(join(member));
     }
   }
 }

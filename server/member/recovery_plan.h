@@ -20,7 +20,8 @@ struct RecoveryStep {
 
   Action action = Action::kStart;
   const Inspection* directory = nullptr;
-  NodeId member;  // Only kRemove uses this field.
+  NodeId member;            // Only kRemove uses this field.
+  bool is_learner = false;  // With kJoin, a former learner or observer must not become a voter.
 };
 
 // The pointers refer to the inspections from which the plan was made. Each of those has a member file.

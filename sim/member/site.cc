@@ -239,8 +239,8 @@ class MemberSite final : public careless::Site {
     return host.is_ready();
   }
 
-  bool AddAndJoin(SiteHost& host, const std::string& deleted) {
-    const auto add = [&](const Completion& done) { Add(host.number(), /*as_learner=*/false, done); };
+  bool AddAndJoin(SiteHost& host, const std::string& deleted, bool as_learner = false) {
+    const auto add = [&](const Completion& done) { Add(host.number(), as_learner, done); };
     if (!Insist(add, absl::StatusCode::kFailedPrecondition)) return false;
     Join(host, deleted);
     return AwaitReady(host);
@@ -324,7 +324,7 @@ class MemberSite final : public careless::Site {
     using enum runtime::RecoveryStep::Action;
     if (step.action == kRemove) return Remove(runtime::MemberOf(step.member));
     SiteHost& host = HomeOf(*step.directory);
-    if (step.action == kJoin) return AddAndJoin(host, kNodeDirectory);
+    if (step.action == kJoin) return AddAndJoin(host, kNodeDirectory, step.is_learner);
     Say(absl::StrCat("starts server ", host.number(), step.action == kForce ? " with --force-new-cluster" : ""));
     if (host.line().initial_cluster.empty()) host.line().initial_cluster = {host.number()};
     host.line().forces_new_cluster = step.action == kForce;
