@@ -27,8 +27,12 @@ inline constexpr uint32_t kClusterVersionZnodes = 4;
 // Version 5 adds ZooKeeper's ACL scheme "sasl" (znodes::kSaslAllowed) and deeply nested transactions (parse.h), and
 // lets the disk engine drop rows lazily.
 inline constexpr uint32_t kClusterVersionSasl = 5;
+// Version 6 allows several learners.
+inline constexpr uint32_t kClusterVersionLearners = 6;
+// A cluster goes beyond this version only if its flags need that, so that it can still return to the previous release.
+inline constexpr uint32_t kClusterVersionDefault = kClusterVersionSasl;
 // This program supports all cluster versions up to and including this one.
-inline constexpr uint32_t kClusterVersionMax = kClusterVersionSasl;
+inline constexpr uint32_t kClusterVersionMax = kClusterVersionLearners;
 
 // Returns the first cluster version in which commands of this `kind` may be proposed. `kind` may include the flag bit
 // that AddAsker sets when it attaches the sending user to a command.

@@ -448,6 +448,7 @@ Error Machine::RunChangeMember(const Command& command, std::string& reply) {
   is_cluster_saved_ = false;
   proto::ChangeMember request;
   if (!Parse(command.body, request)) return kMalformed;
+  if (cluster_version() < kClusterVersionLearners) request.clear_learners_max();
   proto::ChangeMemberReply response;
   const Error error = members_.Change(request, *response.mutable_member());
   if (error != Error::kNone) return error;

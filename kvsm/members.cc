@@ -16,13 +16,13 @@ bool Members::HasPeerUrl(const Member& member, uint64_t except) const {
   });
 }
 
-Error Members::Add(Member member, Member& added) {
+Error Members::Add(Member member, int64_t learners_max, Member& added) {
   if (member.id() == 0) member.set_id(MemberId(last_number_ + 1, 0));
   if (members_.contains(member.id())) return Error::kMemberExist;
   if (HasPeerUrl(member, member.id())) return Error::kPeerUrlExists;
   const auto learners =
       std::count_if(members_.begin(), members_.end(), [](const auto& entry) { return entry.second.islearner(); });
-  if (member.islearner() && learners >= kLearnersMax) return Error::kTooManyLearners;
+  if (member.islearner() && learners >= std::max<int64_t>(kLearnersMax, learners_max)) return Error::kTooManyLearners;
   last_number_ = std::max(last_number_, NumberOf(member.id()));
   added = member;
   members_.emplace(member.id(), std::move(member));
@@ -48,7 +48,7 @@ bool Members::IsLastVoter(const Member& member) const {
 Error Members::Change(const proto::ChangeMember& change, Member& changed) {
   ++changes_;
   const Member& wanted = change.member();
-  if (change.action() == proto::ChangeMember::ADD) return Add(wanted, changed);
+  if (change.action() == proto::ChangeMember::ADD) return Add(wanted, change.learners_max(), changed);
   if (change.action() == proto::ChangeMember::FOUND || change.action() == proto::ChangeMember::REFOUND) {
     return Found(change);
   }

@@ -21,7 +21,7 @@ constexpr uint32_t IncarnationOf(uint64_t member) { return static_cast<uint32_t>
 
 class Members {
  public:
-  static constexpr int kLearnersMax = 1;  // etcd's.
+  static constexpr int kLearnersMax = 1;  // This is the limit unless a command has a higher one.
 
   // Errors: kMemberExist, kPeerUrlExist, kTooManyLearners; kMemberNotFound; kMemberNotLearner; kMemberNotEnoughStarted
   // of the last voter, who cannot be removed.
@@ -34,7 +34,7 @@ class Members {
   void Restore(const proto::SnapshotHead& head);
 
  private:
-  Error Add(etcdserverpb::Member member, etcdserverpb::Member& added);
+  Error Add(etcdserverpb::Member member, int64_t learners_max, etcdserverpb::Member& added);
   Error Found(const proto::ChangeMember& change);
   bool IsLastVoter(const etcdserverpb::Member& member) const;
   // Whether a member other than `except` has one of the URLs of `member`.

@@ -108,7 +108,7 @@ TEST(MembershipTest, ARestartedLeaderSendsAnOlderReleaseNothingThatItWouldSkip) 
   QuietCluster cluster(1);
   Host& first = cluster.host(1);
   Host& second = cluster.host(2);
-  ASSERT_TRUE(cluster.RunUntil([&] { return first.store()->cluster_version() == kvsm::kClusterVersionMax; }));
+  ASSERT_TRUE(cluster.RunUntil([&] { return first.store()->cluster_version() == kvsm::kClusterVersionDefault; }));
   const Index raised_at = first.state()->log.last_index();
   cluster.AddVoter(2);
   ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(first) == 2; }));

@@ -134,10 +134,19 @@ void ClusterService::ChangeTable(ChangeMember::Action action, const Member& memb
   ChangeMember change;
   change.set_action(action);
   *change.mutable_member() = member;
+  const bool allows_learners = action == ChangeMember::ADD && context_.options.learners_max > 1;
+  if (allows_learners) change.set_learners_max(context_.options.learners_max);
+  const bool lacks_version = allows_learners && context_.keys().cluster_version() < kvsm::kClusterVersionLearners;
   context_.submitter.Submit(
       {}, CommandKind::kChangeMember, change.SerializeAsString(),
-      [done = std::move(done), then = std::move(then)](const RpcStatus& status, const kvsm::Reply& reply) {
+      [=, done = std::move(done), then = std::move(then)](const RpcStatus& status, const kvsm::Reply& reply) {
         kvsm::proto::ChangeMemberReply told;
+        if (lacks_version && status.text == StatusOf(Error::kTooManyLearners).text) {
+          return done(Explained(Error::kTooManyLearners,
+                                "--max-learners needs cluster version 6: upgrade and start every member or remove "
+                                "those that are gone, and cancel a downgrade"),
+                      "");
+        }
         if (!status.ok()) return done(status, "");
         told.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
         then(told);

@@ -42,6 +42,12 @@ uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version) {
   return needed;
 }
 
+// Returns the version to which a leader raises its cluster.
+uint32_t WantedVersion(const ServiceOptions& options) {
+  return std::min(options.cluster_version_max,
+                  options.learners_max > 1 ? kvsm::kClusterVersionLearners : kvsm::kClusterVersionDefault);
+}
+
 // Reports the downgrade to `version` once a snapshot includes the log up to `index`. Until then, an older release would
 // replay the entry that raised the version, and stop at it.
 void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_t version, Index index) {
@@ -133,15 +139,15 @@ void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, st
 // ---- The leader.
 
 bool ClusterVersions::ShouldRaise() const {
-  const uint32_t supported = context_.options.cluster_version_max;
-  return context_.keys().cluster_version() < supported && supported >= kvsm::kClusterVersionChecks &&
+  const uint32_t wanted = WantedVersion(context_.options);
+  return context_.keys().cluster_version() < wanted && wanted >= kvsm::kClusterVersionChecks &&
          !context_.keys().is_downgraded() && context_.leads();
 }
 
 void ClusterVersions::TryToRaise() {
   if (!ShouldRaise()) return;
   raise_.Set(context_.options.election_timeout_micros / kPollsPerElectionTimeout, [this] { TryToRaise(); });
-  uint32_t version = context_.options.cluster_version_max;
+  uint32_t version = WantedVersion(context_.options);
   // Members of different releases that all know znodes must be able to use them.
   while (version > kvsm::kClusterVersionZnodes && FindMemberBelow(version).has_value()) --version;
   if (version <= context_.keys().cluster_version()) return;
@@ -183,7 +189,7 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
   if (const Error denied = keys.auth().IsRoot(asker); denied != Error::kNone) return refuse(denied);
 
   const bool cancels = request.action() == DowngradeRequest::CANCEL;
-  uint32_t target = context_.options.cluster_version_max;
+  uint32_t target = WantedVersion(context_.options);
   if (cancels) {
     if (!keys.is_downgraded()) return refuse(Error::kNoInflightDowngrade);
   } else if (keys.znodes() != nullptr) {

@@ -102,7 +102,7 @@ TEST_F(DivergenceTest, NewCommandsWaitUntilEveryMemberSupportsThem) {
   Start(3);
   EXPECT_EQ(AddRole(1), "");
   cluster_.clock().Advance(kSecond);
-  for (uint32_t node = 1; node <= 3; ++node) EXPECT_EQ(VersionAt(node), kvsm::kClusterVersionMax);
+  for (uint32_t node = 1; node <= 3; ++node) EXPECT_EQ(VersionAt(node), kvsm::kClusterVersionDefault);
 }
 
 TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
@@ -113,7 +113,7 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
     EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, version), "etcdserver: invalid downgrade target version") << version;
   }
   EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "2"), "");
-  EXPECT_EQ(VersionAt(2), kvsm::kClusterVersionMax);
+  EXPECT_EQ(VersionAt(2), kvsm::kClusterVersionDefault);
   EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, "2"), "");
   EXPECT_EQ(VersionAt(2), 2u);
 
@@ -124,7 +124,7 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
   cluster_.clock().Advance(10 * kSecond);
   EXPECT_EQ(VersionAt(3), 2u);
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "");
-  EXPECT_EQ(VersionAt(3), kvsm::kClusterVersionMax);
+  EXPECT_EQ(VersionAt(3), kvsm::kClusterVersionDefault);
 }
 
 TEST(UnknownCommandTest, TheMachineStopsBeforeIt) {
@@ -153,7 +153,7 @@ TEST(UnknownCommandTest, ASnapshotOfANewerVersionIsRefused) {
   KvMachine newer;
   std::string reply;
   newer.state()->Apply(kvsm::EncodeCommand(CommandKind::kSetClusterVersion, 0, raise.SerializeAsString()), reply);
-  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 6"));
+  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 7"));
 }
 
 TEST_F(DivergenceTest, EqualStatesPassEveryCheck) {

@@ -81,6 +81,8 @@ struct ServiceOptions {
 
   // The newest cluster version that this member uses. Tests lower it to stand in for an older release.
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
+  // While this member leads, it admits this many learners. Each costs the leader as much bandwidth as a voter.
+  uint32_t learners_max = 1;
   // These control the corruption check. An interval of 0 turns the periodic check off; a short one is safe, because
   // hashing is rate-limited.
   bool checks_state_at_start = true;

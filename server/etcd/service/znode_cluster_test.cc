@@ -106,7 +106,35 @@ TEST_F(ZnodeClusterTest, AMemberWithoutSaslHoldsBackOnlyThatVersion) {
   cluster_.Stop(3);
   cluster_.options.cluster_version_max = kvsm::kClusterVersionMax;
   Start();
-  EXPECT_EQ(cluster_.keys(leader_).cluster_version(), kvsm::kClusterVersionMax);
+  EXPECT_EQ(cluster_.keys(leader_).cluster_version(), kvsm::kClusterVersionDefault);
+}
+
+// An older member would refuse the second learner when it applies the command, and so get another table of members.
+TEST_F(ZnodeClusterTest, SeveralLearnersWaitForTheOldestMember) {
+  const auto add = [this](const std::string& host) {
+    etcdserverpb::MemberAddRequest request;
+    request.add_peerurls("http://" + host + ":2380");
+    request.set_islearner(true);
+    etcdserverpb::MemberAddResponse response;
+    return cluster_.Call(follower_, "/etcdserverpb.Cluster/MemberAdd", request, &response).text;
+  };
+  cluster_.options.learners_max = 2;
+  cluster_.options.name = "member";
+  for (const uint32_t node : {1, 2, 3}) {
+    cluster_.options.founders.push_back({{node, 0}, "member", {"http://voter:" + std::to_string(node)}});
+  }
+  for (const uint32_t node : {1, 2}) cluster_.Start(node);
+  cluster_.clock().Advance(5 * kSecondMicros);
+  cluster_.options.cluster_version_max = kvsm::kClusterVersionSasl;
+  Start();
+  EXPECT_EQ(add("a"), "");
+  EXPECT_NE(add("b").find("needs cluster version 6"), std::string::npos);
+  cluster_.Stop(3);
+  cluster_.options.cluster_version_max = kvsm::kClusterVersionMax;
+  cluster_.Start(4);
+  Start();
+  EXPECT_EQ(add("b"), "");
+  EXPECT_EQ(add("c"), "etcdserver: too many learner members in cluster");
 }
 
 TEST_F(ZnodeClusterTest, ZnodesAndADowngradeExcludeEachOther) {
