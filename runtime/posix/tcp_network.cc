@@ -142,8 +142,15 @@ absl::StatusOr<std::unique_ptr<Listener>> TcpNetwork::Listen(const std::string& 
   SystemCalls& calls = loop_.calls();
   if (IsUnixAddress(address)) RemoveStaleSocket(calls, address);
   const int fd = calls.Socket(wanted->family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  // The address [::] means all interfaces, whether the kernel lacks IPv6 or keeps it apart from IPv4 by default.
+  const bool is_everywhere = address.starts_with("[::]:");
+  if (fd < 0 && errno == EAFNOSUPPORT && is_everywhere) {
+    return Listen("0.0.0.0" + address.substr(address.rfind(':')), std::move(accept));
+  }
   if (fd < 0) return ErrnoStatus(errno, address, "open a socket");
   const int on = 1;
+  const int off = 0;
+  if (is_everywhere) calls.SetSockOpt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
   calls.SetSockOpt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   if (calls.Bind(fd, wanted->plain(), wanted->size) != 0 || calls.Listen(fd, SOMAXCONN) != 0) {
     const absl::Status status = ErrnoStatus(errno, address, "listen");

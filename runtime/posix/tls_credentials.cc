@@ -167,6 +167,8 @@ absl::StatusOr<std::shared_ptr<SSL_CTX>> LoadTlsCredentials(const TlsFiles& file
   }
   X509_STORE* store = SSL_CTX_get_cert_store(context.get());
   if (!files.revoked.empty() && !AddRevocations(store, files.revoked)) return refuse(files.revoked);
+  // As in Go and Java, a trusted certificate need not be a root. Only a root's list can revoke an intermediate, though.
+  if (files.revoked.empty()) X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   X509_STORE_set_verify_cb(store, OnVerified);
   return context;
 }
