@@ -113,7 +113,7 @@ absl::Status ServerLoop::RunOnThisThread(int stop_fd) {
 absl::Status ServerLoop::Serve(int stop_fd) {
   const auto created = Loop::Create();
   if (!created.ok()) {
-    log_.Error("this member cannot start", {{"why", std::string(created.status().message())}});
+    LogFailure(log_, "this member cannot start", created.status(), settings_.data_dir);
     return created.status();
   }
   Loop& loop = **created;

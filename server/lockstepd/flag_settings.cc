@@ -298,6 +298,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   }
   settings.request_bytes_max = flags.Number("max-request-bytes");
   settings.has_gateway = flags.Switch("enable-grpc-gateway");
+  settings.learners_max = static_cast<uint32_t>(std::min<uint64_t>(flags.Number("max-learners"), UINT32_MAX));
+  settings.is_observer = flags.Switch("observer");
   settings.transaction_operations_max = static_cast<uint32_t>(flags.Number("max-txn-ops"));
   settings.calls_max = static_cast<uint32_t>(flags.Number("max-concurrent-streams"));
   settings.keepalive_interval_micros = flags.DurationMicros("grpc-keepalive-interval");

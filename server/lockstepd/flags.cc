@@ -304,7 +304,9 @@ std::string FlagsHelp() {
       "                                                     lockstepd or etcd, or from the data directory of\n"
       "                                                     etcd or ZooKeeper\n"
       "       lockstepd inspect DIR...                      describes data directories, and how to bring their\n"
-      "                                                     cluster back\n\n"
+      "                                                     cluster back\n"
+      "       lockstepd export BACKUP DIR                   writes a backup's znodes as a data directory of "
+      "ZooKeeper\n\n"
       "Every flag can also be set in the environment: --data-dir as ETCD_DATA_DIR.\n\n";
   const auto add = [&help](const auto& is_wanted) {
     for (const Flag& flag : AllFlags()) {

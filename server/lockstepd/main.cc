@@ -23,9 +23,11 @@
 #include "kvsm/cluster_version.h"
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/open_files.h"
+#include "runtime/remedy.h"
 #include "runtime/version.h"
 #include "server/embed/server.h"
 #include "server/lockstepd/directory_choice.h"
+#include "server/lockstepd/export_command.h"
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/heap_guard.h"
 #include "server/lockstepd/inspect_command.h"
@@ -71,12 +73,15 @@ int CatchSignals() {
   return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+void LogRefusedStart(const LogLines& log, const absl::Status& why, Remedy::Action remedy) {
+  log.Error("this member cannot start", {{"why", std::string(why.message())}, {"remedy", ToString(remedy)}});
+}
+
 int Serve(const Settings& settings, const LogLines& log, const LogOutput& output) {
   RaiseFileLimit();
   const int signals = CatchSignals();
   if (signals < 0) {
-    const absl::Status why = ErrnoStatus(errno, "signals", "open a descriptor for them");
-    log.Error("this member cannot start", {{"why", std::string(why.message())}});
+    LogRefusedStart(log, ErrnoStatus(errno, "signals", "open a descriptor for them"), Remedy::Action::kRepeat);
     return 1;
   }
   kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
@@ -132,6 +137,7 @@ int Main(const std::vector<std::string>& arguments) {
   signal(SIGXFSZ, SIG_IGN);
   ShrinkThreadStacks();
   if (!arguments.empty() && arguments.front() == "inspect") return RunInspect({arguments.begin() + 1, arguments.end()});
+  if (!arguments.empty() && arguments.front() == "export") return RunExport({arguments.begin() + 1, arguments.end()});
   auto line = ReadCommandLine(arguments, [](const std::string& name) -> std::optional<std::string> {
     const char* value = std::getenv(name.c_str());
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);
@@ -161,10 +167,12 @@ int Main(const std::vector<std::string>& arguments) {
   TellOfFlags(*flags, *settings, log);
   if (!line->backup.has_value()) {
     const absl::Status chosen = ChooseDataDirectory(*flags, *settings, log);
-    return chosen.ok() ? Serve(*settings, log, *output) : refuse(chosen);
+    if (chosen.ok()) return Serve(*settings, log, *output);
+    LogRefusedStart(log, chosen, Remedy::Action::kChangeRequest);
+    return refuse(chosen);
   }
   if (const std::string path = flags->Text("zookeeper-config"); !path.empty()) {
-    const auto text = ReadWhole(SystemCalls::Kernel(), path);
+    const auto text = ReadZooConfig(path, log);
     if (!text.ok()) return refuse(text.status());
     if (HasSeparateLogDirectory(*text) && line->restore.zookeeper_data_log_dir.empty()) {
       log.Warn(path + " names a dataLogDir, whose writes are not imported without --zookeeper-data-log-dir");

@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "runtime/posix/file_calls.h"
 #include "runtime/shell_word.h"
 #include "server/lockstepd/java_properties.h"
 #include "server/lockstepd/zookeeper_flags.h"
@@ -24,7 +26,13 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr char kAllInterfaces[] = "0.0.0.0";
+constexpr char kAllInterfaces[] = "::";
+
+// Returns a host without brackets. Java serves IPv4 and IPv6 on any wildcard address.
+std::string ListeningHost(const std::string& given) {
+  const std::string host = absl::StrReplaceAll(absl::StripAsciiWhitespace(given), {{"[", ""}, {"]", ""}});
+  return host.find_first_not_of("0.:") == std::string::npos ? kAllInterfaces : host;
+}
 
 using NamePair = std::pair<const char*, const char*>;
 
@@ -56,15 +64,19 @@ constexpr NamePair kAdviceByPrefix[] = {
     {"superUser",
      "ZooKeeper takes its value as one name, and a name in --zookeeper-sasl-super-users has no comma or outer space"},
     {"sslQuorum", "use https peer URLs"},
+    {"serverCnxnFactory", "TLS needs none"},
     {"ssl.quorum.", "give PEM files as --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"},
-    {"ssl.", "give PEM files as --cert-file, --key-file and --trusted-ca-file"},
+    {"ssl.keyStore.", "give the certificate and the unencrypted key, as PEM files, to --cert-file and --key-file"},
+    {"ssl.trustStore.", "give its certificates, as one PEM file, to --trusted-ca-file"},
+    {"ssl.ciphersuites", "see --cipher-suites"},
+    {"ssl.clientAuth", "it has no effect without a port for TLS; see --zookeeper-client-auth"},
     {"quorum.auth.", "members authenticate each other with TLS certificates"},
-    {"admin.", "health checks and metrics are on --listen-client-urls"},
+    {"admin.", "see --zookeeper-admin-urls"},
     {"metricsProvider.", "see --listen-metrics-urls"},
     {"reconfigEnabled", "use 'etcdctl member'"},
-    {"dynamicConfigFile", "append that file to a copy of this one to get --initial-cluster"},
-    {"peerType", "add an observer with 'etcdctl member add --learner'"},
-    {"server.", "add an observer with 'etcdctl member add --learner'; a voter needs HOST:PORT:PORT"},
+    {"dynamicConfigFile", "it has the members and their client ports, and is read if it exists here"},
+    {"peerType", "the server.N lines say which members are observers"},
+    {"server.", "a server needs HOST:PORT:PORT"},
 };
 
 // Translation removes each setting that it has translated, so that the remaining ones can be named.
@@ -74,9 +86,8 @@ class Translation {
 
   std::string Run() {
     TranslateServers();
-    TranslateAddress();
-    TranslateNumber("clientPort", "zookeeper-client-port", UINT16_MAX);
-    TranslateNumber("secureClientPort", "zookeeper-secure-client-port", UINT16_MAX);
+    TranslatePort("clientPort", "zookeeper-client");
+    TranslateTls(TranslatePort("secureClientPort", "zookeeper-secure-client") || has_own_secure_ports_);
     DecodeInteger("snapCount");
     TranslateNumber("snapCount", "snapshot-count", INT32_MAX);
     for (const auto& [name, flag] : kSameValue) {
@@ -87,6 +98,7 @@ class Translation {
     TranslateWhitelist();
     TranslateDigestAlgorithm();
     TranslateTimeouts();
+    TranslateAdminServer();
     TranslateAccess();
     TranslateKerberos();
     for (const auto& setting : settings_) {
@@ -104,7 +116,9 @@ class Translation {
     return node.empty() ? std::nullopt : std::optional(node.mapped());
   }
 
-  void Print(const char* flag, const std::string& value) {
+  bool TakeSwitch(const char* name) { return absl::AsciiStrToLower(Take(name).value_or("")) == "true"; }
+
+  void Print(const std::string& flag, const std::string& value) {
     absl::StrAppend(&out_, "--", flag, "=", ShellWord(value), "\n");
   }
   void PrintList(const char* flag, const std::string& list) { Print(flag, absl::StrReplaceAll(list, {{" ", ""}})); }
@@ -132,43 +146,115 @@ class Translation {
     if (const auto number = ReadNumber(name, *value, 0, most)) Print(flag, absl::StrCat(*number));
   }
 
-  // A server is "HOST:PEER_PORT:ELECTION_PORT[:ROLE][;[ADDRESS:]CLIENT_PORT]".
+  // A server is "HOST:PEER_PORT:ELECTION_PORT[:ROLE][;[ADDRESS:]CLIENT_PORT[;[ADDRESS:]SECURE_PORT]]".
   void TranslateServers() {
-    std::vector<std::string> members;
-    std::map<std::string, std::string> client_addresses;
+    std::vector<std::string> voters;
+    int observers = 0;
+    bool knows_voters = true;
     for (const auto& [name, value] : std::map(settings_)) {
-      if (!name.starts_with("server.") || value.find(":observer") != std::string::npos) continue;
-      const size_t port = value.find(':', value.starts_with('[') ? value.find(']') : 0);
-      if (port == std::string::npos) continue;
-      const std::string peer = value.substr(0, value.find_first_of(":;", port + 1));
-      if (!ReadNumber("The port of " + name, peer.substr(port + 1), 1, UINT16_MAX).has_value()) continue;
-      members.push_back(absl::StrCat("m", name.substr(7), "=http://", peer));
-      if (const size_t at = value.find(';'); at != std::string::npos)
-        client_addresses[name.substr(7)] = value.substr(at + 1);
+      if (!name.starts_with("server.")) continue;
+      const size_t colon = value.find(':', value.starts_with('[') ? value.find(']') : 0);
+      if (colon == std::string::npos) continue;
+      const std::string port = value.substr(colon + 1, value.find_first_of(":;", colon + 1) - colon - 1);
+      if (!ReadNumber("The port of " + name, port, 1, UINT16_MAX).has_value()) continue;
+      const std::string member = "m" + name.substr(name.find('.') + 1);
+      std::string host = value.substr(0, colon);
+      const bool is_wildcard = ListeningHost(host) == kAllInterfaces;
+      if (is_wildcard) {
+        host = "HOST_OF_" + member;
+        absl::StrAppend(&out_, "# ", name, " names no host that its peers can reach. Take ", host,
+                        " from another server's zoo.cfg.\n");
+      }
+      const std::string url = absl::StrCat("http://", host, ":", port);
+      const size_t semicolon = value.find(';');
+      if (absl::StrContains(absl::AsciiStrToLower(value.substr(0, semicolon)), ":observer")) {
+        ++observers;
+        absl::StrAppend(&out_, "# Once the cluster runs: etcdctl member add ", ShellWord(member),
+                        " --learner --peer-urls=", ShellWord(url), "\n");
+        PrintFor(member, "observer", "true");
+      } else {
+        voters.push_back(absl::StrCat(member, "=", url));
+        knows_voters = knows_voters && !is_wildcard;
+      }
+      std::vector<std::string> parts = absl::StrSplit(value, ';');
+      parts.resize(3);
+      TranslateOwnPort(name, member, parts[1], "zookeeper-client");
+      TranslateOwnPort(name, member, parts[2], "zookeeper-secure-client");
+      has_own_secure_ports_ = has_own_secure_ports_ || !parts[2].empty();
       settings_.erase(name);
     }
-    if (!members.empty()) Print("initial-cluster", absl::StrJoin(members, ","));
-    for (const auto& [number, address] : client_addresses) {
-      const size_t colon = address.rfind(':');
-      if (!ReadNumber("The client port of server." + number, address.substr(colon + 1), 0, UINT16_MAX).has_value())
-        continue;
-      absl::StrAppend(&out_, "# On m", number, " only: ");
-      Print("zookeeper-client-port", address.substr(colon + 1));
-      absl::StrAppend(&out_, "# On m", number, " only: ");
-      Print("zookeeper-client-address", colon == std::string::npos
-                                            ? kAllInterfaces
-                                            : absl::StrReplaceAll(address.substr(0, colon), {{"[", ""}, {"]", ""}}));
-    }
+    if (!knows_voters) out_ += "# ";
+    if (!voters.empty()) Print("initial-cluster", absl::StrJoin(voters, ","));
+    if (observers == 0) return;
+    out_ += "# The cluster admits at most this many learners: the observers, and one to replace a voter.\n";
+    Print("max-learners", absl::StrCat(observers + 1));
   }
 
-  void TranslateAddress() {
-    const bool has_plain = settings_.contains("clientPort"), has_secure = settings_.contains("secureClientPort");
-    if (!has_plain && !has_secure) return;
-    const std::string plain = Take("clientPortAddress").value_or(kAllInterfaces);
-    const std::string secure = Take("secureClientPortAddress").value_or(kAllInterfaces);
-    if (has_plain && has_secure && plain != secure)
-      out_ += "# The two client ports have different addresses, but will share this one:\n";
-    Print("zookeeper-client-address", plain != kAllInterfaces ? plain : secure);
+  void PrintFor(const std::string& member, const std::string& flag, const std::string& value) {
+    absl::StrAppend(&out_, "# On ", member, " only: ");
+    Print(flag, value);
+  }
+
+  void TranslateOwnPort(const std::string& name, const std::string& member, const std::string& address,
+                        const std::string& flag_prefix) {
+    if (address.empty()) return;
+    const size_t colon = address.rfind(':');
+    if (!ReadNumber("The client port of " + name, address.substr(colon + 1), 0, UINT16_MAX).has_value()) return;
+    PrintFor(member, flag_prefix + "-port", address.substr(colon + 1));
+    PrintFor(member, flag_prefix + "-address",
+             ListeningHost(colon == std::string::npos ? "" : address.substr(0, colon)));
+  }
+
+  // Returns true if the port is open. ZooKeeper opens none for the number 0.
+  bool TranslatePort(const std::string& name, const std::string& flag_prefix) {
+    const int64_t port = ReadNumber(name, Take(name).value_or("0"), 0, UINT16_MAX).value_or(0);
+    if (port == 0) return false;
+    Print(flag_prefix + "-port", absl::StrCat(port));
+    Print(flag_prefix + "-address", ListeningHost(Take(name + "Address").value_or("")));
+    return true;
+  }
+
+  // Returns the path of a store that is a PEM file without a password. The settings of any other remain.
+  std::optional<std::string> TakePemStore(const std::string& store) {
+    JavaProperties given = settings_;
+    const std::string type = absl::AsciiStrToLower(given[store + ".type"]);
+    const bool is_pem = type.empty() ? absl::EndsWithIgnoreCase(given[store + ".location"], ".pem") : type == "pem";
+    if (!is_pem || !given[store + ".password"].empty() || !given[store + ".passwordPath"].empty()) return std::nullopt;
+    Take(store + ".type");
+    Take(store + ".password");
+    return Take(store + ".location");
+  }
+
+  void TranslateTls(bool has_secure_port) {
+    const bool is_unified = TakeSwitch("client.portUnification");
+    if (is_unified) Print("zookeeper-port-unification", "true");
+    if (!is_unified && !has_secure_port) return;
+    std::string mode = absl::AsciiStrToLower(Take("ssl.clientAuth").value_or(""));
+    if (mode != "none" && !settings_.contains("ssl.trustStore.location")) {
+      out_ += "# This file names no trust store. The modes need and want take one as --trusted-ca-file.\n";
+      if (mode == "want") mode = "none";
+    }
+    Print("zookeeper-client-auth", mode.empty() ? "need" : mode);
+    if (const auto keys = TakePemStore("ssl.keyStore")) {
+      Print("cert-file", *keys);
+      Print("key-file", *keys);
+    }
+    if (const auto trusted = TakePemStore("ssl.trustStore")) Print("trusted-ca-file", *trusted);
+  }
+
+  void TranslateAdminServer() {
+    if (Take("admin.enableServer") == "false") return;
+    DecodeInteger("admin.serverPort");
+    const auto port = ReadNumber("admin.serverPort", Take("admin.serverPort").value_or("8080"), 0, UINT16_MAX);
+    if (!port.has_value()) return;
+    const std::string host = ListeningHost(Take("admin.serverAddress").value_or(""));
+    const std::string address = absl::StrCat(absl::StrContains(host, ':') ? "[" + host + "]" : host, ":", *port);
+    const bool forces_tls = TakeSwitch("admin.forceHttps");
+    std::vector<std::string> urls;
+    if (!forces_tls) urls.push_back("http://" + address);
+    if (TakeSwitch("admin.portUnification") || forces_tls) urls.push_back("https://" + address);
+    Print("zookeeper-admin-urls", absl::StrJoin(urls, ","));
+    if (const auto path = Take("admin.commandURL")) Print("zookeeper-admin-path", *path);
   }
 
   void TranslateWhitelist() {
@@ -225,11 +311,10 @@ class Translation {
 
   void TranslateAccess() {
     if (const auto skips = Take("skipACL")) Print("zookeeper-skip-acl", *skips == "yes" ? "true" : "false");
-    const auto is_true = [this](const char* name) { return absl::AsciiStrToLower(Take(name).value_or("")) == "true"; };
-    std::string schemes = is_true("enforce.auth.enabled") ? Take("enforce.auth.schemes").value_or("") : "";
-    if (is_true("sessionRequireClientSASLAuth")) schemes = "sasl";
+    std::string schemes = TakeSwitch("enforce.auth.enabled") ? Take("enforce.auth.schemes").value_or("") : "";
+    if (TakeSwitch("sessionRequireClientSASLAuth")) schemes = "sasl";
     if (!schemes.empty()) PrintList("zookeeper-enforce-auth-schemes", schemes);
-    if (is_true("allowSaslFailedClients")) Print("zookeeper-allow-failed-sasl", "true");
+    if (TakeSwitch("allowSaslFailedClients")) Print("zookeeper-allow-failed-sasl", "true");
     std::vector<std::string> users;
     for (const auto& [name, value] : std::map(settings_)) {
       if (value.find(',') != std::string::npos || absl::StripAsciiWhitespace(value) != value) continue;
@@ -239,12 +324,24 @@ class Translation {
   }
 
   JavaProperties settings_;
+  bool has_own_secure_ports_ = false;
   std::string out_;
 };
 
 }  // namespace
 
 std::string TranslateZooConfig(std::string_view text) { return Translation(text).Run(); }
+
+absl::StatusOr<std::string> ReadZooConfig(const std::string& path, const LogLines& log) {
+  auto text = ReadWhole(SystemCalls::Kernel(), path);
+  const std::string dynamic = text.ok() ? ParseJavaProperties(*text)["dynamicConfigFile"] : "";
+  if (dynamic.empty()) return text;
+  const auto servers = ReadWhole(SystemCalls::Kernel(), dynamic);
+  if (servers.ok()) return absl::StrCat(*text, "\n", *servers);
+  log.Warn("the flags lack the members and their client ports: append the dynamicConfigFile to a copy of zoo.cfg",
+           {{"why", std::string(servers.status().message())}});
+  return text;
+}
 
 bool HasSeparateLogDirectory(std::string_view text) {
   JavaProperties settings = ParseJavaProperties(text);

@@ -5,7 +5,13 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/statusor.h"
+#include "server/telemetry/log_lines.h"
+
 namespace lockstep::runtime {
+
+// Returns the text of a zoo.cfg, followed by that of its dynamicConfigFile. Warns if the latter cannot be read.
+absl::StatusOr<std::string> ReadZooConfig(const std::string& path, const LogLines& log);
 
 // Returns one line for each flag, quoted for a shell, and a comment line for each setting that has no flag. It omits
 // the values of the latter, because they may be passwords.

@@ -23,45 +23,81 @@
 namespace lockstep::runtime {
 namespace {
 
+constexpr char kNeedsCertificate[] = "TLS needs --cert-file and --key-file, or --auto-tls";
+
 absl::Status BadZooKeeperFlag(const std::string& flag, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("--", flag, ": ", why));
 }
 
 // Returns the host in the form that "host:port" needs, which has an IPv6 address in brackets.
-absl::StatusOr<std::string> ReadZooKeeperHost(const FlagValues& flags) {
-  std::string host = flags.Text("zookeeper-client-address");
+absl::StatusOr<std::string> ReadZooKeeperHost(const FlagValues& flags, const std::string& flag) {
+  std::string host = flags.Text(flag);
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (!host.empty() && host.find_first_of(":/,[] ") == std::string::npos) return host;
   if (ParseNumericHost(host, 0).has_value()) return "[" + host + "]";
-  return BadZooKeeperFlag("zookeeper-client-address",
-                          "must be one host name or IP address without a port; 0.0.0.0 selects all IPv4 interfaces");
+  return BadZooKeeperFlag(flag, "must be one host name or IP address without a port; :: selects all interfaces");
 }
 
 // Returns "" if the port is not set.
-absl::StatusOr<std::string> ReadZooKeeperAddress(const FlagValues& flags, const std::string& port_flag) {
+absl::StatusOr<std::string> ReadZooKeeperAddress(const FlagValues& flags, const std::string& port_flag,
+                                                 const std::string& host_flag) {
   if (flags.Text(port_flag).empty()) return std::string();
   uint32_t port = 0;
   if (!absl::SimpleAtoi(flags.Text(port_flag), &port) || port > UINT16_MAX) {
     return BadZooKeeperFlag(port_flag, "must be a port number up to 65535; --zookeeper-client-address sets the host");
   }
-  const auto host = ReadZooKeeperHost(flags);
+  const auto host = ReadZooKeeperHost(flags, flags.Text(host_flag).empty() ? "zookeeper-client-address" : host_flag);
   if (!host.ok()) return host.status();
   return absl::StrCat(*host, ":", port);
 }
 
 absl::Status ReadZooKeeperAddresses(const FlagValues& flags, Settings& settings) {
-  auto plain = ReadZooKeeperAddress(flags, "zookeeper-client-port");
+  auto plain = ReadZooKeeperAddress(flags, "zookeeper-client-port", "zookeeper-client-address");
   if (!plain.ok()) return plain.status();
-  auto secure = ReadZooKeeperAddress(flags, "zookeeper-secure-client-port");
+  auto secure = ReadZooKeeperAddress(flags, "zookeeper-secure-client-port", "zookeeper-secure-client-address");
   if (!secure.ok()) return secure.status();
   if (!secure->empty() && !settings.client_tls.is_set()) {
-    return BadZooKeeperFlag("zookeeper-secure-client-port", "TLS needs --cert-file and --key-file, or --auto-tls");
+    return BadZooKeeperFlag("zookeeper-secure-client-port", kNeedsCertificate);
   }
   if (!secure->empty() && *secure == *plain && !secure->ends_with(":0")) {
     return BadZooKeeperFlag("zookeeper-secure-client-port", "must differ from --zookeeper-client-port");
   }
   settings.zookeeper.address = *std::move(plain);
   settings.zookeeper.secure_address = *std::move(secure);
+  return absl::OkStatus();
+}
+
+absl::Status ReadZooKeeperTls(const FlagValues& flags, Settings& settings) {
+  settings.zookeeper.unifies_port = flags.Switch("zookeeper-port-unification");
+  if (settings.zookeeper.unifies_port && !settings.client_tls.is_set()) {
+    return BadZooKeeperFlag("zookeeper-port-unification", kNeedsCertificate);
+  }
+  const std::string mode = flags.Text("zookeeper-client-auth");
+  if (mode.empty()) return absl::OkStatus();
+  if (mode != "need" && mode != "want" && mode != "none") {
+    return BadZooKeeperFlag("zookeeper-client-auth", "must be need, want or none");
+  }
+  if (mode != "none" && settings.client_tls.files.authority.empty()) {
+    return BadZooKeeperFlag("zookeeper-client-auth", mode + " needs --trusted-ca-file");
+  }
+  using enum ZooKeeperSettings::ClientAuth;
+  settings.zookeeper.client_auth = mode == "need" ? kNeed : mode == "want" ? kWant : kNone;
+  return absl::OkStatus();
+}
+
+absl::Status ReadAdminServer(const FlagValues& flags, Settings& settings) {
+  for (const std::string& text : flags.List("zookeeper-admin-urls")) {
+    const auto url = ParseUrl(text);
+    if (!url.ok()) return BadZooKeeperFlag("zookeeper-admin-urls", std::string(url.status().message()));
+    if (url->is_secure && !settings.client_tls.is_set())
+      return BadZooKeeperFlag("zookeeper-admin-urls", kNeedsCertificate);
+    settings.zookeeper.admin_urls.push_back(*url);
+  }
+  std::string& path = settings.zookeeper.admin_path = flags.Text("zookeeper-admin-path");
+  if (!path.starts_with('/') || path.find_first_of(" \"<>&?#") != std::string::npos) {
+    return BadZooKeeperFlag("zookeeper-admin-path", "must be the path of a URL, such as /commands");
+  }
+  if (path.ends_with('/')) path.pop_back();
   return absl::OkStatus();
 }
 
@@ -112,7 +148,8 @@ absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& option
   options.digest_algorithm = flags.Text("zookeeper-digest-algorithm");
   const size_t hash_bytes = zookeeper::HashOf(options.digest_algorithm, "").size();
   if (hash_bytes == 0)
-    return BadZooKeeperFlag("zookeeper-digest-algorithm", "must be a name such as SHA1, SHA-256 or SHA3-256");
+    return BadZooKeeperFlag("zookeeper-digest-algorithm",
+                            "must be a name such as SHA1, SHA-256 or SHA3-256 that OpenSSL's configuration allows");
   options.super_digest = flags.Text("zookeeper-super-digest");
   if (options.super_digest.empty()) return absl::OkStatus();
   const size_t colon = options.super_digest.find(':');
@@ -154,10 +191,16 @@ absl::Status ReadSasl(const FlagValues& flags, zookeeper::Options& options) {
   const auto server = ParseJaasFile(*text, flags.Text("zookeeper-jaas-section"), ParseJavaProperties(*properties));
   if (!server.ok()) return refuse(server.status());
   options.sasl_passwords = server->passwords;
+  for (const auto& [user, password] : server->passwords) {
+    if (user.find('@') == std::string::npos) continue;
+    options.sasl_identities[user] = (*mapper)(user, DefaultKerberosRealm()).value_or(user);
+  }
   if (!server->has_kerberos) return absl::OkStatus();
   const auto library = LoadGssapi();
   if (!library.ok()) return refuse(library.status());
-  auto kerberos = zookeeper::OpenKerberos(*library, {server->keytab, server->principal, *mapper});
+  const auto replay_cache = MakeReplayCache();
+  if (!replay_cache.ok()) return refuse(replay_cache.status());
+  auto kerberos = zookeeper::OpenKerberos(*library, {server->keytab, server->principal, *mapper, *replay_cache});
   if (!kerberos.ok()) return refuse(kerberos.status());
   options.start_kerberos = *std::move(kerberos);
   return absl::OkStatus();
@@ -169,9 +212,9 @@ absl::Status ReadRequiredSchemes(const FlagValues& flags, Settings& settings) {
   options.required_schemes = flags.List(flag);
   if (std::ranges::count(options.required_schemes, "sasl") > 0 && !options.has_sasl())
     return BadZooKeeperFlag(flag, "sasl needs --zookeeper-jaas-file");
-  if (std::ranges::count(options.required_schemes, "x509") > 0 &&
-      (settings.zookeeper.secure_address.empty() || settings.client_tls.files.authority.empty())) {
-    return BadZooKeeperFlag(flag, "x509 needs --zookeeper-secure-client-port and --trusted-ca-file");
+  if (std::ranges::count(options.required_schemes, "x509") > 0 && !VerifiesZooKeeperCertificates(settings)) {
+    return BadZooKeeperFlag(
+        flag, "x509 needs --zookeeper-secure-client-port and --trusted-ca-file, without --zookeeper-client-auth=none");
   }
   const absl::Status status = zookeeper::CheckOptions({.required_schemes = options.required_schemes});
   return status.ok() ? status : BadZooKeeperFlag(flag, std::string(status.message()));
@@ -193,10 +236,12 @@ void RemarkOnUnusedZooKeeperFlags(const FlagValues& flags, Settings& settings) {
 absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
   zookeeper::Options& options = settings.zookeeper.options;
   absl::Status status = ReadZooKeeperAddresses(flags, settings);
+  status.Update(ReadZooKeeperTls(flags, settings));
+  status.Update(ReadAdminServer(flags, settings));
   status.Update(ReadSessionTimeouts(flags, options));
   status.Update(ReadZooKeeperRequestLimit(flags, settings));
-  status.Update(ReadFourLetterWords(flags, options));
   status.Update(ReadSuperDigest(flags, options));
+  status.Update(ReadFourLetterWords(flags, options));
   status.Update(ReadSasl(flags, options));
   status.Update(ReadRequiredSchemes(flags, settings));
   if (!status.ok()) return status;

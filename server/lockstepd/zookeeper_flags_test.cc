@@ -118,6 +118,12 @@ TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
       {"--zookeeper-client-port=2181", "--zookeeper-client-address=a,b"},
       {"--zookeeper-secure-client-port=2281"},
       {"--auto-tls", "--zookeeper-client-port=2181", "--zookeeper-secure-client-port=2181"},
+      {"--zookeeper-port-unification"},
+      {"--zookeeper-client-auth=maybe"},
+      {"--zookeeper-client-auth=need"},
+      {"--zookeeper-admin-urls=8080"},
+      {"--zookeeper-admin-urls=https://localhost:8080"},
+      {"--zookeeper-admin-path=/<b>"},
       {"--zookeeper-min-session-timeout=4000"},
       {"--zookeeper-min-session-timeout=0"},
       {"--zookeeper-min-session-timeout=41s"},
@@ -197,12 +203,13 @@ TEST(ZooConfigTest, EachSettingBecomesAFlagOrIsNamed) {
                          "server.1=[::1]:2888:3888;2182\nserver.2=b\\:2888\\:3888;b:2183\n"
                          "DigestAuthenticationProvider.digestAlg=SHA\n"
                          "4lw.commands.whitelist=ruok, foo, \\\n *\nsessionRequireClientSASLAuth=true\nother=secret"),
-      "--initial-cluster=m1=http://\\[::1\\]:2888,m2=http://b:2888\n"
-      "# On m1 only: --zookeeper-client-port=2182\n# On m1 only: --zookeeper-client-address=0.0.0.0\n"
+      "# On m1 only: --zookeeper-client-port=2182\n# On m1 only: --zookeeper-client-address=::\n"
       "# On m2 only: --zookeeper-client-port=2183\n# On m2 only: --zookeeper-client-address=b\n"
+      "--initial-cluster=m1=http://\\[::1\\]:2888,m2=http://b:2888\n"
       "--zookeeper-max-client-connections=60\n# The whitelist's 'foo' is no four-letter word, and is left out.\n"
       "--zookeeper-4lw-commands-whitelist=ruok,\\*\n--zookeeper-digest-algorithm=SHA1\n"
       "--zookeeper-min-session-timeout=2000ms\n--zookeeper-max-session-timeout=90000ms\n"
+      "--zookeeper-admin-urls=http://\\[::\\]:8080\n"
       "--zookeeper-skip-acl=true\n--zookeeper-enforce-auth-schemes=sasl\n# other has no flag.\n");
 }
 
@@ -235,9 +242,20 @@ TEST(ZooConfigTest, NoSettingChangesItsMeaningOrVanishes) {
   }
 }
 
-TEST(ZooConfigTest, TwoAddressesAreReported) {
-  EXPECT_TRUE(TranslateZooConfig("clientPort=1\nsecureClientPort=2\nsecureClientPortAddress=a")
-                  .starts_with("# The two client ports"));
+TEST(ZooConfigTest, TheFlagsServeTheSameClients) {
+  for (const auto& [config, line] : JavaProperties{
+           {"clientPort=1\nclientPortAddress=0.0.0.0", "--zookeeper-client-address=::"},
+           {"clientPort=1\nclientPortAddress=a\nsecureClientPort=2", "--zookeeper-secure-client-address=::"},
+           {"secureClientPort=2\nssl.clientAuth=WANT\nssl.trustStore.location=a", "--zookeeper-client-auth=want"},
+           {"secureClientPort=2\nssl.clientAuth=want", "--zookeeper-client-auth=none"},
+           {"server.1=a:1:2;;3", "# On m1 only: --zookeeper-secure-client-port=3"},
+           {"client.portUnification=true\nssl.trustStore.location=/ca.pem", "--trusted-ca-file=/ca.pem"},
+           {"server.1=0.0.0.0:1:2", "# --initial-cluster=m1=http://HOST_OF_m1:1"},
+           {"server.1=a:1:2:observer\nserver.2=b:1:2:OBSERVER", "--max-learners=3"},
+           {"server.1=a:1:2:observer;3", "# On m1 only: --zookeeper-client-port=3"}}) {
+    EXPECT_NE(("\n" + TranslateZooConfig(config)).find("\n" + line + "\n"), std::string::npos) << config;
+  }
+  EXPECT_EQ(TranslateZooConfig("clientPort=0"), TranslateZooConfig(""));
 }
 
 }  // namespace

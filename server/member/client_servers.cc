@@ -85,11 +85,24 @@ absl::Status ClientServers::ListenAt(const std::vector<Url>& urls, HttpServer& s
   return absl::OkStatus();
 }
 
-absl::Status ClientServers::ListenForZooKeeper(const Network::Accept& accept) {
+absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, HttpPages admin) {
   auto plain = ListenForZooKeeperAt(settings_.zookeeper.address, /*is_secure=*/false, accept);
   if (!plain.ok()) return plain.status();
   auto secure = ListenForZooKeeperAt(settings_.zookeeper.secure_address, /*is_secure=*/true, accept);
   if (!secure.ok()) return secure.status();
+  if (!settings_.zookeeper.admin_urls.empty()) {
+    admin_service_.emplace(HttpService{.clock = env_.clock(),
+                                       .scheduler = env_.scheduler(),
+                                       .methods = page_service_.methods,
+                                       .pages = std::move(admin),
+                                       .options = {},
+                                       .counters = {}});
+    auto server = std::make_unique<HttpServer>(*admin_service_);
+    if (absl::Status status = ListenAt(settings_.zookeeper.admin_urls, *server); !status.ok()) {
+      return absl::Status(status.code(), "--zookeeper-admin-urls: " + std::string(status.message()));
+    }
+    admin_server_ = std::move(server);
+  }
   zookeeper_ = *std::move(plain);
   secure_zookeeper_ = *std::move(secure);
   return absl::OkStatus();
@@ -98,18 +111,19 @@ absl::Status ClientServers::ListenForZooKeeper(const Network::Accept& accept) {
 // Returns null if `address` is empty.
 absl::StatusOr<std::unique_ptr<Listener>> ClientServers::ListenForZooKeeperAt(const std::string& address,
                                                                               bool is_secure,
-                                                                              const Network::Accept& accept) {
+                                                                              const ZooKeeperAccept& accept) {
   if (address.empty()) return std::unique_ptr<Listener>();
   Network* network = is_secure ? networks_.secure_zookeeper.get() : networks_.zookeeper.get();
   LOCKSTEP_CHECK(network != nullptr);
-  auto listener = network->Listen(address, accept);
+  auto listener = network->Listen(
+      address, [=](std::unique_ptr<Connection> connection) { accept(std::move(connection), is_secure); });
   if (!listener.ok()) {
     return absl::Status(listener.status().code(),
                         "cannot open the port for ZooKeeper clients: " + std::string(listener.status().message()));
   }
   const std::string bound = (*listener)->address();
   log_.Info("listening for ZooKeeper clients", {{"address", bound}, {"tls", is_secure ? "true" : "false"}});
-  const bool needs_certificate = is_secure && !settings_.client_tls.files.authority.empty();
+  const bool needs_certificate = is_secure && RequiresZooKeeperCertificates(settings_);
   if (!needs_certificate && !IsLoopback(bound)) {
     log_.Warn("the ZooKeeper port is open to other hosts, and only ACLs protect znodes: etcd's users do not apply",
               {{"address", bound}});
@@ -122,6 +136,7 @@ void ClientServers::Close() {
   secure_zookeeper_.reset();
   client_server_.reset();
   page_server_.reset();
+  admin_server_.reset();
 }
 
 }  // namespace lockstep::runtime

@@ -5,8 +5,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +27,8 @@ namespace lockstep::runtime {
 
 class ClientServers {
  public:
+  using ZooKeeperAccept = std::function<void(std::unique_ptr<Connection> connection, bool is_on_secure_port)>;
+
   // The client addresses serve the RPCs in `methods` and the plain HTTP endpoints in `pages`. The metrics
   // addresses have a separate HTTP server, which passes every request to `page_service`. All references must
   // outlive this object.
@@ -36,8 +40,9 @@ class ClientServers {
   // bound.
   absl::Status Listen();
   // Listens on the addresses of Settings::zookeeper until Close, and passes their connections to `accept`.
+  // `admin` serves the requests to its AdminServer's URLs.
   // Requires: Listen has succeeded. Fails if an address cannot be bound.
-  absl::Status ListenForZooKeeper(const Network::Accept& accept);
+  absl::Status ListenForZooKeeper(const ZooKeeperAccept& accept, HttpPages admin);
   // Stops accepting connections and calls, and notifies the connected clients.
   void Shutdown() { client_server_->Shutdown(); }
   // Closes all connections and ends their calls.
@@ -66,7 +71,7 @@ class ClientServers {
  private:
   absl::Status ListenAt(const std::vector<Url>& urls, HttpServer& server);
   absl::StatusOr<std::unique_ptr<Listener>> ListenForZooKeeperAt(const std::string& address, bool is_secure,
-                                                                 const Network::Accept& accept);
+                                                                 const ZooKeeperAccept& accept);
 
   MemberEnvironment& env_;
   const Settings& settings_;
@@ -80,6 +85,8 @@ class ClientServers {
   std::map<std::string, std::string> bound_addresses_;
   std::unique_ptr<HttpServer> client_server_;
   std::unique_ptr<HttpServer> page_server_;
+  std::optional<HttpService> admin_service_;
+  std::unique_ptr<HttpServer> admin_server_;
   std::unique_ptr<Listener> zookeeper_;
   std::unique_ptr<Listener> secure_zookeeper_;
 };

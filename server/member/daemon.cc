@@ -27,6 +27,7 @@ namespace {
 
 constexpr int64_t kDrainMicros = 500'000;
 constexpr int64_t kDrainStepMicros = 10'000;
+constexpr int64_t kReadinessPollMicros = 10'000;
 constexpr int64_t kHandOverMicros = 2'000'000;
 constexpr int64_t kHeartbeatsAfterHandOver = 2;
 constexpr uint64_t kResidentEntries = 8192;
@@ -53,7 +54,8 @@ struct Daemon::Parts {
             {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
         vitals({daemon.env_, daemon.settings_, daemon.log_, daemon.seldom_, daemon.machine_, *daemon.running_, daemon.node_watch_,
                 daemon.clients_.service().counters}),
-        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, vitals, *daemon.node_),
+        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, vitals, *daemon.node_,
+               daemon.zookeeper_.get(), daemon.settings_.is_observer),
         metrics({.env = daemon.env_,
                  .settings = daemon.settings_,
                  .machine = daemon.machine_,
@@ -187,7 +189,9 @@ void Daemon::AddMethods() {
   }
   const Refusals refusals = {
       .is_learner =
-          [this] { return node_->state().log.configuration().configuration.learners.contains(book_.record().self); },
+          [this] {
+            return !settings_.is_observer && node_->state().configuration().learners.contains(book_.record().self);
+          },
       .apart = [this] { return founding_.apart(); },
       .awaits_members = [this](const std::shared_ptr<RpcCall>& call,
                                std::function<void()> again) { return publication_.Await(call, std::move(again)); }};
@@ -309,11 +313,16 @@ void Daemon::Begin() {
 void Daemon::OnPublished() {
   book_.KeepHasLog(lifetime_.Guard([this](const absl::Status& status) {
     OnLogRemembered(status);
-    if (!is_stopping_) AnnounceReadiness();
+    AnnounceReadiness();
   }));
 }
 
 void Daemon::AnnounceReadiness() {
+  if (is_stopping_) return;
+  if (zookeeper_ != nullptr && !zookeeper_->WhyStarting().empty()) {
+    env_.scheduler().RunAfter(kReadinessPollMicros, lifetime_.Guard([this] { AnnounceReadiness(); }));
+    return;
+  }
   health_.Set("", true);
   // In words that tools wait for.
   log_.Info("published", {{"name", settings_.name}});

@@ -16,6 +16,7 @@ namespace lockstep::runtime {
 
 struct Refusals {
   // The callbacks of this struct are evaluated anew for each client RPC.
+  // Returns true if this member is a learner and no observer.
   std::function<bool()> is_learner;
   // Returns why this member does not participate in a cluster yet, or an empty string if it does.
   std::function<std::string()> apart;

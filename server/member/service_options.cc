@@ -51,6 +51,7 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
       options.founders.push_back({NodeOf(founder.id), founder.name, founder.peer_urls});
     }
   }
+  options.learners_max = settings.learners_max;
   options.txn_operations_max = settings.transaction_operations_max;
   options.request_bytes_max = settings.request_bytes_max;
   options.watch_bytes_max = settings.watch_bytes_max;

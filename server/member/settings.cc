@@ -59,6 +59,16 @@ std::string FormatUrl(const Url& url) {
   return absl::StrCat(is_unix ? "unix" : "http", url.is_secure ? "s" : "", rest);
 }
 
+bool VerifiesZooKeeperCertificates(const Settings& settings) {
+  return settings.zookeeper.has_tls() && !settings.client_tls.files.authority.empty() &&
+         settings.zookeeper.client_auth != ZooKeeperSettings::ClientAuth::kNone;
+}
+
+bool RequiresZooKeeperCertificates(const Settings& settings) {
+  return VerifiesZooKeeperCertificates(settings) &&
+         settings.zookeeper.client_auth == ZooKeeperSettings::ClientAuth::kNeed;
+}
+
 absl::Status CheckInitialCluster(const Settings& settings) {
   const auto mine = settings.initial_cluster.find(settings.name);
   if (mine == settings.initial_cluster.end()) {

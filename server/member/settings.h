@@ -57,8 +57,16 @@ struct ZooKeeperSettings {
   std::string address;         // Clients without TLS connect to this "host:port".
   std::string secure_address;  // Clients with TLS connect to this one, which uses Settings::client_tls.
   zookeeper::Options options;
+  // If Settings::client_tls has an authority, a TLS client must show a certificate, may show one, or is not asked.
+  enum class ClientAuth : uint8_t { kNeed, kWant, kNone };
+  ClientAuth client_auth = ClientAuth::kNeed;
+  bool unifies_port = false;  // If true, `address` also serves clients with TLS.
+  // These URLs serve the read-only commands of ZooKeeper's AdminServer below `admin_path`.
+  std::vector<Url> admin_urls;
+  std::string admin_path = "/commands";
 
   bool is_enabled() const { return !address.empty() || !secure_address.empty(); }
+  bool has_tls() const { return !secure_address.empty() || (unifies_port && !address.empty()); }
 };
 
 // The timeouts and limits default to the values of the flags. lockstepd scales the memory limits to the machine.
@@ -141,12 +149,20 @@ struct Settings {
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
   uint64_t threshold_divisor = 1;
   uint64_t segment_bytes = 64 << 20;  // This is the size of a log file.
+
+  uint32_t learners_max = 1;  // While this member leads, it admits this many learners.
+  bool is_observer = false;   // If true, this member serves all clients even while it is a learner.
 };
 
 // Returns true if members use TLS among themselves and verify each other's certificates.
 bool AuthenticatesPeers(const Settings& settings);
 // Returns true if the certificate of a member that connects must be valid for the host of its peer URL.
 bool ChecksPeerHosts(const Settings& settings);
+
+// Returns true if a ZooKeeper client can get an x509 identity.
+bool VerifiesZooKeeperCertificates(const Settings& settings);
+// Returns true if the secure ZooKeeper port refuses a client without a certificate.
+bool RequiresZooKeeperCertificates(const Settings& settings);
 
 // Whether a member that has no files yet can found or join a cluster with these: its name and URLs are in
 // --initial-cluster. Of no account later. Errors: InvalidArgument naming the flag.

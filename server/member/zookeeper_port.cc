@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/command.h"
+#include "server/zookeeper/admin_commands.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -18,6 +19,7 @@ namespace {
 // server may be without that lease before it closes its client connections.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
+constexpr int64_t kAdminRetryMicros = 1000;
 
 int32_t ElectionTimeoutsInMillis(const Settings& settings, int64_t count) {
   return static_cast<int32_t>(std::clamp<int64_t>(settings.election_timeout_micros / 1000 * count, 1, INT32_MAX));
@@ -45,7 +47,7 @@ zookeeper::Mode ModeOf(const State& state) {
 
 // Anyone can get a digest or ip identity, so only the other schemes keep strangers out.
 bool ProtectsZooKeeper(const Settings& settings) {
-  if (settings.zookeeper.address.empty() && !settings.client_tls.files.authority.empty()) return true;
+  if (settings.zookeeper.address.empty() && RequiresZooKeeperCertificates(settings)) return true;
   const std::vector<std::string>& schemes = settings.zookeeper.options.required_schemes;
   return !schemes.empty() &&
          std::ranges::all_of(schemes, [](const auto& scheme) { return scheme == "sasl" || scheme == "x509"; });
@@ -65,10 +67,13 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
   if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
   std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
   // The ZooKeeper server is created below. That is safe, because `accept` runs only in later tasks.
-  const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection) {
-    raw->server_->Accept(std::move(connection));
+  const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection, bool is_secure) {
+    raw->server_->Accept(std::move(connection), is_secure);
   };
-  if (absl::Status status = clients.ListenForZooKeeper(accept); !status.ok()) return status;
+  const auto admin = [raw = port.get()](const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
+    raw->ServeAdmin(request.path, reply);
+  };
+  if (absl::Status status = clients.ListenForZooKeeper(accept, admin); !status.ok()) return status;
   options.configuration_lines.insert(
       options.configuration_lines.begin(),
       {"clientPort=" + PortOrNone(clients.zookeeper_address()),
@@ -91,6 +96,18 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
   member_.services.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
   poll_timer_.Set(0, [this] { Poll(); });
+}
+
+void ZooKeeperPort::ServeAdmin(const std::string& path, const std::shared_ptr<HttpReply>& reply) {
+  const std::string root = member_.settings.zookeeper.admin_path + "/";
+  if (path == root || path + "/" == root) {
+    return reply->Respond({.content_type = "text/html", .body = zookeeper::ListAdminCommands(root)});
+  }
+  if (!path.starts_with(root)) return reply->Respond({.status = 404, .body = "404 page not found\n"});
+  std::optional<std::string> answer = server_->RunAdminCommand(path.substr(root.size()));
+  if (answer.has_value()) return reply->Respond({.content_type = "application/json", .body = *std::move(answer)});
+  member_.env.scheduler().RunAfter(kAdminRetryMicros,
+                                   lifetime_.Guard([this, path, reply] { ServeAdmin(path, reply); }));
 }
 
 void ZooKeeperPort::Poll() {
@@ -141,6 +158,20 @@ std::string ZooKeeperPort::WhyUnavailable() const {
                           : ": if that lasts, upgrade and start every member, or remove those that are gone");
 }
 
+std::string ZooKeeperPort::WhyStarting() {
+  if (has_started_) return "";
+  const kvsm::Machine& machine = *member_.machine.state();
+  const uint32_t needed = needed_cluster_version();
+  const auto is_older = [&](NodeId peer) { return member_.node.ApplicationVersionOf(peer).value_or(needed) < needed; };
+  const bool awaits_upgrade =
+      machine.cluster_version() < needed &&
+      (machine.is_downgraded() || std::ranges::any_of(member_.node.state().configuration().Members(), is_older));
+  const bool awaits_operator = awaits_upgrade || machine.HasAlarm(etcdserverpb::CORRUPT);
+  std::string why = member_.publication.is_done() && awaits_operator ? "" : WhyUnavailable();
+  has_started_ = why.empty();
+  return why;
+}
+
 zookeeper::ReplicaStatus ZooKeeperPort::status() const {
   const State& state = member_.node.state();
   return {.why_unavailable = WhyUnavailable(),
@@ -160,13 +191,21 @@ zookeeper::ReplicaHealth ZooKeeperPort::health() const {
                                   .store_bytes = machine.bytes(),
                                   .quota_bytes = member_.settings.quota_bytes,
                                   .open_files = files.open,
-                                  .open_files_max = files.limit};
+                                  .open_files_max = files.limit,
+                                  .leader_id = state.leader.number};
+  std::map<uint64_t, std::string> learner_addresses;
+  for (const auto& [id, member] : machine.members().all()) {
+    if (member.peerurls().empty()) continue;
+    (member.islearner() ? learner_addresses : health.voter_addresses)[kvsm::NumberOf(id)] =
+        ParseUrl(member.peerurls(0)).value_or(Url()).address;
+  }
   if (state.role != Role::kLeader) return health;
   for (const auto& [id, progress] : state.leading.peers) {
     if (progress.acked_round == 0 || std::pair(state.current_term, progress.acked_round) < earlier_round_) continue;
     ++health.active_peers;
     if (progress.mode != ProgressMode::kReplicate) continue;
     ++(state.configuration().learners.contains(id) ? health.synced_learners : health.synced_voters);
+    health.synced_learner_addresses.insert(learner_addresses.extract(id.number));
   }
   return health;
 }
@@ -177,6 +216,11 @@ void ZooKeeperPort::Submit(std::string batch, std::function<void(bool is_applied
 
 void ZooKeeperPort::AwaitFresh(std::function<void(bool is_fresh)> done) {
   member_.services.AwaitFresh(lifetime_.Guard(std::move(done)));
+}
+
+void ZooKeeperPort::RunAside(std::function<void()> work, std::function<void()> done) {
+  if (worker_ == nullptr) worker_ = member_.env.MakeExecutor();
+  worker_->Run(std::move(work), lifetime_.Guard(std::move(done)));
 }
 
 void ZooKeeperPort::ConfirmLeader(std::function<void(bool is_confirmed)> done) {

@@ -51,6 +51,9 @@ class ZooKeeperPort final : public zookeeper::Replica {
   // Refuses new connections, and closes each existing one once its requests are answered.
   void Shutdown() { server_->Shutdown(); }
   zookeeper::ServerStatistics statistics() const { return server_->statistics(); }
+  // Returns why the port has not served yet, or an empty string once it has, or if that takes an operator's action.
+  // A rolling upgrade would never end if each member's readiness waited for the upgrade of the next.
+  std::string WhyStarting();
 
   // The following methods implement zookeeper::Replica.
   const znodes::State* state() const override { return member_.machine.state()->znodes(); }
@@ -58,6 +61,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   zookeeper::ReplicaHealth health() const override;
   void Submit(std::string batch, std::function<void(bool is_applied)> done) override;
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
+  void RunAside(std::function<void()> work, std::function<void()> done) override;
   void ConfirmLeader(std::function<void(bool is_confirmed)> done) override;
   void VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(std::string_view batch)> visit) const override;
   int64_t latency_micros() const override { return member_.node.headway().latency_micros; }
@@ -66,6 +70,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   explicit ZooKeeperPort(const Member& member) : member_(member), poll_timer_(member.env.scheduler()) {}
 
   void StartServer(const zookeeper::Options& options);
+  void ServeAdmin(const std::string& path, const std::shared_ptr<HttpReply>& reply);
   // Runs once per election timeout.
   void Poll();
   void WarnIfHalfProtected();
@@ -79,8 +84,10 @@ class ZooKeeperPort final : public zookeeper::Replica {
   std::pair<Term, uint64_t> last_round_;
   std::pair<Term, uint64_t> earlier_round_;
   bool is_half_protected_ = false;
+  bool has_started_ = false;
   Lifetime lifetime_;
   std::unique_ptr<zookeeper::Server> server_;
+  std::unique_ptr<Executor> worker_;  // The first blocking call creates it.
 };
 
 }  // namespace lockstep::runtime

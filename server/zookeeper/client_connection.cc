@@ -64,10 +64,12 @@ size_t EstimateResponse(const znodes::State& state, const znodes::Operation& rea
 
 }  // namespace
 
-ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection)
+ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection,
+                                   bool is_on_secure_port)
     : context_(context),
       id_(id),
       address_(connection->peer_address()),
+      is_on_secure_port_(is_on_secure_port),
       accepted_wall_millis_(context.clock.ReadWallMillis()),
       credentials_(address_, connection->peer_subject(), context.options),
       channel_(std::move(connection), context.read_space, context.options, context.memory, *this),
@@ -195,6 +197,7 @@ void ClientConnection::OnRequest(std::string_view frame) {
   if (queued.op == OpCode::kAuth && queued.refusal != Error::kOk) {
     return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
   }
+  if (queued.op == OpCode::kSasl) queued.body = in.rest();  // CanExecute needs the token.
   const znodes::State* const state = context_.replica.state();
   const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_short(runtime::Account::kResponses);
   if (may_wait && queued.refusal == Error::kOk && state != nullptr && !IsInTransaction()) {
@@ -305,6 +308,7 @@ bool ClientConnection::CanExecute(const QueuedRequest& request) {
   if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
   if (channel_.is_backed_up()) return false;
   if (request.response_bytes > kLargeBytes && !channel_.MayProduce()) return false;
+  if (request.op == OpCode::kSasl && !PrepareSasl(request)) return false;
   if (request.op == OpCode::kPing || !IsInTransaction()) return true;
   context_.owner.ResumeAfterTransaction(id_);
   return false;
@@ -350,6 +354,21 @@ void ClientConnection::Login(int32_t xid, const znodes::Request& request) {
   }
   Respond(xid, 0, status.ok() ? Error::kOk : Error::kAuthFailed);
   if (!status.ok()) Drain(std::move(status));
+}
+
+bool ClientConnection::PrepareSasl(const QueuedRequest& queued) {
+  if (awaits_work_) return false;
+  znodes::Request request;
+  if (znodes::DecodeRequest(queued.op, queued.body, request) != Error::kOk) return true;
+  std::function<void()> work = credentials_.PrepareSasl(request.data.value_or(""));
+  awaits_work_ = work != nullptr;
+  if (awaits_work_) context_.owner.RunAside(id_, std::move(work));
+  return !awaits_work_;
+}
+
+void ClientConnection::OnWorkDone() {
+  awaits_work_ = false;
+  Resume();
 }
 
 void ClientConnection::StepSasl(int32_t xid, const znodes::Request& request) {

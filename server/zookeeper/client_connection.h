@@ -31,7 +31,8 @@ namespace lockstep::zookeeper {
 class ClientConnection final : public EventBatcher::Receiver, private Channel::Handler {
  public:
   // `context` must outlive the connection.
-  ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection);
+  ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection,
+                   bool is_on_secure_port);
   ~ClientConnection() override;
 
   // ---- Calls that report what the state machine has applied.
@@ -52,6 +53,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   // lease that guarantees that its sessions have not expired (batcher.h).
   void Resume();
   void OnFresh(bool is_fresh);
+  void OnWorkDone();
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
   void OnBatchesLost(int64_t last_lost_batch);
   // Closes the connection if it has taken too long to open a session, or to read its final output while closing.
@@ -73,6 +75,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   znodes::SessionId session() const { return epoch_ != 0 ? session_.session : 0; }
   int32_t timeout_millis() const { return session_.timeout_millis; }
   const std::string& address() const { return address_; }
+  bool is_on_secure_port() const { return is_on_secure_port_; }
   int64_t accepted_wall_millis() const { return accepted_wall_millis_; }
   size_t requests_in_flight() const { return queue_.size(); }
   size_t buffer_bytes() const { return channel_.charged_bytes(); }
@@ -102,6 +105,8 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   runtime::AdmissionQueue::Turn AdmitWrite(const QueuedRequest& write, size_t bytes);
   // Returns false if `request`, which is not a write, has to wait. Resume is then called when it may be able to run.
   bool CanExecute(const QueuedRequest& request);
+  // Returns false until the part of a SASL step that may block has run.
+  bool PrepareSasl(const QueuedRequest& queued);
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
   void Login(int32_t xid, const znodes::Request& request);
   void StepSasl(int32_t xid, const znodes::Request& request);
@@ -121,6 +126,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   Context& context_;
   const ConnectionId id_;
   const std::string address_;
+  const bool is_on_secure_port_;
   const int64_t accepted_wall_millis_;
   Credentials credentials_;
   Channel channel_;
@@ -150,6 +156,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   bool is_resume_scheduled_ = false;
   bool has_input_ended_ = false;
   bool is_shutting_down_ = false;
+  bool awaits_work_ = false;
   bool awaits_turn_ = false;
   runtime::AdmissionQueue::Turn turn_;  // The turn is set while the write that has waited for it is being submitted.
   runtime::Lifetime lifetime_;

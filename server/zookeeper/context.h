@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -43,6 +44,8 @@ class ConnectionOwner {
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;
   // Schedules a call of ClientConnection::OnFresh for when this member has applied everything committed so far.
   virtual void AwaitFresh(ConnectionId connection) = 0;
+  // Runs `work` on another thread, and then calls ClientConnection::OnWorkDone. A connection has one job at a time.
+  virtual void RunAside(ConnectionId connection, std::function<void()> work) = 0;
   // Asks the server to destroy a connection. Pass an error as `why` only if the operator should see it.
   virtual void Remove(ConnectionId connection, const absl::Status& why) = 0;
 };

@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "kvsm/znodes/jute.h"
 #include "server/zookeeper/digest_md5.h"
 #include "server/zookeeper/hashes.h"
@@ -69,23 +70,36 @@ absl::Status Credentials::Login(std::string_view scheme, std::string_view secret
       "the client tried to log in with a scheme other than digest, ip, or x509 with a client certificate");
 }
 
+// Kerberos reads its keytab and its configuration for every login.
+std::function<void()> Credentials::PrepareSasl(std::string_view token) {
+  if (has_ended_sasl_ || prepared_ != nullptr) return nullptr;
+  if (sasl_ == nullptr && !token.empty() && options_.start_kerberos != nullptr) {
+    sasl_ = options_.start_kerberos();
+    is_kerberos_ = true;
+  }
+  if (!is_kerberos_) return nullptr;
+  prepared_ = std::make_shared<absl::StatusOr<SaslStep>>();
+  return [sasl = sasl_, result = prepared_, token = std::string(token)] { *result = sasl->Step(token); };
+}
+
 absl::StatusOr<std::optional<std::string>> Credentials::StepSasl(std::string_view token, runtime::Entropy& entropy) {
   if (has_ended_sasl_) return absl::UnauthenticatedError("the client began a second SASL login on its connection");
   // The protocol does not name the mechanism, but only DIGEST-MD5 begins with an empty token.
   if (sasl_ == nullptr && token.empty() && !options_.sasl_passwords.empty()) {
     sasl_ = StartDigestMd5(options_.sasl_passwords, entropy);
-  } else if (sasl_ == nullptr && !token.empty() && options_.start_kerberos != nullptr) {
-    sasl_ = options_.start_kerberos();
   } else if (sasl_ == nullptr) {
     return absl::UnauthenticatedError(
         absl::StrCat("the client asked for SASL with ", token.empty() ? "DIGEST-MD5" : "Kerberos",
                      ", which this member does not offer; configure it in --zookeeper-jaas-file"));
   }
-  const absl::StatusOr<SaslStep> step = sasl_->Step(token);
+  LOCKSTEP_CHECK(is_kerberos_ == (prepared_ != nullptr));
+  absl::StatusOr<SaslStep> step = is_kerberos_ ? *std::exchange(prepared_, nullptr) : sasl_->Step(token);
   if (step.ok() && !step->user.has_value()) return step->token;
   sasl_.reset();
   has_ended_sasl_ = true;
   if (!step.ok()) return step.status();
+  const auto mapped = options_.sasl_identities.find(*step->user);
+  if (!is_kerberos_ && mapped != options_.sasl_identities.end()) step->user = mapped->second;
   const bool is_super = std::ranges::count(options_.sasl_super_users, *step->user) > 0;
   if (absl::Status status = AddLogin({"sasl", *step->user}, is_super); !status.ok()) return status;
   return step->token;

@@ -4,6 +4,7 @@
 #define LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -35,6 +36,9 @@ class Credentials {
   // Handles an auth request. As in ZooKeeper, a digest login with a wrong password succeeds, and yields an identity
   // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the identities would exceed kBytesMax.
   absl::Status Login(std::string_view scheme, std::string_view secret);
+  // Returns the work that must have run before StepSasl gets `token`, or null if there is none left. That work may
+  // block, run on another thread, and outlive this object.
+  std::function<void()> PrepareSasl(std::string_view token);
   // Handles one step of a SASL login, and returns the token for the client. As in ZooKeeper, a connection has
   // one attempt. Errors: Unauthenticated.
   absl::StatusOr<std::optional<std::string>> StepSasl(std::string_view token, runtime::Entropy& entropy);
@@ -56,6 +60,8 @@ class Credentials {
   bool is_admitted_;
   bool has_ended_sasl_ = false;
   std::shared_ptr<SaslExchange> sasl_;  // This is null unless a SASL login is in progress.
+  bool is_kerberos_ = false;
+  std::shared_ptr<absl::StatusOr<SaslStep>> prepared_;  // The work of PrepareSasl leaves its result here.
   std::string encoded_;
   std::vector<znodes::Id> identities_;  // The identities point into `encoded_`.
 };

@@ -19,63 +19,10 @@ namespace {
 using absl::StrAppend;
 using absl::StrAppendFormat;
 
-// Returns a version string in ZooKeeper's format. Clients enable features according to the version number, and
-// monitoring tools expect a build date.
-std::string Version() { return absl::StrCat("3.9.0-lockstep-", runtime::kVersion, ", built on 01/01/1970 00:00 UTC"); }
-
-const char* NameOf(Mode mode) {
-  switch (mode) {
-    case Mode::kStandalone:
-      return "standalone";
-    case Mode::kLeader:
-      return "leader";
-    case Mode::kObserver:
-      return "observer";
-    case Mode::kFollower:
-      break;
-  }
-  return "follower";
-}
-
-// Returns ZooKeeper's name for the last operation of a connection. Its first operation is to open the session.
-const char* AbbreviationOf(std::optional<znodes::OpCode> op) {
-  using enum znodes::OpCode;
-  static constexpr std::pair<znodes::OpCode, const char*> kNames[] = {{kPing, "PING"},
-                                                                      {kMulti, "MULT"},
-                                                                      {kMultiRead, "MLTR"},
-                                                                      {kDelete, "DELE"},
-                                                                      {kSetData, "SETD"},
-                                                                      {kSetAcl, "SETA"},
-                                                                      {kSync, "SYNC"},
-                                                                      {kCheck, "CHEC"},
-                                                                      {kExists, "EXIS"},
-                                                                      {kGetData, "GETD"},
-                                                                      {kGetAcl, "GETA"},
-                                                                      {kAddWatch, "ADDW"},
-                                                                      {kGetChildren, "GETC"},
-                                                                      {kGetChildren2, "GETC"},
-                                                                      {kSetWatches, "SETW"},
-                                                                      {kSetWatches2, "SETW"},
-                                                                      {kWhoAmI, "HOMI"},
-                                                                      {kGetEphemerals, "GETE"},
-                                                                      {kGetAllChildrenNumber, "GETACN"},
-                                                                      {kReconfig, "RECO"},
-                                                                      {kCheckWatches, "CHKW"},
-                                                                      {kRemoveWatches, "REMW"}};
-  if (!op.has_value()) return "SESS";
-  if (znodes::IsCreate(*op)) return "CREA";
-  const auto named = std::ranges::find_if(kNames, [op](const auto& name) { return name.first == *op; });
-  return named == std::end(kNames) ? "NA" : named->second;
-}
-
 // Report writes the output of one four-letter monitoring command, such as "stat".
 class Report {
  public:
-  Report(Context& context, std::span<const ConnectionSummary> connections, int64_t uptime_millis)
-      : context_(context), state_(context.replica.state()), connections_(connections), uptime_millis_(uptime_millis) {
-    if (state_ != nullptr) statistics_ = state_->statistics();
-    for (const ConnectionSummary& connection : connections) requests_in_flight_ += connection.requests_in_flight;
-  }
+  explicit Report(const Overview& overview) : overview_(overview), context_(overview.context), state_(overview.state) {}
 
   std::string Take() { return std::move(out_); }
 
@@ -125,45 +72,12 @@ class Report {
   void Connections() { AppendConnections(/*is_brief=*/false); }
 
   void Monitor() {
-    const Traffic& traffic = context_.traffic;
-    const auto line = [this](const char* name, const absl::AlphaNum& value) {
-      StrAppend(&out_, "zk_", name, "\t", value, "\n");
-    };
-    line("version", Version());
-    line("server_state", NameOf(context_.replica.status().mode));
-    line("avg_latency", absl::StrFormat("%.4f", traffic.latency_millis_mean()));
-    line("max_latency", traffic.latency_millis_max);
-    line("min_latency", traffic.latency_millis_min);
-    line("packets_received", traffic.packets_received);
-    line("packets_sent", traffic.packets_sent);
-    line("num_alive_connections", connections_.size());
-    line("outstanding_requests", requests_in_flight_);
-    line("znode_count", node_count());
-    line("watch_count", context_.watches.watch_count());
-    line("ephemerals_count", statistics_.ephemerals);
-    line("approximate_data_size", statistics_.bytes);
-    line("global_sessions", statistics_.sessions);
-    line("uptime", uptime_millis_);
-    const ReplicaHealth health = context_.replica.health();
-    if (health.open_files.has_value()) line("open_file_descriptor_count", *health.open_files);
-    if (health.open_files_max.has_value()) line("max_file_descriptor_count", *health.open_files_max);
-    line("lockstep_store_full", health.is_full ? 1 : 0);
-    line("lockstep_store_bytes", health.store_bytes);
-    line("lockstep_quota_bytes", health.quota_bytes);
-    const Mode mode = context_.replica.status().mode;
-    if (mode == Mode::kStandalone) return;
-    line("quorum_size", health.voters);
-    if (mode != Mode::kLeader)
-      return line("peer_state", mode == Mode::kFollower ? "following - broadcast" : "observing - broadcast");
-    line("peer_state", "leading - broadcast");
-    // ZooKeeper 3.6 renamed "followers" to "learners", and tools read either.
-    line("followers", health.active_peers);
-    line("learners", health.active_peers);
-    line("synced_followers", health.synced_voters);
-    line("synced_observers", health.synced_learners);
-    // A member without a vote is always an observer, and a sync waits on the client's member instead of the leader.
-    line("synced_non_voting_followers", 0);
-    line("pending_syncs", 0);
+    overview_.VisitMetrics([this](const char* name, const Overview::Metric& value) {
+      const auto format = [](const auto& any) { return absl::StrCat(any); };
+      const double* const mean = std::get_if<double>(&value);
+      StrAppend(&out_, "zk_", name, "\t", mean != nullptr ? absl::StrFormat("%.4f", *mean) : std::visit(format, value),
+                "\n");
+    });
   }
 
   void ResetServer() {
@@ -172,12 +86,12 @@ class Report {
   }
 
   void ResetConnections() {
-    for (const ConnectionSummary& connection : connections_) *connection.traffic = {};
+    for (const ConnectionSummary& connection : overview_.connections) *connection.traffic = {};
     out_ = "Connection stats reset.\n";
   }
 
   void Dump() {
-    StrAppend(&out_, "SessionTracker dump:\nGlobal Sessions(", statistics_.sessions, "):\n");
+    StrAppend(&out_, "SessionTracker dump:\nGlobal Sessions(", overview_.statistics.sessions, "):\n");
     std::string ephemerals;
     size_t owners = 0;
     if (state_ != nullptr) {
@@ -205,7 +119,7 @@ class Report {
     std::map<ConnectionId, std::vector<std::string_view>> paths;
     context_.watches.Visit([&](std::string_view path, ConnectionId id) { paths[id].push_back(path); });
     for (const auto& [id, watched] : paths) {
-      AppendBounded(out_, absl::StrFormat("0x%x\n", SessionOf(id)));
+      AppendBounded(out_, absl::StrFormat("0x%x\n", overview_.SessionOf(id)));
       for (const std::string_view path : watched) AppendPathLine(out_, "\t", path);
     }
     out_ += "\n";
@@ -215,7 +129,7 @@ class Report {
     const char* previous = nullptr;
     context_.watches.Visit([&](std::string_view path, ConnectionId id) {
       if (std::exchange(previous, path.data()) != path.data()) AppendPathLine(out_, "", path);
-      AppendBounded(out_, absl::StrFormat("\t0x%x\n", SessionOf(id)));
+      AppendBounded(out_, absl::StrFormat("\t0x%x\n", overview_.SessionOf(id)));
     });
     out_ += "\n";
   }
@@ -236,27 +150,19 @@ class Report {
     AppendBounded(listing, absl::StrCat(indent, text, "\n"));
   }
 
-  znodes::SessionId SessionOf(ConnectionId id) const {
-    const auto found = std::ranges::lower_bound(connections_, id, {}, &ConnectionSummary::id);
-    return found == connections_.end() || found->id != id ? 0 : found->session;
-  }
-
-  // ZooKeeper counts the root twice.
-  int64_t node_count() const { return statistics_.nodes + 1; }
-
   void AppendServerStatistics() {
     const Traffic& traffic = context_.traffic;
     StrAppendFormat(&out_, "Latency min/avg/max: %d/%.4f/%d\n", traffic.latency_millis_min,
                     traffic.latency_millis_mean(), traffic.latency_millis_max);
     StrAppendFormat(&out_, "Received: %d\nSent: %d\nConnections: %d\nOutstanding: %d\n", traffic.packets_received,
-                    traffic.packets_sent, connections_.size(), requests_in_flight_);
-    StrAppendFormat(&out_, "Zxid: 0x%x\nMode: %s\nNode count: %d\n", state_ == nullptr ? 0 : state_->zxid(),
-                    NameOf(context_.replica.status().mode), node_count());
+                    traffic.packets_sent, overview_.connections.size(), overview_.requests_in_flight());
+    StrAppendFormat(&out_, "Zxid: 0x%x\nMode: %s\nNode count: %d\n", overview_.zxid(),
+                    NameOf(context_.replica.status().mode), overview_.node_count());
     if (context_.replica.health().is_full) out_ += "Store: full\n";
   }
 
   void AppendConnections(bool is_brief) {
-    for (const ConnectionSummary& connection : connections_) {
+    for (const ConnectionSummary& connection : overview_.connections) {
       const Traffic& traffic = *connection.traffic;
       StrAppendFormat(&out_, " /%s[%d](queued=%d,recved=%d,sent=%d", std::string(connection.address),
                       connection.session == 0 ? 0 : 1, connection.requests_in_flight, traffic.packets_received,
@@ -273,12 +179,9 @@ class Report {
     out_ += "\n";
   }
 
+  const Overview& overview_;
   Context& context_;
   const znodes::State* const state_;
-  const std::span<const ConnectionSummary> connections_;
-  const int64_t uptime_millis_;
-  znodes::Statistics statistics_;
-  size_t requests_in_flight_ = 0;
   std::string out_;
 };
 
@@ -315,8 +218,8 @@ bool IsFourLetterWord(std::string_view word) {
   return std::ranges::find(kCommands, word, &Command::word) != kCommands.end();
 }
 
-std::string RunFourLetterWord(std::string_view word, Context& context, std::span<const ConnectionSummary> connections,
-                              int64_t uptime_millis) {
+std::string RunFourLetterWord(std::string_view word, const Overview& overview) {
+  const Context& context = overview.context;
   const auto enables = [word](const std::string& entry) { return entry == word || entry == "*"; };
   // Read-only clients look for a writable member with "isro".
   const bool is_implied = word == "srvr" || (word == "isro" && context.options.allows_read_only);
@@ -327,9 +230,9 @@ std::string RunFourLetterWord(std::string_view word, Context& context, std::span
   // Probes take an answer to these words as proof of a majority, because ZooKeeper has no read-only mode by default.
   const bool is_probe = word == "srvr" || word == "stat" || word == "mntr";
   if (command.needs_service && (is_probe || !context.owner.IsReadOnly()) && !context.owner.WhyUnavailable().empty()) {
-    return "This ZooKeeper instance is not currently serving requests\n";
+    return absl::StrCat(kNotServing, "\n");
   }
-  Report report(context, connections, uptime_millis);
+  Report report(overview);
   (report.*command.run)();
   return report.Take();
 }

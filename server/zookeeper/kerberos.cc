@@ -1,6 +1,7 @@
 #include "server/zookeeper/kerberos.h"
 
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 
@@ -108,6 +109,11 @@ class KerberosExchange final : public SaslExchange {
     if ((flags & Gssapi::kAnonymousFlag) != 0)
       return absl::UnauthenticatedError("the client's Kerberos ticket is anonymous");
     if (!user.ok()) return user.status();
+    // Another service of the keytab could otherwise pass its own clients' logins on (RFC 4752, section 3.2).
+    if (!acceptor_->options.names_principal() && own.substr(0, own.find_first_of("/@")) != "zookeeper") {
+      return absl::UnauthenticatedError(absl::StrCat("the client's ticket is for ", own,
+                                                     "; if that is this server, name it as the JAAS file's principal"));
+    }
     return SaslStep{.user = *std::move(user)};
   }
 
@@ -126,15 +132,17 @@ absl::StatusOr<std::function<std::shared_ptr<SaslExchange>()>> OpenKerberos(cons
   const auto acceptor = std::make_shared<Acceptor>(gss, options);
   Gssapi::Code minor = 0;
   Gssapi::Handle name = nullptr;
-  if (!options.principal.empty() && options.principal != "*") {
+  if (options.names_principal()) {
     const Gssapi::Buffer text{options.principal.size(), options.principal.data()};
     const Gssapi::Code major = gss.import_name(&minor, &text, nullptr, &name);
     if (major != Gssapi::kComplete) return acceptor->ErrorOf("parse the principal", major, minor);
   }
-  const Gssapi::StoreEntry keytab{"keytab", options.keytab.c_str()};
-  const Gssapi::Store store{1, &keytab};
+  std::vector<Gssapi::StoreEntry> entries;
+  if (!options.keytab.empty()) entries.push_back({"keytab", options.keytab.c_str()});
+  if (!options.replay_cache.empty()) entries.push_back({"rcache", options.replay_cache.c_str()});
+  const Gssapi::Store store{static_cast<uint32_t>(entries.size()), entries.data()};
   const Gssapi::Code major =
-      gss.acquire_cred_from(&minor, name, 0, nullptr, Gssapi::kAcceptOnly, options.keytab.empty() ? nullptr : &store,
+      gss.acquire_cred_from(&minor, name, 0, nullptr, Gssapi::kAcceptOnly, entries.empty() ? nullptr : &store,
                             &acceptor->credentials, nullptr, nullptr);
   const absl::Status status = major == Gssapi::kComplete
                                   ? absl::OkStatus()

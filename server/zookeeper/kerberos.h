@@ -16,8 +16,11 @@ namespace lockstep::zookeeper {
 
 struct KerberosOptions {
   std::string keytab;     // If this is empty, the system's default keytab is used.
-  std::string principal;  // If this is empty or "*", a ticket for any principal of the keytab is accepted.
+  std::string principal;  // If this is empty or "*", it stands for all of the keytab's zookeeper/HOST@REALM.
   PrincipalMapper identity_of;
+  std::string replay_cache;  // This is "TYPE:NAME". If it is empty, the library chooses.
+
+  bool names_principal() const { return !principal.empty() && principal != "*"; }
 };
 
 // Returns the value of Options::start_kerberos. Errors: Unauthenticated for a keytab without the principal.

@@ -59,6 +59,7 @@ struct Options {
   // Maps each user of SASL's mechanism DIGEST-MD5 to the password.
   std::map<std::string, std::string> sasl_passwords;
   // Starts an exchange of SASL's mechanism GSSAPI (sasl.h). If it is null, Kerberos logins fail.
+  // Its steps run on another thread, one at a time.
   std::function<std::shared_ptr<SaslExchange>()> start_kerberos;
   // These SASL identities pass every permission check.
   std::vector<std::string> sasl_super_users;
@@ -70,6 +71,8 @@ struct Options {
   bool allows_read_only = true;
   // If true, a connection stays open after a failed SASL login, unless `required_schemes` has "sasl".
   bool allows_failed_sasl = false;
+  // Maps a user of DIGEST-MD5 to the sasl identity, if that differs from the name.
+  std::map<std::string, std::string> sasl_identities;
 
   bool has_sasl() const { return !sasl_passwords.empty() || start_kerberos != nullptr; }
 };

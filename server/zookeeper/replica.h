@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +28,7 @@ struct ReplicaStatus {
   bool is_readable = false;  // If true, the state may serve read-only clients while the member is unavailable.
 };
 
-// ReplicaHealth holds what only the four-letter words report.
+// ReplicaHealth holds what only the four-letter words and the AdminServer report.
 struct ReplicaHealth {
   int64_t voters = 1;
   // A leader counts the other members that respond, and those of them that receive new entries as they are appended.
@@ -39,6 +40,10 @@ struct ReplicaHealth {
   int64_t quota_bytes = 0;
   std::optional<int64_t> open_files;
   std::optional<int64_t> open_files_max;
+  uint64_t leader_id = 0;
+  // These map server ids to peer addresses: those of all voters, and those of the learners that a leader counts above.
+  std::map<uint64_t, std::string> voter_addresses;
+  std::map<uint64_t, std::string> synced_learner_addresses;
 };
 
 // All calls are made on the scheduler's thread. Submit, AwaitFresh and ConfirmLeader are never called from a
@@ -61,6 +66,9 @@ class Replica {
   // Calls `done` with true once state() includes every command that was committed before this call, or with false after
   // a timeout.
   virtual void AwaitFresh(std::function<void(bool is_fresh)> done) = 0;
+
+  // Runs `work`, which may block, on another thread after all earlier such work, and then `done` in a later task.
+  virtual void RunAside(std::function<void()> work, std::function<void()> done) = 0;
 
   // The next three methods let the server keep its lease while disks are slow (lease.h).
 

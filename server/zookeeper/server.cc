@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "runtime/lifetime.h"
+#include "server/zookeeper/admin_commands.h"
 #include "server/zookeeper/client_connection.h"
 #include "server/zookeeper/context.h"
 #include "server/zookeeper/four_letter_words.h"
@@ -22,6 +24,8 @@ namespace {
 constexpr size_t kReadBytes = 64 << 10;
 // One task destroys at most this many connections, because each takes a system call.
 constexpr size_t kRemovalsPerTask = 128;
+// The other thread has at most this many jobs, so that those of closed connections do not pile up while it hangs.
+constexpr size_t kRunningJobsMax = 16;
 // A batch waits for the write that is under way and for its own, and the next one is applied a write later.
 constexpr int64_t kLatenciesBehindMax = 3;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
@@ -67,11 +71,14 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
         removal_timer_(scheduler),
         tick_timer_(scheduler) {}
 
-  void Accept(std::unique_ptr<runtime::Connection> connection);
+  void Accept(std::unique_ptr<runtime::Connection> connection, bool is_on_secure_port);
   void OnStateReplaced();
   void OnLeaderChanged();
   void Shutdown();
   ServerStatistics statistics() const;
+  std::optional<std::string> RunAdmin(std::string_view name) {
+    return zookeeper::RunAdminCommand(name, TakeOverview());
+  }
 
   // The following methods implement znodes::Observer.
   bool OnBatch(const znodes::BatchHeader& header) override;
@@ -89,12 +96,15 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void ResumeWithLease(ConnectionId connection) override { awaiting_lease_.insert(connection); }
   void ResumeAfterTransaction(ConnectionId connection) override { awaiting_transaction_.insert(connection); }
   void AwaitFresh(ConnectionId connection) override;
+  void RunAside(ConnectionId connection, std::function<void()> work) override;
   void Remove(ConnectionId connection, const absl::Status& why) override;
 
   int64_t now_micros() const { return context_.clock.ReadMonotonic().micros; }
   // Returns null if the connection has been destroyed.
   ClientConnection* Find(ConnectionId id) const;
   void ResumeAfterTransaction();
+  void StartJobs();
+  Overview TakeOverview();
   void DestroyRemoved();
   void OnBatchesLost(int64_t sequence);
   void CloseSessionConnections(const absl::Status& why);
@@ -116,7 +126,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   OwnedSessions sessions_;
   ConnectionId last_connection_ = 0;
   std::map<ConnectionId, std::unique_ptr<ClientConnection>> connections_;
-  std::map<std::string, size_t, std::less<>> connections_by_host_;
+  // As in ZooKeeper, each port has its own limit. The key is whether it is the secure port, and the client's host.
+  std::map<std::pair<bool, std::string>, size_t> connections_by_host_;
 
   std::vector<ConnectionId> to_resume_;
   std::vector<ConnectionId> awaiting_fresh_;
@@ -124,6 +135,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   ConnectionId first_resumed_ = 0;
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
+  std::map<ConnectionId, std::function<void()>> waiting_jobs_;
+  size_t running_jobs_ = 0;
 
   std::optional<int64_t> needs_lease_since_;  // This is set while the server has sessions, or clients that want one.
   bool is_interrupted_ = false;               // The server lacks its lease or is cut off, so its clients may seem idle.
@@ -140,11 +153,12 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
 
 // ---- Connections.
 
-void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection) {
+void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection, bool is_on_secure_port) {
   if (is_shut_down_) return;
   const Options& options = context_.options;
   const std::string address = connection->peer_address();
-  const auto host = connections_by_host_.find(HostOf(address));
+  const std::pair<bool, std::string> source(is_on_secure_port, HostOf(address));
+  const auto host = connections_by_host_.find(source);
   const bool is_host_full = host != connections_by_host_.end() && host->second == options.connections_per_address_max;
   if (is_host_full || connections_.size() >= options.connections_max || !context_.memory->has_room_for_connection()) {
     ++connections_dropped_;
@@ -154,9 +168,9 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection) {
             is_host_full ? absl::StrCat("this address has reached its limit of ", host->second, " connections")
                          : absl::StrCat("the port has reached its limit of ", connections_.size(), " connections")));
   }
-  ++connections_by_host_[std::string(HostOf(address))];
+  ++connections_by_host_[source];
   const ConnectionId id = ++last_connection_;
-  connections_.emplace(id, std::make_unique<ClientConnection>(context_, id, std::move(connection)));
+  connections_.emplace(id, std::make_unique<ClientConnection>(context_, id, std::move(connection), is_on_secure_port));
   StartTicking();
 }
 
@@ -193,6 +207,23 @@ void Server::Parts::AwaitFresh(ConnectionId connection) {
   });
 }
 
+void Server::Parts::RunAside(ConnectionId connection, std::function<void()> work) {
+  const bool is_first = waiting_jobs_.emplace(connection, std::move(work)).second;
+  LOCKSTEP_CHECK(is_first);
+  StartJobs();
+}
+
+void Server::Parts::StartJobs() {
+  for (; running_jobs_ < kRunningJobsMax && !waiting_jobs_.empty(); ++running_jobs_) {
+    auto job = waiting_jobs_.extract(waiting_jobs_.begin());
+    replica_.RunAside(std::move(job.mapped()), lifetime_.Guard([this, id = job.key()] {
+      --running_jobs_;
+      StartJobs();
+      if (ClientConnection* const found = Find(id)) found->OnWorkDone();
+    }));
+  }
+}
+
 void Server::Parts::Remove(ConnectionId connection, const absl::Status& why) {
   ClientConnection& removed = *Find(connection);
   if (removed.TakeActivity()) sessions_.Touch(removed.session(), connection, now_micros());
@@ -207,8 +238,10 @@ void Server::Parts::Remove(ConnectionId connection, const absl::Status& why) {
 void Server::Parts::DestroyRemoved() {
   for (size_t i = 0; i < kRemovalsPerTask && !removed_.empty(); ++i, removed_.pop_back()) {
     const ConnectionId id = removed_.back();
-    const auto host = connections_by_host_.find(HostOf(Find(id)->address()));
+    const auto host =
+        connections_by_host_.find({Find(id)->is_on_secure_port(), std::string(HostOf(Find(id)->address()))});
     if (--host->second == 0) connections_by_host_.erase(host);
+    waiting_jobs_.erase(id);
     awaiting_lease_.erase(id);
     awaiting_transaction_.erase(id);
     connections_.erase(id);
@@ -410,7 +443,9 @@ bool Server::Parts::IsReadOnly() const {
   return status.is_readable && !status.is_corrupt;
 }
 
-std::string Server::Parts::RunCommand(std::string_view word) {
+std::string Server::Parts::RunCommand(std::string_view word) { return RunFourLetterWord(word, TakeOverview()); }
+
+Overview Server::Parts::TakeOverview() {
   std::vector<ConnectionSummary> summaries;
   summaries.reserve(connections_.size());
   for (const auto& [id, connection] : connections_) {
@@ -420,9 +455,10 @@ std::string Server::Parts::RunCommand(std::string_view word) {
                          .timeout_millis = connection->timeout_millis(),
                          .accepted_wall_millis = connection->accepted_wall_millis(),
                          .requests_in_flight = connection->requests_in_flight(),
-                         .traffic = &connection->traffic()});
+                         .traffic = &connection->traffic(),
+                         .is_on_secure_port = connection->is_on_secure_port()});
   }
-  return RunFourLetterWord(word, context_, summaries, (now_micros() - started_micros_) / 1000);
+  return {context_, std::move(summaries), (now_micros() - started_micros_) / 1000};
 }
 
 ServerStatistics Server::Parts::statistics() const {
@@ -488,7 +524,9 @@ Server::Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::En
 
 Server::~Server() = default;
 
-void Server::Accept(std::unique_ptr<runtime::Connection> connection) { parts_->Accept(std::move(connection)); }
+void Server::Accept(std::unique_ptr<runtime::Connection> connection, bool is_on_secure_port) {
+  parts_->Accept(std::move(connection), is_on_secure_port);
+}
 
 znodes::Observer& Server::observer() { return *parts_; }
 
@@ -497,6 +535,8 @@ void Server::OnStateReplaced() { parts_->OnStateReplaced(); }
 void Server::OnLeaderChanged() { parts_->OnLeaderChanged(); }
 
 void Server::Shutdown() { parts_->Shutdown(); }
+
+std::optional<std::string> Server::RunAdminCommand(std::string_view name) { return parts_->RunAdmin(name); }
 
 ServerStatistics Server::statistics() const { return parts_->statistics(); }
 

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -54,7 +56,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   // Serves a connection that a listener has accepted.
-  void Accept(std::unique_ptr<runtime::Connection> connection);
+  void Accept(std::unique_ptr<runtime::Connection> connection, bool is_on_secure_port = false);
 
   // The znode state machine must report every command that it applies to this observer, while the server exists.
   znodes::Observer& observer();
@@ -67,6 +69,8 @@ class Server {
   void Shutdown();
 
   ServerStatistics statistics() const;
+  // Returns the JSON answer to a command of ZooKeeper's AdminServer, or nothing if the caller must ask again later.
+  std::optional<std::string> RunAdminCommand(std::string_view name);
 
  private:
   class Parts;

@@ -6,6 +6,7 @@
 #include "gtest/gtest.h"
 #include "kvsm/znodes/jute.h"
 #include "server/zookeeper/credentials.h"
+#include "server/zookeeper/sasl.h"
 #include "server/zookeeper/testing/test_server.h"
 
 namespace lockstep::zookeeper {
@@ -519,6 +520,41 @@ TEST(ZooKeeperServerTest, BadFramesAndRefusedFeaturesNeverReachTheLog) {
   EXPECT_EQ(test.server.statistics().connections, 0);
   EXPECT_EQ(test.drops.size(), 3u);
   EXPECT_EQ(test.batches_applied, batches);
+}
+
+TEST(ZooKeeperServerTest, ALoginThatHangsHoldsUpOnlyItsOwnConnection) {
+  struct NamingExchange final : SaslExchange {
+    absl::StatusOr<SaslStep> Step(std::string_view token) override { return SaslStep{.user = std::string(token)}; }
+  };
+  TestServer test({.start_kerberos = [] { return std::make_shared<NamingExchange>(); }});
+  const auto other = test.Open(), waiting = test.Open();
+  for (int i = 0; i < 100; ++i) {
+    const auto impatient = test.Open();
+    impatient->Send(Make(OpCode::kSasl, "", "bob"));
+    impatient->handler->OnClosed(absl::UnavailableError("reset"));
+  }
+  waiting->Send(Make(OpCode::kSasl, "", "ann"));
+  waiting->Send(Make(OpCode::kWhoAmI));
+  other->Send(Make(OpCode::kCreate, "/a"));
+  test.Run();
+  EXPECT_THAT(Received(*other), ElementsAre("1:0"));
+  EXPECT_THAT(Received(*waiting), IsEmpty());
+  int jobs = 0;
+  for (; !test.aside.empty(); test.aside.pop_front(), ++jobs) test.aside.front()();
+  EXPECT_LT(jobs, 20);
+  const std::vector<TestResponse> responses = waiting->TakeResponses();
+  ASSERT_EQ(responses.size(), 2U);
+  EXPECT_THAT(responses.back().body, HasSubstr("ann"));
+}
+
+TEST(ZooKeeperServerTest, AdminCommandsHaveZooKeepersLayout) {
+  TestServer test;
+  EXPECT_EQ(test.server.RunAdminCommand("ruok"), "{\n  \"command\" : \"ruok\",\n  \"error\" : null\n}");
+  test.Open()->Send(Watching(OpCode::kExists, "/\"\n\xff"));
+  test.Run();
+  EXPECT_THAT(test.server.RunAdminCommand("wchc").value_or(""), HasSubstr(" : [ \"/\\\"\\n\xef\xbf\xbd\" ]"));
+  test.replica_status.why_unavailable = "no leader";
+  EXPECT_THAT(test.server.RunAdminCommand("ruok").value_or(""), HasSubstr("not currently serving"));
 }
 
 TEST(ZooKeeperServerTest, ASaslAclNeedsTheClusterVersion) {

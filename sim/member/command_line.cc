@@ -27,6 +27,8 @@ std::string ZooKeeperAddress(uint32_t server, const ClusterRecord& cluster) {
 
 std::string MetricsAddress(uint32_t server) { return StackWires::HostName(server) + ":2381"; }
 
+std::string AdminServerAddress(uint32_t server) { return StackWires::HostName(server) + ":8080"; }
+
 bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine& line) {
   return (context.tuning.zookeeper_servers & Only(server)) != 0 && !line.is_old_release;
 }
@@ -46,11 +48,15 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   for (const uint32_t other : line.initial_cluster) settings.initial_cluster[NameOf(other)] = {PeerUrl(other)};
   settings.names_cluster = true;
   settings.joins = line.joins;
+  settings.is_observer = line.is_observer;
+  if (context.tuning.has_observers) settings.learners_max = kObserversMax + 1;
   settings.forces_new_cluster = line.forces_new_cluster;
   settings.keeps_on_disk = line.uses_disk_engine;
   if (line.is_old_release) settings.cluster_version_max = context.tuning.old_release_version;
   if (HasZooKeeperPort(context, server, line)) {
-    settings.zookeeper = {.address = ZooKeeperAddress(server, cluster), .options = context.tuning.zookeeper};
+    settings.zookeeper = {.address = ZooKeeperAddress(server, cluster),
+                          .options = context.tuning.zookeeper,
+                          .admin_urls = {{.address = AdminServerAddress(server)}}};
   }
 
   settings.bcrypt_cost = 4;

@@ -26,6 +26,7 @@ struct CommandLine {
   bool uses_disk_engine = false;
   bool forces_new_cluster = false;
   bool is_old_release = false;  // The member supports only Tuning::old_release_version.
+  bool is_observer = false;
 };
 
 std::string PeerUrl(uint32_t server);
@@ -34,6 +35,7 @@ std::string PeerUrl(uint32_t server);
 std::string ClientAddress(uint32_t server, const ClusterRecord& cluster);
 std::string ZooKeeperAddress(uint32_t server, const ClusterRecord& cluster);
 std::string MetricsAddress(uint32_t server);
+std::string AdminServerAddress(uint32_t server);
 
 bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine& line);
 

@@ -66,8 +66,11 @@ struct Tuning {
   uint32_t old_release_version = 0;  // This is the highest cluster version that an old release supports.
   ServerSet zookeeper_servers = 0;   // These servers have a ZooKeeper port, unless they run an old release.
   zookeeper::Options zookeeper;
-  uint64_t slice_units = 0;  // If not 0, this overrides the work budget of one time slice (kvsm::Work::slice).
+  bool has_observers = false;  // If true, the operator adds permanent learners, which serve clients.
+  uint64_t slice_units = 0;    // If not 0, this overrides the work budget of one time slice (kvsm::Work::slice).
 };
+
+inline constexpr uint32_t kObserversMax = 2;
 
 // Each member may use this many bytes for the buffers of its client connections.
 inline constexpr uint64_t kClientBufferBytes = 1 << 20;

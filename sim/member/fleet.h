@@ -38,15 +38,23 @@ class Fleet {
     return selected.empty() ? nullptr : context_.Pick(selected);
   }
 
-  // Returns true if `host` is a member of the newest cluster, and the operator is not removing it.
-  bool IsMember(const Host& host) const {
+  // Returns true if `host` belongs to the newest cluster, and the operator is not removing it.
+  bool Serves(const Host& host) const {
     return host.cluster() == &context_.clusters.back() && host.expectation() == Host::Expectation::kNone;
+  }
+  // Returns true if such a host votes, or is about to.
+  bool IsMember(const Host& host) const { return Serves(host) && !host.command_line().is_observer; }
+  std::vector<Host*> Observers() {
+    return Select([this](const Host& host) { return Serves(host) && !IsMember(host); });
+  }
+  std::vector<Host*> Serving() {
+    return Select([this](const Host& host) { return Serves(host); });
   }
   std::vector<Host*> Members() {
     return Select([this](const Host& host) { return IsMember(host); });
   }
   Host* PickListeningMember() {
-    return Pick([this](const Host& host) { return IsMember(host) && host.is_listening(); });
+    return Pick([this](const Host& host) { return Serves(host) && host.is_listening(); });
   }
 
  private:

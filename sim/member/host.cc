@@ -9,6 +9,7 @@
 #include "nlohmann/json.hpp"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
+#include "server/member/zookeeper_port.h"
 #include "sim/member/process.h"
 #include "sim/process/directories.h"
 #include "sim/server_disk.h"
@@ -209,6 +210,14 @@ void Host::OnReady() {
     return Fail("ForgetfulMemberRefused", "a member whose directory lacks what it had acknowledged is ready");
   }
   is_ready_ = was_ready_ = true;
+  const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
+  if (port == nullptr || state()->leader == kNoNode) return;
+  const zookeeper::ReplicaStatus status = port->status();
+  const bool may_await_operator =
+      status.is_corrupt || context_.has_fault(Fault::kVersionChange) || store()->is_downgraded();
+  if (!status.why_unavailable.empty() && !may_await_operator) {
+    Fail("HealthTruthful", "the member is ready, but refuses ZooKeeper's clients: " + status.why_unavailable);
+  }
 }
 
 void Host::OnFailure(const absl::Status& why) {

@@ -1,5 +1,8 @@
 #include "sim/member/monitor.h"
 
+#include <google/protobuf/struct.pb.h>
+#include <google/protobuf/util/json_util.h>
+
 #include <set>
 #include <string>
 #include <vector>
@@ -56,7 +59,24 @@ std::string FindInvalidMetric(const std::string& page) {
   return series.empty() ? "no metric" : "";
 }
 
+// Every answer of the AdminServer must be JSON, whatever paths the clients have watched.
+void CheckAdminServer(Context& context, Api& api, const Host& host) {
+  const auto name = context.Pick<std::string>({"ruok", "monitor", "stats", "leader", "connections", "dump", "watches",
+                                               "watches_by_path", "voting_view", "zabstate", "configuration", "x"});
+  HttpCall call = PageRequest(context, host, "/commands/" + name);
+  call.address = AdminServerAddress(host.number());
+  api.Fetch(std::move(call), kPageTimeoutMicros, [&context, &host, name](const HttpResult& result) {
+    if (!result.is_complete) return;
+    google::protobuf::Struct answer;
+    const bool is_json = google::protobuf::util::JsonStringToMessage(result.body, &answer).ok();
+    if (is_json && (*answer.mutable_fields())["command"].string_value() == name) return;
+    context.world.Fail("WellFormedResponses", {host.number(), 0},
+                       absl::StrCat(name, " is answered with ", result.body));
+  });
+}
+
 void CheckMetrics(Context& context, Api& api, const Host& host) {
+  if (HasZooKeeperPort(context, host.number(), host.command_line())) CheckAdminServer(context, api, host);
   HttpCall call = PageRequest(context, host, "/metrics");
   if (context.world.choices.Below(2) != 0) call.address = MetricsAddress(host.number());
   api.Fetch(std::move(call), kPageTimeoutMicros, [&context, &host](const HttpResult& result) {

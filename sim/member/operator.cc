@@ -10,6 +10,7 @@
 #include "kvsm/api/maintenance.pb.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/members_page.h"
+#include "sim/member/administrator.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/workload.h"
 #include "sim/member/zookeeper_import.h"
@@ -37,11 +38,11 @@ constexpr size_t kClustersMax = 3;
 // The members report their log positions to each other several times during this wait.
 constexpr int64_t kPositionSampleMicros = 1'200'000;
 
-bool HasStored(const Host& host, const NodeSet& voters) {
+bool HasStored(const Host& host, const NodeSet& voters, size_t learners) {
   if (host.state() == nullptr) return false;
   const ConfigurationEntry& entry = host.state()->log.configuration();
   return entry.index <= host.stable_index() && entry.configuration.voters == voters &&
-         entry.configuration.learners.empty() && !entry.configuration.joint();
+         entry.configuration.learners.size() == learners && !entry.configuration.joint();
 }
 
 // The latest configuration may not have reached the disk yet.
@@ -98,6 +99,7 @@ void Operator::Found() {
     fleet_[number].Install(context_.clusters.back(), std::move(line));
   }
   Settle();
+  AddObserver();
 }
 
 void Operator::Settle() {
@@ -109,7 +111,7 @@ void Operator::Settle() {
     NodeSet voters;
     for (const Host* host : members) voters.insert(host->node_id());
     for (const Host* host : members) {
-      if (HasStored(*host, voters)) seen->insert(host->number());
+      if (HasStored(*host, voters, fleet_.Observers().size())) seen->insert(host->number());
     }
     return seen->size() == members.size();
   });
@@ -159,12 +161,13 @@ void Operator::RiskQuorum() {
 void Operator::ChangeMembership() {
   BeginProcedure();
   const std::vector<Host*> members = fleet_.Members();
+  if (context_.tuning.has_observers && world_.choices.Below(3) == 0 && AddObserver()) return;
   if (members.size() == 1 || (members.size() < kMembersMax && world_.choices.Below(2) == 0)) {
-    Host& host = *fleet_.Pick([this](const Host& other) { return !fleet_.IsMember(other); });
+    Host& host = *fleet_.Pick([this](const Host& other) { return !fleet_.Serves(other); });
     world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, 1);
     return Add(host);
   }
-  Host& host = *context_.Pick(members);
+  Host& host = *context_.Pick(fleet_.Serving());
   world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, -1);
   host.Expect(Host::Expectation::kRemoval);
   Remove(host.node_id());
@@ -178,13 +181,21 @@ void Operator::ChangeMembership() {
   });
 }
 
-void Operator::Add(Host& host) {
-  const bool as_learner = world_.choices.Below(2) != 0;
+bool Operator::AddObserver() {
+  if (!context_.tuning.has_observers || fleet_.Observers().size() >= kObserversMax) return false;
+  Host* const host = fleet_.Pick([this](const Host& other) { return !fleet_.Serves(other); });
+  if (host != nullptr) Add(*host, /*as_observer=*/true);
+  return host != nullptr;
+}
+
+void Operator::Add(Host& host, bool as_observer) {
+  const bool as_learner = as_observer || world_.choices.Below(2) != 0;
   procedure_.Do([&host] { host.Retire(); });
-  const auto start = [this, &host] {
+  const auto start = [this, &host, as_observer] {
     CommandLine line = DrawCommandLine(MemberNumbers());
     line.initial_cluster.push_back(host.number());
     line.joins = true;
+    line.is_observer = as_observer;
     host.Install(context_.clusters.back(), std::move(line));
   };
   // Operators sometimes start the member before they add it. Its supervisor restarts it until it can join.
@@ -196,9 +207,10 @@ void Operator::Add(Host& host) {
   Announce(PeerUrl(host.number()), as_learner);
   if (!starts_early) procedure_.Do(start);
   procedure_.Await("the new member is ready", [&host] { return host.was_ready(); });
-  procedure_.Do([this, &host, as_learner] {
+  procedure_.Do([this, &host, as_learner, as_observer] {
     context_.Reach(Goal::kJoined);
-    if (as_learner) {
+    if (as_learner && fleet_.Observers().size() > (as_observer ? 1 : 0)) context_.Reach(Goal::kSeveralLearners);
+    if (as_learner && !as_observer) {
       etcdserverpb::MemberPromoteRequest promote;
       promote.set_id(runtime::MemberOf(host.node_id()));
       procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
@@ -214,6 +226,12 @@ void Operator::Announce(const std::string& peer_url, bool as_learner) {
   add.add_peerurls(peer_url);
   add.set_islearner(as_learner);
   procedure_.RetryOnMember("the member is added", [this, add](const Host& asked, const Procedure::Done& done) {
+    // The refusal of a second learner gives this advice.
+    if (add.islearner() && context_.tuning.has_observers && asked.store()->is_downgraded()) {
+      etcdserverpb::DowngradeRequest cancel;
+      cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
+      api_.Call<etcdserverpb::DowngradeResponse>(asked, kRoot, kDowngrade, cancel, [](const auto&, const auto&) {});
+    }
     // An earlier MemberAdd request may have succeeded although its response was lost. The cluster may then have no
     // quorum until the new member starts, so only the /members page can show that the member was added.
     api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},

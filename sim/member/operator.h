@@ -74,7 +74,9 @@ class Operator {
   void BeginProcedure();
   // The methods below append steps to the queue `procedure_`. No steps may be appended after a call of Add(), because
   // the steps of Add() append further steps when they run.
-  void Add(Host& host);
+  void Add(Host& host, bool as_observer = false);
+  // Adds an observer if there is room for one, and returns true if so.
+  bool AddObserver();
   // Runs `member add`.
   void Announce(const std::string& peer_url, bool as_learner);
   void Remove(NodeId node);
@@ -87,7 +89,7 @@ class Operator {
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until each current member of the cluster has become ready at least once, and has stored a committed
-  // configuration whose voters are exactly the current members.
+  // configuration whose voters are exactly the current members, and whose learners are the observers.
   void Settle();
   void AwaitRestarts();
   // Starts `host` on `disk`, waits until it has stopped, and puts its own disk back.

@@ -198,8 +198,9 @@ absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtim
                                                                     runtime::SeldomLines& /*log*/,
                                                                     runtime::ClientPortEvents /*events*/) {
   runtime::ClientNetworks networks;
-  for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network().Open();
-  for (const runtime::Url& url : settings.listen_metrics) networks.ports[url.address].network = network().Open();
+  for (const auto* urls : {&settings.listen_clients, &settings.listen_metrics, &settings.zookeeper.admin_urls}) {
+    for (const runtime::Url& url : *urls) networks.ports[url.address].network = network().Open();
+  }
   if (!settings.zookeeper.address.empty()) networks.zookeeper = network().Open();
   return networks;
 }

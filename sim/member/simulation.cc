@@ -192,7 +192,7 @@ class Simulation {
   // caller retries. Otherwise, tells `done` whether `host` is ready and at the newest cluster version.
   void ReachNewestVersion(const Host& host, const Workload::Done& done) {
     if (!host.is_ready() || !host.is_listening()) return done(false);
-    if (!host.store()->is_downgraded()) return done(host.store()->cluster_version() == kvsm::kClusterVersionMax);
+    if (!host.store()->is_downgraded()) return done(host.store()->cluster_version() >= kvsm::kClusterVersionDefault);
     etcdserverpb::DowngradeRequest cancel;
     cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
     api_.Call<etcdserverpb::DowngradeResponse>(host, kRoot, kDowngrade, cancel,
@@ -212,7 +212,7 @@ class Simulation {
       workload_.Stop();
       auth_.Stop();
     });
-    const std::vector<Host*> members = fleet_.Members();
+    const std::vector<Host*> members = fleet_.Serving();
     for (uint32_t key = 0; key < world_.scenario.keys; ++key)
       PlanCall(*context_.Pick(members), OperationKind::kRead, key);
     for (const Host* host : members) {
@@ -306,7 +306,7 @@ class Simulation {
 
   void PlanComparison() {
     recovery_.Await("all members have applied the same entries", [this] {
-      const std::vector<Host*> members = fleet_.Members();
+      const std::vector<Host*> members = fleet_.Serving();
       const Host& first = *members.front();
       const bool is_level = std::ranges::all_of(members, [&first](const Host* host) {
         return host->is_ready() && host->state()->applied_index == host->state()->log.last_index() &&

@@ -73,6 +73,22 @@ TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
   EXPECT_GT(joins, 0u);
 }
 
+TEST(MemberSimulationTest, ObserversServeWhileVotersChange) {
+  const std::vector<Fault> faults = {Fault::kMembership, Fault::kCrash, Fault::kWipe};
+  uint64_t beside_others = 0;
+  uint64_t watches = 0;
+  for (uint64_t seed = 1; seed <= 200 && (beside_others < 3 || watches < 3); ++seed) {
+    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 3, .faults = faults});
+    Choices choices = Choices::Seeded(seed);
+    const RunResult result = Simulate(scenario, choices);
+    EXPECT_EQ(Text(result), "") << seed;
+    beside_others += result.counters.service[static_cast<size_t>(Goal::kSeveralLearners)];
+    watches += result.counters.service[static_cast<size_t>(Goal::kObserverServed)];
+  }
+  EXPECT_GE(beside_others, 3U);
+  EXPECT_GE(watches, 3U);
+}
+
 // This is a regression test. A full disk kept a member from storing its `has_users` or `has_log` flag. After a
 // restart, it then served the list of members without a login, or failed to notice that its log was missing.
 TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {

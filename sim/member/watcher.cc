@@ -55,7 +55,8 @@ void StartWatch(Context& context, Api& api, const Host& host) {
       [&context, &host, &cluster, first](const runtime::RpcStatus&, const auto& responses) {
         const std::string wrong = FindWrongEvent(cluster, first, responses);
         if (!wrong.empty()) context.world.Fail("WatchComplete", {host.number(), 0}, wrong);
-        if (!responses.empty() && !responses.back().events().empty()) context.Reach(Goal::kEventsWatched);
+        if (responses.empty() || responses.back().events().empty()) return;
+        context.Reach(host.command_line().is_observer ? Goal::kObserverServed : Goal::kEventsWatched);
       });
 }
 

@@ -158,7 +158,7 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
     // sessions the cluster has inherited.
     const zk::Ledger& hosts_ledger = LedgerOf(*any.cluster());
     if (!hosts_ledger.has_begun()) return false;
-    return ledger != nullptr ? ledger == &hosts_ledger : tries_old_clusters || fleet_.IsMember(any);
+    return ledger != nullptr ? ledger == &hosts_ledger : tries_old_clusters || fleet_.Serves(any);
   });
   if (host == nullptr) return std::nullopt;
   const auto is_old = [host](const Host& any) {

@@ -67,7 +67,7 @@ const std::vector<IncludeRule>& IncludeRules() {
       // The ZooKeeper server knows the znodes, but nothing of etcd's keys or messages.
       {"server/zookeeper/",
        {"server/zookeeper/", "server/common/", "runtime/", "core/", "kvsm/znodes/", "kvsm/work.h"},
-       {"absl/", "openssl/"},
+       {"absl/", "nlohmann/", "openssl/"},
        {},
        false},
       {"server/",

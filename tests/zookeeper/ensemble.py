@@ -1,6 +1,8 @@
 """Starts lockstepd with its ZooKeeper port, and Debian's ZooKeeper as a reference. Both listen only on loopback."""
 
 import contextlib
+import http.client
+import json
 import logging
 import os
 import subprocess
@@ -58,6 +60,12 @@ def kazoo(hosts: str, timeout: float = 40, **options: Any) -> Iterator[KazooClie
     finally:
         client.stop()
         client.close()
+
+
+def admin_command(address: Address, name: str) -> Any:
+    with contextlib.closing(http.client.HTTPConnection(*address, timeout=DEADLINE_SECONDS)) as connection:
+        connection.request("GET", f"/commands/{name}")
+        return json.load(connection.getresponse())
 
 
 def is_serving(address: Address) -> bool:
@@ -129,6 +137,12 @@ class Ensemble(Cluster):
                 "zookeeper-secure-client-port": str(self.next_port()), "cert-file": f"{directory}/server.pem",
                 "key-file": f"{directory}/server.key", "trusted-ca-file": f"{directory}/ca.pem"})
         return directory
+
+    def save_backup(self) -> Path:
+        leader, backup = self.leader(), self.directory / "backup"
+        subprocess.run(["etcdctl", f"--endpoints={leader.host}:{leader.port}", "--dial-timeout=60s", "snapshot", "save",
+                        backup], env={**os.environ, "ETCDCTL_API": "3"}, check=True)
+        return backup
 
     def secure_hosts(self) -> str:
         return ",".join(f"{self.host}:{member.flags['zookeeper-secure-client-port']}" for member in self.members)

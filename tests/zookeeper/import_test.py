@@ -63,7 +63,8 @@ class ImportTest(unittest.TestCase):
     def test_a_dry_run_reports_what_the_import_reports(self):
         with ensemble.lockstep(["memory"], start=False) as cluster:
             member, config = cluster.members[0], cluster.directory / "zoo.cfg"
-            config.write_text("clientPort=2181\nforceSync=no\ndataLogDir=/log\n")
+            config.write_text(f"dynamicConfigFile={config}.dynamic\nforceSync=no\ndataLogDir=/log\n")
+            Path(f"{config}.dynamic").write_text("server.1=a:2888:3888;2181\n")
             jaas = cluster.directory / "jaas.conf"
             jaas.write_text('Server { DigestLoginModule required user_super="secret"; };')
             _, output = restore(member, DATA / "standalone/data", "--dry-run", f"--zookeeper-jaas-file={jaas}")

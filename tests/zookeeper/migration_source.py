@@ -13,6 +13,9 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 from ensemble import JARS, JVM_OPTIONS, DEADLINE_SECONDS, SUPER_LOGIN, is_serving, wait_until
 from wire import digest, four_letter_word
 
+# Debian's zookeeper.jar does not name the libraries that its AdminServer and TLS need.
+LIBRARIES = ["zookeeper", "slf4j-simple", "servlet-api", "netty-codec", "netty-transport-native-unix-common"]
+
 # kazoo warns about every attempt to reconnect.
 logging.getLogger("kazoo").setLevel(logging.ERROR)
 
@@ -37,7 +40,7 @@ class Server:
                    "-Dzookeeper.forceSync=no", "-Dznode.container.checkIntervalMs=300",
                    f"-Dzookeeper.DigestAuthenticationProvider.superDigest={digest(SUPER_LOGIN)}",
                    "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-                   *java_options, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-simple.jar",
+                   *java_options, "-cp", ":".join(f"{JARS}/{name}.jar" for name in LIBRARIES),
                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.home / "zoo.cfg")]
         with open(self.home / "output", "ab") as output:
             self.process = subprocess.Popen(command, stdout=output, stderr=output, env=environment)

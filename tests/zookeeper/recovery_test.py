@@ -1,9 +1,7 @@
 #!/usr/bin/env -S /usr/bin/python3 -B
 """Tests that no session survives a recovery that may have lost what its client saw."""
 
-import os
 import shutil
-import subprocess
 import time
 import unittest
 
@@ -27,11 +25,10 @@ class RecoveryTest(unittest.TestCase):
         for engine, backup_format, flags in [("memory", "etcd", ["--bump-revision=1000000", "--mark-compacted"]),
                                              ("disk", "lockstep", [])]:
             with self.subTest(engine), ensemble.lockstep([engine], {"backup-format": backup_format}) as cluster:
-                member, backup = cluster.members[0], cluster.directory / "backup"
+                member = cluster.members[0]
                 holder = self.open_session(cluster)
                 self.assertEqual(holder.call(Op.CREATE, "/lock", mode=EPHEMERAL).error, 0)
-                subprocess.run(["etcdctl", f"--endpoints={member.host}:{member.port}", "--dial-timeout=60s",
-                                "snapshot", "save", backup], env={**os.environ, "ETCDCTL_API": "3"}, check=True)
+                backup = cluster.save_backup()
                 member.kill()
                 shutil.rmtree(member.data)
                 status, output = restore(member, backup, *flags)

@@ -1,6 +1,9 @@
 """Logs in to $LOCKSTEPD with DIGEST-MD5, and with Kerberos tickets from Debian's KDC on loopback."""
 
+import ctypes
+import fcntl
 import os
+import select
 import socket
 import subprocess
 from pathlib import Path
@@ -11,7 +14,7 @@ from puresasl.client import SASLClient
 
 import ensemble
 from ensemble import DEADLINE_SECONDS, JARS, JVM_OPTIONS, wait_until
-from wire import Op, Request
+from wire import AUTH_REQUIRED, Op, Request
 
 HERE = Path(__file__).resolve().parent
 # The packages krb5-kdc and krb5-admin-server are unpacked below this directory.
@@ -109,7 +112,8 @@ default = FILE:{tmp_path}/kdc.log
 """)
     for name in "KRB5_CONFIG", "KRB5_KDC_PROFILE":
         monkeypatch.setenv(name, f"{tmp_path}/krb5.conf")
-    monkeypatch.setenv("KRB5RCACHEDIR", str(tmp_path))
+    # The library's own directory for the replay cache is read-only in many containers.
+    monkeypatch.setenv("KRB5RCACHEDIR", f"{tmp_path}/krb5.conf/unwritable")
     subprocess.run([KDC / "usr/sbin/kdb5_util", "create", "-s", "-P", "master"], check=True)
     for name in "zookeeper", "kafka", "other":
         for query in ["addprinc", "-randkey"], ["ktadd", "-k", f"{tmp_path}/{name}.keytab"]:
@@ -138,3 +142,63 @@ def test_kerberos(realm, removed, rules, identity):
         for service, expected in ("zookeeper", ["SaslAuthenticated", f"sasl:{identity}"]), ("other", REFUSED):
             assert log_in(cluster, module("kafka"), f"-Djava.security.krb5.conf={realm}/krb5.conf",
                           f"-Dzookeeper.server.principal={service}/localhost") == expected
+
+
+def test_without_a_principal_only_tickets_for_zookeeper_count(realm):
+    # A keytab has a header of two bytes.
+    (realm / "both").write_bytes((realm / "zookeeper.keytab").read_bytes() + (realm / "other.keytab").read_bytes()[2:])
+    client = f'{KERBEROS} keyTab="{realm}/kafka.keytab" principal="kafka/localhost"'
+    with serve(realm, f'{KERBEROS} keyTab="{realm}/both"') as cluster:
+        for service, state in ("zookeeper", "sasl:kafka/localhost@LOCKSTEP.TEST"), ("other", "refused"):
+            assert log_in(cluster, client, f"-Djava.security.krb5.conf={realm}/krb5.conf",
+                          f"-Dzookeeper.server.principal={service}/localhost")[-1] == state
+
+
+def first_token():
+    """Returns a new ticket for the server, as the client in $KRB5_CLIENT_KTNAME sends it."""
+    class Buffer(ctypes.Structure):
+        _fields_ = [("size", ctypes.c_size_t), ("data", ctypes.POINTER(ctypes.c_char))]
+
+    library, minor = ctypes.CDLL("libgssapi_krb5.so.2"), ctypes.pointer(ctypes.c_uint32())
+    text, name, token = b"zookeeper/localhost", ctypes.c_void_p(), Buffer()
+    library.gss_import_name(minor, ctypes.byref(Buffer(len(text), ctypes.create_string_buffer(text))), None,
+                            ctypes.byref(name))
+    assert library.gss_init_sec_context(minor, None, ctypes.byref(ctypes.c_void_p()), name, None, 0, 0, None, None,
+                                        None, ctypes.byref(token), None, None) == 0
+    return token.data[:token.size]
+
+
+def test_a_ticket_counts_once_and_a_keytab_that_hangs_stops_only_logins(realm, monkeypatch):
+    monkeypatch.setenv("KRB5_CLIENT_KTNAME", f"{realm}/kafka.keytab")
+    monkeypatch.setenv("KRB5CCNAME", f"FILE:{realm}/tickets")
+    with serve(realm, f'{KERBEROS} keyTab="{realm}/zookeeper.keytab"') as cluster:
+        token, address = first_token(), cluster.addresses[0]
+        with ensemble.open_session(address) as first:
+            with open(realm / "zookeeper.keytab", "r+b") as keytab:
+                fcntl.lockf(keytab, fcntl.LOCK_EX)
+                first.send(Request(Op.SASL, data=token))
+                second = ensemble.open_session(address)
+                assert select.select([first.socket], [], [], 0)[0] == []
+            assert first.receive().error == 0
+        with second:
+            assert second.call(Op.SASL, data=token).error == AUTH_REQUIRED
+
+
+def test_digest_names_follow_the_rules_as_in_zookeeper(realm):
+    users = ["ann", "ann/host", "ann@LOCKSTEP.TEST", "ann/host@LOCKSTEP.TEST", "ann@FRIEND", "ann@STRANGER"]
+    rules = "RULE:[1:$1@$0](.*@FRIEND)s/@.*/-friend/ DEFAULT"
+
+    def identity(address, user):
+        with ensemble.open_session(address) as connection:
+            client = SASLClient("zk-sasl-md5", "zookeeper", "DIGEST-MD5", username=user, password="p")
+            connection.call(Op.SASL, data=client.process(connection.call(Op.SASL).value))
+            return dict(connection.call(Op.WHO_AM_I).value)["sasl"]
+
+    flags = {"zookeeper-kerberos-remove-realm": "true", "zookeeper-kerberos-auth-to-local": rules}
+    with serve(realm, DIGEST + "".join(f' "user_{user}"="p"' for user in users), **flags) as cluster, ensemble.zookeeper(
+            f"java.security.auth.login.config={realm}/server.conf", f"java.security.krb5.conf={realm}/krb5.conf",
+            "zookeeper.kerberos.removeRealmFromPrincipal=true", f"zookeeper.security.auth_to_local={rules}",
+            "zookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider") as reference:
+        assert identity(reference, "ann@FRIEND") == "ann-friend"
+        for user in users:
+            assert identity(cluster.addresses[0], user) == identity(reference, user), user

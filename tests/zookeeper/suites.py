@@ -15,12 +15,17 @@ KAZOO_MODULES = "barrier cache client connection counter election lease lock par
 # These kazoo test classes are skipped. The first two use no server. The third needs reconfig, which Lockstep refuses.
 # The last fails against ZooKeeper too; operation_test.py covers read-only mode.
 KAZOO_SELECTION = "not (TestClientConstructor or TestSessionCallbacks or TestReconfig or TestReadOnlyMode)"
+# Servers that listen on all interfaces get a network that has only loopback.
+PRIVATE_NETWORK = ["unshare", "--map-root-user", "--net", "sh", "-ec", 'ip link set lo up; exec "$@"', "-"]
 
 # These are the arguments of pytest for each suite.
 SUITES = {
     "differential": [f"{HERE}/differential_test.py", "--capture=no"],
     "faults": [f"{HERE}/faults_test.py"],
     "migration": [f"{HERE}/migration_test.py"],
+    "export": [f"{HERE}/export_differential_test.py", "--capture=no"],
+    "settings": [f"{HERE}/settings_test.py"],
+    "admin": [f"{HERE}/admin_differential_test.py"],
     "recovery": [f"{HERE}/import_differential_test.py", "--capture=no"],
     "sasl": [f"{HERE}/sasl_test.py"],
     "kazoo": ["-p", "kazoo_plugin", "-k", KAZOO_SELECTION, "--pyargs",
@@ -37,8 +42,8 @@ def run_suite(name: str) -> tuple[int, int]:
     with tempfile.TemporaryDirectory() as directory:
         report = Path(directory, "report.xml")
         status = subprocess.run(
-            [sys.executable, "-B", "-m", "pytest", "-q", "-rfEs", "--tb=short", "--disable-warnings",
-             "-p", "no:cacheprovider", f"--junitxml={report}", *SUITES[name]],
+            [*(PRIVATE_NETWORK if name == "settings" else []), sys.executable, "-B", "-m", "pytest", "-q", "-rfEs",
+             "--tb=short", "--disable-warnings", "-p", "no:cacheprovider", f"--junitxml={report}", *SUITES[name]],
             cwd=directory, env=environment, check=False).returncode
         cases = list(ElementTree.parse(report).iter("testcase")) if report.exists() else []
     outcomes = [{child.tag for child in case} for case in cases]

@@ -6,6 +6,7 @@ import dataclasses
 import enum
 import hashlib
 import socket
+import ssl
 import struct
 from collections.abc import Callable, Sequence
 from typing import Any, Optional
@@ -194,8 +195,10 @@ class Reader:
 
 
 class Connection:
-    def __init__(self, address: Address) -> None:
+    def __init__(self, address: Address, tls: Optional[ssl.SSLContext] = None) -> None:
         self.socket = socket.create_connection(address, TIMEOUT_SECONDS)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.handshake: Optional[Handshake] = None
         self.events: list[tuple[int, str]] = []  # Lists the type and path of each event that `call` has seen.

@@ -333,14 +333,15 @@ lockstep_library(lockstep.server.embed.client
   DIRECTORY server/embed
   SOURCES backup_call.cc client.cc handles.cc remote_loop.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.runtime.posix.posix lockstep.runtime.posix.threads
-    lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv lockstep.server.member.settings)
+  LINKS absl::statusor absl::strings lockstep.runtime.descriptors.descriptors lockstep.runtime.posix.posix
+    lockstep.runtime.posix.threads lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv
+    lockstep.server.member.settings)
 lockstep_library(lockstep.server.embed.program
   DIRECTORY server/embed
   SOURCES local_files.cc message_hub.cc messenger.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.posix.threads
-    lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv)
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.descriptors.descriptors
+    lockstep.runtime.posix.threads lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv)
 lockstep_component(kv_client
   LINKS Lockstep::kv lockstep.server.embed.client lockstep.server.embed.program)
 lockstep_library(lockstep.kvsm.disk.disk
@@ -438,17 +439,17 @@ lockstep_library(lockstep.server.zookeeper.hashes
   LINKS pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.server
   DIRECTORY server/zookeeper
-  SOURCES batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc event_batcher.cc
-    four_letter_words.cc frames.cc lease.cc local_requests.cc output_queue.cc owned_sessions.cc request_queue.cc
-    server.cc watch_table.cc
+  SOURCES admin_commands.cc batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc event_batcher.cc
+    four_letter_words.cc frames.cc lease.cc local_requests.cc output_queue.cc overview.cc owned_sessions.cc
+    request_queue.cc server.cc watch_table.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.znodes.znodes lockstep.runtime.limits.limits lockstep.runtime.runtime
-    lockstep.server.zookeeper.hashes pkg:libcrypto)
+    lockstep.server.zookeeper.hashes pkg:libcrypto pkg:nlohmann_json)
 lockstep_library(lockstep.server.zookeeper.files.files
   DIRECTORY server/zookeeper/files
-  SOURCES compatibility.cc conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc stream.cc
-    transaction.cc
+  SOURCES compatibility.cc conversion.cc data_tree.cc log_reader.cc recovery.cc snapshot_reader.cc snapshot_writer.cc
+    stream.cc transaction.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.znodes.znodes
     pkg:snappy pkg:zlib)
@@ -461,8 +462,8 @@ lockstep_library(lockstep.server.member.member
     monitoring/health_pages.cc monitoring/latency_monitor.cc monitoring/metrics_page.cc monitoring/node_monitor.cc
     monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc publication.cc recovery_plan.cc
     refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc
-    restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_import.cc service_options.cc space_guard.cc
-    stale_files.cc survivor.cc zookeeper_port.cc
+    restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_export.cc restore/zookeeper_import.cc
+    service_options.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -912,6 +913,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/restore/restore.cc server/member/restore/restore.h server/member/restore/restore_finish.cc
     server/member/restore/restore_finish.h server/member/restore/restore_progress.h
     server/member/restore/restored_member.cc server/member/restore/restored_member.h
+    server/member/restore/zookeeper_export.cc server/member/restore/zookeeper_export.h
     server/member/restore/zookeeper_import.cc server/member/restore/zookeeper_import.h server/member/restore_options.h
     server/member/service_options.cc server/member/service_options.h server/member/settings.cc
     server/member/settings.h server/member/space_guard.cc server/member/space_guard.h server/member/stale_files.cc
@@ -924,16 +926,17 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
     server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/snapshot_monitor.cc
     server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc server/telemetry/symptom.h
-    server/telemetry/timed_machine.h server/zookeeper/batcher.cc server/zookeeper/batcher.h
-    server/zookeeper/channel.cc server/zookeeper/channel.h server/zookeeper/client_connection.cc
-    server/zookeeper/client_connection.h server/zookeeper/context.h server/zookeeper/credentials.cc
-    server/zookeeper/credentials.h server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h
-    server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc
-    server/zookeeper/four_letter_words.h server/zookeeper/frames.cc server/zookeeper/frames.h
-    server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h server/zookeeper/kerberos.cc
-    server/zookeeper/kerberos.h server/zookeeper/lease.cc server/zookeeper/lease.h server/zookeeper/local_requests.cc
-    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
-    server/zookeeper/output_queue.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
+    server/telemetry/timed_machine.h server/zookeeper/admin_commands.cc server/zookeeper/admin_commands.h
+    server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
+    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
+    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
+    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
+    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
+    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
+    server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc server/zookeeper/lease.h
+    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
+    server/zookeeper/output_queue.cc server/zookeeper/output_queue.h server/zookeeper/overview.cc
+    server/zookeeper/overview.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
     server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
     server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
     server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
@@ -941,7 +944,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
     server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h
     server/zookeeper/files/recovery.cc server/zookeeper/files/recovery.h server/zookeeper/files/snapshot_reader.cc
-    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
+    server/zookeeper/files/snapshot_reader.h server/zookeeper/files/snapshot_writer.cc
+    server/zookeeper/files/snapshot_writer.h server/zookeeper/files/stream.cc server/zookeeper/files/stream.h
     server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
     server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
     server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
@@ -1477,21 +1481,21 @@ lockstep_program(lockstep-check
   LINKS lockstep.cli.check.check lockstep.cli.console)
 lockstep_library(lockstep.server.lockstepd.library
   DIRECTORY server/lockstepd
-  SOURCES directory_choice.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc
+  SOURCES directory_choice.cc export_command.cc flag_settings.cc flag_table.cc flags.cc gssapi_loader.cc heap_guard.cc
     inspect_command.cc jaas_file.cc java_properties.cc log_file.cc plain_text.cc restore_flags.cc zoo_config.cc
     zookeeper_flags.cc
   PARTS 1
   LINKS -ldl absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
-    lockstep.runtime.codec.codec lockstep.runtime.posix.posix lockstep.server.member.member
-    lockstep.server.member.posix.posix lockstep.server.member.settings lockstep.server.telemetry.telemetry
-    lockstep.server.zookeeper.hashes lockstep.server.zookeeper.kerberos lockstep.server.zookeeper.server
-    pkg:nlohmann_json pkg:yaml-cpp)
+    lockstep.runtime.codec.codec lockstep.runtime.descriptors.descriptors lockstep.runtime.posix.posix
+    lockstep.server.member.member lockstep.server.member.posix.posix lockstep.server.member.settings
+    lockstep.server.telemetry.telemetry lockstep.server.zookeeper.hashes lockstep.server.zookeeper.kerberos
+    lockstep.server.zookeeper.server pkg:nlohmann_json pkg:yaml-cpp)
 lockstep_library(lockstep.server.lockstepd.main
   DIRECTORY server/lockstepd
   SOURCES main.cc
   LINKS -l:libtcmalloc_minimal.so.4 absl::strings lockstep.kvsm.kvsm lockstep.runtime.posix.posix
-    lockstep.runtime.runtime lockstep.server.embed.server_loop lockstep.server.lockstepd.library
-    lockstep.server.member.member lockstep.server.member.posix.posix)
+    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.server.embed.server_loop
+    lockstep.server.lockstepd.library lockstep.server.member.member lockstep.server.member.posix.posix)
 lockstep_program(lockstepd
   DIRECTORY server/lockstepd
   LINKS lockstep.server.lockstepd.main)

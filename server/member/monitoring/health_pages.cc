@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "server/member/space_guard.h"
+#include "server/member/zookeeper_port.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -87,8 +88,9 @@ HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
     if (type == etcdserverpb::AlarmType::CORRUPT) checks["data_corruption"] = "alarm activated: CORRUPT";
   }
   checks["non_learner"] =
-      node.configuration.configuration.learners.contains(node.id) ? "not supported for learner" : "";
+      !is_observer_ && node.configuration.configuration.learners.contains(node.id) ? "not supported for learner" : "";
   checks["published"] = publication_.is_done() ? "" : "this member's URLs are not published yet";
+  if (zookeeper_ != nullptr) checks["zookeeper"] = zookeeper_->WhyStarting();
   for (auto& [name, why] : vitals_.Checks()) checks[name] = std::move(why);
   return checks;
 }

@@ -23,17 +23,21 @@
 
 namespace lockstep::runtime {
 
+class ZooKeeperPort;
+
 class HealthPages {
  public:
-  // All references must outlive this object.
+  // All references must outlive this object. `zookeeper` is null if the member has no such port.
   HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
-              const Vitals& vitals, Group& node)
+              const Vitals& vitals, Group& node, ZooKeeperPort* zookeeper, bool is_observer)
       : scheduler_(scheduler),
         machine_(machine),
         services_(services),
         publication_(publication),
         vitals_(vitals),
-        node_(node) {}
+        node_(node),
+        zookeeper_(zookeeper),
+        is_observer_(is_observer) {}
 
   // Returns false if the path is not a health endpoint. Otherwise responds, possibly later, and returns true.
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
@@ -57,6 +61,8 @@ class HealthPages {
   const Publication& publication_;
   const Vitals& vitals_;
   Group& node_;
+  ZooKeeperPort* const zookeeper_;
+  const bool is_observer_;
   Lifetime lifetime_;
   uint64_t successes_ = 0;
   uint64_t failures_ = 0;

@@ -67,16 +67,23 @@ CertificateExpiry ExpiryOf(std::shared_ptr<TlsContext> tls) {
   return [tls = std::move(tls)] { return tls->expires_seconds(); };
 }
 
-bool IsListenedFor(const Settings& settings, const Url& url) {
-  return std::ranges::count(settings.listen_clients, url) + std::ranges::count(settings.listen_metrics, url) > 0;
+std::vector<Url> HttpUrls(const Settings& settings) {
+  std::vector<Url> urls = settings.listen_clients;
+  for (const auto* more : {&settings.listen_metrics, &settings.zookeeper.admin_urls}) {
+    urls.insert(urls.end(), more->begin(), more->end());
+  }
+  return urls;
 }
+
+bool IsListenedFor(const Settings& settings, const Url& url) { return std::ranges::count(HttpUrls(settings), url) > 0; }
 
 // ClientTls holds the TLS contexts of the client ports. All of them are null if clients use no TLS.
 struct ClientTls {
   std::shared_ptr<TlsContext> required;
   std::shared_ptr<TlsContext> optional;  // This context is set if some address also serves clients without TLS.
-  // This context is set if ZooKeeper's clients have a secure port. It ignores ALPN.
+  // These are set if ZooKeeper's clients have a secure port, or one with and without TLS. They ignore ALPN.
   std::shared_ptr<TlsContext> zookeeper;
+  std::shared_ptr<TlsContext> unified_zookeeper;
 };
 
 absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& on_event) {
@@ -101,18 +108,20 @@ absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold&
   auto required = TlsContext::Load(files, policy, on_event);
   if (!required.ok()) return required.status();
   ClientTls tls{.required = *std::move(required)};
-  if (!settings.zookeeper.secure_address.empty()) {
-    TlsPolicy without_http = policy;
-    without_http.speaks_http = false;
-    auto zookeeper = TlsContext::Load(files, without_http, on_event);
-    if (!zookeeper.ok()) return zookeeper.status();
-    tls.zookeeper = *std::move(zookeeper);
+  TlsPolicy zookeeper = policy;
+  zookeeper.speaks_http = false;
+  if (!RequiresZooKeeperCertificates(settings)) {
+    zookeeper.verify = VerifiesZooKeeperCertificates(settings) ? TlsVerify::kIfShown : TlsVerify::kNever;
+  }
+  for (const bool is_unified : {false, true}) {
+    if (is_unified ? !settings.zookeeper.unifies_port : settings.zookeeper.secure_address.empty()) continue;
+    zookeeper.accepts_plain = is_unified;
+    auto loaded = TlsContext::Load(files, zookeeper, on_event);
+    if (!loaded.ok()) return loaded.status();
+    (is_unified ? tls.unified_zookeeper : tls.zookeeper) = *std::move(loaded);
   }
   const auto has_both = [&settings](const Url& url) { return IsListenedFor(settings, {!url.is_secure, url.address}); };
-  if (std::ranges::none_of(settings.listen_clients, has_both) &&
-      std::ranges::none_of(settings.listen_metrics, has_both)) {
-    return tls;
-  }
+  if (std::ranges::none_of(HttpUrls(settings), has_both)) return tls;
   policy.accepts_plain = true;
   auto optional = TlsContext::Load(files, policy, on_event);
   if (!optional.ok()) return optional.status();
@@ -181,7 +190,7 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
                                   }};
   add(settings.listen_clients, client_options);
   if (!settings.zookeeper.address.empty()) {
-    networks.zookeeper = std::make_unique<TcpNetwork>(loop, nullptr, client_options);
+    networks.zookeeper = std::make_unique<TcpNetwork>(loop, tls->unified_zookeeper, client_options);
   }
   if (!settings.zookeeper.secure_address.empty()) {
     if (tls->zookeeper == nullptr) {
@@ -189,9 +198,9 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
     }
     networks.secure_zookeeper = std::make_unique<TcpNetwork>(loop, tls->zookeeper, client_options);
   }
-  // The metrics port may use the reserved file descriptors, so that health probes succeed even while clients use
+  // The other HTTP ports may use the reserved file descriptors, so that health probes succeed even while clients use
   // all the descriptors that they are allowed.
-  add(settings.listen_metrics, {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
+  add(HttpUrls(settings), {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
   return networks;
 }
 

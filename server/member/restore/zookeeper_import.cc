@@ -59,8 +59,7 @@ zookeeper::files::ServingLimits ServingLimitsOf(const Settings* settings) {
   const zookeeper::Options& options = settings->zookeeper.options;
   return {.digest_hash_bytes = zookeeper::HashOf(options.digest_algorithm, "").size(),
           .has_sasl = options.has_sasl(),
-          .has_client_certificates =
-              !settings->zookeeper.secure_address.empty() && !settings->client_tls.files.authority.empty(),
+          .has_client_certificates = VerifiesZooKeeperCertificates(*settings),
           .skips_acls = options.skips_acls,
           .request_bytes_max = options.request_bytes_max,
           .session_timeout_millis_min = options.session_timeout_millis_min,

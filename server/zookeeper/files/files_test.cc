@@ -13,6 +13,7 @@
 #include "server/zookeeper/files/conversion.h"
 #include "server/zookeeper/files/log_reader.h"
 #include "server/zookeeper/files/snapshot_reader.h"
+#include "server/zookeeper/files/snapshot_writer.h"
 #include "server/zookeeper/files/testing/ensemble.h"
 #include "server/zookeeper/files/testing/file_writer.h"
 
@@ -632,6 +633,29 @@ TEST(WrittenFiles, AFieldMaySpanManyPiecesOfAStream) {
     EXPECT_TRUE(ReadSnapshot("file", FileInput::Of(file))->tree.nodes().at("/a").data == data);
   }
   EXPECT_FALSE(ReadSnapshot("file", FileInput::Of(CompressWithGzip(snapshot) + "more")).ok());
+}
+
+TEST(SnapshotWriterTest, AnExportImportsAsTheSameRows) {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    std::mt19937_64 random(seed);
+    const Ensemble ensemble = DrawEnsemble(1, [&random](uint64_t bound) { return random() % bound; });
+    const Converted original = Import(ensemble.servers[0].contents, ensemble.servers[0].options).value();
+    SnapshotWriter writer(/*acl_bytes_max=*/seed % 2 * 100'000);
+    for (const auto& [name, value] : original.rows) ASSERT_EQ(writer.AddRow(name, value), absl::OkStatus());
+    ASSERT_EQ(writer.EndRows(), absl::OkStatus());
+    std::string file;
+    const std::string sections[] = {writer.Take(0), writer.Take(1), writer.Take(2)};
+    writer.Assemble([&](size_t index, SnapshotWriter::Append append) { append(sections[index]); },
+                    [&](std::string_view bytes) { file += bytes; });
+    const std::string path = absl::StrCat("data/version-2/snapshot.", absl::Hex(writer.zxid()));
+    const auto again = Import({{path, file}}, {.data_dir = "data", .data_log_dir = "data"});
+    ASSERT_EQ(Served(again), Served(ensemble)) << seed;
+    EXPECT_GT(again->zxid, original.zxid);
+    // Only the first row has the zxid.
+    EXPECT_TRUE(std::equal(original.rows.begin() + 1, original.rows.end(), again->rows.begin() + 1, again->rows.end()));
+    EXPECT_THAT(writer.Warnings(), testing::Not(Contains(HasSubstr("cannot be resumed"))));
+    EXPECT_TRUE(absl::IsDataLoss(writer.AddRow("unknown", "row")));
+  }
 }
 
 }  // namespace

@@ -11,7 +11,6 @@
 namespace lockstep::zookeeper::files {
 namespace {
 
-constexpr std::string_view kSnapshotMagic = "ZKSN";
 // A node with this ACL number is open to everyone.
 constexpr int64_t kOpenAclNumber = -1;
 constexpr size_t kStoredStatBytes = 60;

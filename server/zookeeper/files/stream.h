@@ -19,6 +19,8 @@ using runtime::FileInput;
 // by default.
 inline constexpr size_t kRecordBytesMax = 64 << 20;
 
+inline constexpr std::string_view kSnapshotMagic = "ZKSN";
+
 // Extends the Adler-32 `checksum` with `bytes`. The checksum of an empty input is 1.
 uint32_t ExtendAdler32(uint32_t checksum, std::string_view bytes);
 

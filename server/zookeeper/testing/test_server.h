@@ -85,6 +85,7 @@ class TestServer final : private Replica {
   int64_t apply_latency_micros = 0;
   std::deque<Submission> submitted;
   std::vector<std::function<void(bool)>> awaiting_fresh;
+  std::deque<std::function<void()>> aside;  // The test runs each of these jobs, with its completion.
   int batches_applied = 0;
   std::function<void()> between_slices;
   std::vector<absl::Status> drops;
@@ -96,6 +97,12 @@ class TestServer final : private Replica {
   ReplicaStatus status() const override { return replica_status; }
   void Submit(std::string batch, std::function<void(bool)> done) override;
   void AwaitFresh(std::function<void(bool)> done) override { awaiting_fresh.push_back(std::move(done)); }
+  void RunAside(std::function<void()> work, std::function<void()> done) override {
+    aside.emplace_back([work = std::move(work), done = std::move(done)] {
+      work();
+      done();
+    });
+  }
   void ConfirmLeader(std::function<void(bool)> done) override;
   void VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(std::string_view)> visit) const override;
   int64_t latency_micros() const override { return apply_latency_micros; }
