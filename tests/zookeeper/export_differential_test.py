@@ -124,7 +124,7 @@ def test_there_and_back_under_live_clients():
         assert len(set(acknowledged)) == len(acknowledged)
         assert set(acknowledged) <= {f"/writes/{name}" for name in old.get_children("/writes")}
         old.delete("/container/child")
-        wait_until("ZooKeeper has expired the nodes", lambda: not any(map(old.exists, ["/new", "/container", "/brief"])))
+        wait_until("the nodes have expired", lambda: not any(map(old.exists, ["/new", "/container", "/brief"])))
         assert old.exists("/ttl") and old.exists("/old")
 
 

@@ -195,7 +195,8 @@ def test_digest_names_follow_the_rules_as_in_zookeeper(realm):
             return dict(connection.call(Op.WHO_AM_I).value)["sasl"]
 
     flags = {"zookeeper-kerberos-remove-realm": "true", "zookeeper-kerberos-auth-to-local": rules}
-    with serve(realm, DIGEST + "".join(f' "user_{user}"="p"' for user in users), **flags) as cluster, ensemble.zookeeper(
+    module = DIGEST + "".join(f' "user_{user}"="p"' for user in users)
+    with serve(realm, module, **flags) as cluster, ensemble.zookeeper(
             f"java.security.auth.login.config={realm}/server.conf", f"java.security.krb5.conf={realm}/krb5.conf",
             "zookeeper.kerberos.removeRealmFromPrincipal=true", f"zookeeper.security.auth_to_local={rules}",
             "zookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider") as reference:
