@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # ./run bench etcd: compares lockstepd with Debian's etcd on this machine, alternately and with the same client; prints ratios.
 #
-#   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join,overload] [--million=KEYS] [--large=KEYS]
-#           [--beside=PROGRAM] [--turns=N] [--generators=go,lean]
+#   bench.sh [--only=put,range,kubernetes,fanout,memory,failover,check,large,join,overload] [--tls] [--engines=memory,disk]
+#           [--rounds=N] [--turns=N] [--seconds=N] [--beside=PROGRAM] [--generators=go,lean]
+#           [--million=KEYS] [--large=KEYS] [--objects=KEYS] [--watchers=N]
 #
-# Each round of puts or ranges starts new clusters, and loads them alternately: each --turns times, for --seconds.
+# --tls uses mutual TLS for clients and peers, which kubernetes always does. large and join always use the disk engine.
+# Each round of put, range or fanout starts new clusters, and loads them alternately: each --turns times, for --seconds.
 # Puts and ranges are measured with each load generator; LEAN names the C++ one. If a request fails, the exit status is 1.
 # PROGRAM replaces etcd in the comparison, for example a newer etcd or an earlier lockstepd.
 # LOCKSTEPD names the daemon. It runs three members on loopback, with synced writes to disk and values of 256 bytes. It needs
@@ -12,8 +14,10 @@
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../support/cluster.sh"
+source "$here/../etcdctl/certificates.sh"
 
-rounds=2 turns=1 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
+rounds=2 turns=1 seconds=4 only=put,range,kubernetes,fanout,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
+engines=memory,disk objects=100000 watchers=10000 wants_tls=false
 for argument in "$@"; do
   case "$argument" in
     --rounds=*) rounds="${argument#*=}" ;;
@@ -21,11 +25,15 @@ for argument in "$@"; do
     --seconds=*) seconds="${argument#*=}" ;;
     --only=*) only="${argument#*=}" ;;
     --generators=go | --generators=lean | --generators=go,lean | --generators=lean,go) generators="${argument#*=}" ;;
+    --engines=memory | --engines=disk | --engines=memory,disk) engines="${argument#*=}" ;;
+    --tls) wants_tls=true ;;
+    --objects=*) objects="${argument#*=}" ;;
+    --watchers=*) watchers="${argument#*=}" ;;
     --million=*) million="${argument#*=}" ;;
     --large=*) large="${argument#*=}" ;;
     --beside=*) beside="$(readlink -f "${argument#*=}")" ;;
-    -h | --help) sed -n '2,11s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
-    *) sed -n '2,11s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
+    -h | --help) sed -n '2,13s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+    *) sed -n '2,13s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
   esac
 done
 
@@ -39,17 +47,31 @@ version="$("$beside" --version)"
 echo "compared with $(command -v "$beside"), $(grep -m 1 Version <<<"$version")"
 work="$(mktemp -d)"
 load="${LOAD:-$work/load}"
-declare -A generator_program=([go]="$load" [lean]="${LEAN:-}")
 failures=0
 finish() {
   stop_cluster
   rm -rf "$work"
 }
 trap finish EXIT
-[[ -x $load ]] || (cd "$here" && GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="${GOCACHE:-$work/go}" go build -o "$load" load.go)
+[[ -x $load ]] || (cd "$here" && GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="${GOCACHE:-$work/go}" go build -o "$load" ./*.go)
+
+# After this call, all new clusters and their clients use mutual TLS.
+tls='' tls_flags=() curl_flags=()
+use_tls() {
+  [[ -z $tls ]] || return 0
+  tls="$work/tls" cluster_scheme=https
+  make_authority "$tls"
+  make_certificate "$tls" member "IP:$cluster_host,IP:127.0.0.1" serverAuth,clientAuth
+  make_certificate "$tls" client '' clientAuth
+  tls_flags=(--{,peer-}{client-cert-auth,"trusted-ca-file=$tls/ca.pem","cert-file=$tls/member.pem","key-file=$tls/member.key"})
+  curl_flags=(--cacert "$tls/ca.pem" --cert "$tls/client.pem" --key "$tls/client.key")
+  export ETCDCTL_CACERT="$tls/ca.pem" ETCDCTL_CERT="$tls/client.pem" ETCDCTL_KEY="$tls/client.key"
+  echo 'with mutual TLS for clients and peers:'
+}
+go_load() { "$load" -tls "$tls" "$@"; }
 
 field() { sed -E "s/.*(^| )$1=([^ ]*).*/\2/"; }
-mean() { awk '{ for (i = 1; i <= NF; i++) s += $i; printf "%.1f", s / NF }' <<<"$1"; }
+mean() { awk '{ for (i = 1; i <= NF; i++) s += $i; printf (s / NF < 100 ? "%.2f" : "%.0f"), s / NF }' <<<"$1"; }
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { if (b > 0) printf "%.2f", a / b; else printf "-" }'; }
 
 # FIGURES OTHERS, measured in pairs: two standard errors of the ratio of their means. Few pairs tell nothing of that.
@@ -63,27 +85,29 @@ margin() {
   }'
 }
 
-# Microseconds of CPU that the members have used; with SYSTEM, those of its cluster that was set aside.
-cpu_micros() {
-  local name total=0 ticks
-  for name in "${!member_pid[@]}"; do
-    [[ $name == "${1:-}"* ]] || continue
-    ticks="$(sed 's/.*) //' "/proc/${member_pid[$name]}/stat" | awk '{ print $12 + $13 }')"
-    total=$((total + ticks))
-  done
-  echo $((total * 1000000 / $(getconf CLK_TCK)))
-}
 resident_mib() { awk '/VmRSS/ { printf "%d", $2 / 1024 }' "/proc/$1/status"; }
 
-begin() { # SYSTEM NAME [FLAGS...]
-  local program="$LOCKSTEPD" name="$2"
-  [[ $1 == other ]] && program="$(command -v "$beside")"
-  rm -rf "$work/$name"
-  start_cluster "$program" "$work/$name" 3 "${@:3}"
+# GENERATOR PIDS FLAGS...: prints the generator's line, and the CPU time per operation of the processes PIDS (cpu.sh).
+measure() {
+  local line probe="${here@Q}/cpu.sh sample $2 >>${work@Q}/cpu"
+  : >"$work/cpu"
+  if [[ $1 == go ]]; then
+    line="$(go_load -probe "$probe" -rest "${here@Q}/cpu.sh rest $2" "${@:3}")" || return
+  else
+    line="$(eval "$probe" && "$LEAN" -tls "$tls" "${@:3}" && eval "$probe")" || return
+  fi
+  echo "$line $("$here/cpu.sh" divide "$(field operations <<<"$line")" <"$work/cpu")"
 }
-# Both print their ready line at level info.
-begin_ours() { begin lockstepd "$1" --log-level=info "${@:2}"; }
-begin_other() { begin other "$1" --log-level=info "${@:2}"; }
+
+# SYSTEM NAME [FLAGS...]: SYSTEM is `other` or an engine of lockstepd. Both print their ready line at level info.
+begin() {
+  local program="$LOCKSTEPD" flags=("--storage-engine=$1")
+  [[ $1 == other ]] && program="$(command -v "$beside")" flags=()
+  rm -rf "${work:?}/$2"
+  start_cluster "$program" "$work/$2" 3 --log-level=info "${flags[@]}" "${tls_flags[@]}" "${@:3}"
+}
+begin_ours() { begin "$engine" "$@"; }
+begin_other() { begin other "$@"; }
 
 # SYSTEM: its members go on under other names, so that a second cluster can start. stop_cluster ends both.
 set_aside() {
@@ -93,60 +117,93 @@ set_aside() {
     unset "member_pid[$number]"
   done
 }
+# A graceful stop can take seconds, and nobody needs the data.
+discard_cluster() {
+  local name
+  for name in "${!member_pid[@]}"; do stop_member "$name" KILL; done 2>/dev/null
+}
 make_leader() { # NUMBER
   local id
   id="$(ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" member list | awk -F', ' -v name="m$1" '$3 == name { print $1 }')"
   [[ $(leader_number) == "$1" ]] || ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" move-leader "$id" >/dev/null
 }
 
-# WHAT CLIENTS: in each round both systems get a fresh cluster that holds some keys, and are loaded in turns. Neither is
-# always the first, and the same member leads in both: a single client is served faster by the leader.
+# RUN LINE: adds each field of LINE to the caller's results[RUN-FIELD].
+record() {
+  local pair
+  for pair in $2; do
+    results[$1-${pair%=*}]+=" ${pair#*=}"
+    if [[ $pair == failed=[1-9]* ]]; then
+      echo "bench.sh: requests failed ($1): $2" >&2
+      failures=$((failures + ${pair#*=}))
+    fi
+  done
+}
+
+# WHAT CLIENTS GENERATOR: prints a row for each engine, with the other system's figure before lockstepd's.
+report() {
+  local engine column others ours
+  for engine in ${engines//,/ }; do
+    printf '%-6s %5s clients %-4s %s against %-6s' "$1" "$2" "$3" "$label" "$engine"
+    for column in 'rate:per second' 'cpu_us:server CPU, us' 'thread_us:busiest thread, us' 'p99_ms:p99 ms' \
+      'event_p50_ms:event delay, p50 ms' 'event_p99_ms:event delay, p99 ms' 'mib:peak MiB of a member' 'client_cpu_us:generator CPU, us'; do
+      others="${results[$3-other-${column%:*}]:-}" ours="${results[$3-$engine-${column%:*}]:-}"
+      [[ -n $ours ]] || continue
+      printf ' | %s: %6s %6s  ratio %s' "${column#*:}" "$(mean "$others")" "$(mean "$ours")" "$(ratio "$(mean "$ours")" "$(mean "$others")")"
+      margin "$ours" "$others"
+    done
+    echo
+  done
+}
+
+# WHAT CLIENTS [FLAGS...]: in each round every system gets a fresh cluster that holds some keys, and they are loaded in
+# turns. None is always the first, and the same member leads in all: a single client is served faster by the leader.
 compare() {
-  local what="$1" clients="$2" round turn generator system run before after line order=(other ours)
-  declare -A rate=() p99=() cpu=() own_cpu=() failed=() endpoints=()
+  local what="$1" clients="$2" round turn generator system line order
+  declare -A results=() endpoints=() pids=()
+  IFS=, read -ra order <<<"other,$engines"
   for ((round = 0; round < rounds; round++)); do
     for system in "${order[@]}"; do
-      "begin_$system" "$system"
+      begin "$system" "$system"
       make_leader $((round % 3 + 1))
-      line="$("$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64)"
+      line="$(go_load -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64)"
       [[ $(field failed <<<"$line") == 0 ]] || { echo "bench.sh: cannot fill the cluster ($system): $line" >&2 && exit 1; }
-      endpoints[$system]="$ENDPOINTS"
+      endpoints[$system]="$ENDPOINTS" pids[$system]="${member_pid[1]} ${member_pid[2]} ${member_pid[3]}"
       set_aside "$system"
     done
     for ((turn = 0; turn < turns; turn++)); do
       # The generators alternate too, because each put leaves the next one a longer history.
       for generator in $(if (((round * turns + turn) % 2 == 0)); then cat; else tac; fi <<<"${generators//,/$'\n'}"); do
         for system in "${order[@]}"; do
-          run="$generator-$system"
-          before="$(cpu_micros "$system")"
-          line="$("${generator_program[$generator]}" -endpoints "${endpoints[$system]}" -do "$what" -keys 10000 -clients "$clients" -seconds "$seconds")"
-          after="$(cpu_micros "$system")"
-          rate[$run]+=" $(field rate <<<"$line")"
-          p99[$run]+=" $(field p99_ms <<<"$line")"
-          cpu[$run]+=" $(ratio $((after - before)) "$(field operations <<<"$line")")"
-          failed[$run]=$((${failed[$run]:-0} + $(field failed <<<"$line")))
-          [[ $generator == go ]] || own_cpu[$run]+=" $(field client_cpu_us <<<"$line")"
+          line="$(measure "$generator" "${pids[$system]}" -endpoints "${endpoints[$system]}" -do "$what" -keys 10000 \
+            -clients "$clients" -seconds "$seconds" "${@:3}")"
+          record "$generator-$system" "$line"
         done
       done
-      order=("${order[1]}" "${order[0]}")
+      order=("${order[@]:1}" "${order[0]}")
     done
-    stop_cluster
+    discard_cluster
   done
-  local a b other ours
-  for generator in ${generators//,/ }; do
-    other="$generator-other" ours="$generator-ours"
-    a="$(mean "${rate[$other]}")" b="$(mean "${rate[$ours]}")"
-    printf '%-6s %5s clients %-4s | per second: %s %8s  lockstepd %8s  ratio %5s' "$what" "$clients" "$generator" "$label" "$a" "$b" "$(ratio "$b" "$a")"
-    margin "${rate[$ours]}" "${rate[$other]}"
-    a="$(mean "${cpu[$other]}")" b="$(mean "${cpu[$ours]}")"
-    printf ' | server CPU, us: %7s %7s  ratio %5s' "$a" "$b" "$(ratio "$b" "$a")"
-    margin "${cpu[$ours]}" "${cpu[$other]}"
-    a="$(mean "${p99[$other]}")" b="$(mean "${p99[$ours]}")"
-    printf ' | p99 ms: %7s %7s  ratio %5s | failed: %s %s' "$a" "$b" "$(ratio "$b" "$a")" "${failed[$other]}" "${failed[$ours]}"
-    [[ $generator == go ]] || printf ' | generator CPU, us: %s %s' "$(mean "${own_cpu[$other]}")" "$(mean "${own_cpu[$ours]}")"
-    echo
-    failures=$((failures + ${failed[$other]} + ${failed[$ours]}))
+  for generator in ${generators//,/ }; do report "$what" "$clients" "$generator"; done
+}
+
+# One cluster runs at a time, because its compactions and snapshots outlast the load.
+compare_kubernetes() {
+  local clients=64 round system line order pid mib
+  declare -A results=()
+  IFS=, read -ra order <<<"other,$engines"
+  use_tls
+  for ((round = 0; round < rounds; round++)); do
+    for system in "${order[@]}"; do
+      begin "$system" kubernetes --quota-backend-bytes=8589934592
+      line="$(measure go "${member_pid[*]}" -endpoints "$ENDPOINTS" -do kubernetes -keys "$objects" -clients "$clients" -seconds "$seconds")"
+      mib="$(for pid in "${member_pid[@]}"; do awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status"; done | sort -n | tail -n 1)"
+      record "go-$system" "$line mib=$mib"
+      discard_cluster
+    done
+    order=("${order[@]:1}" "${order[0]}")
   done
+  report kubernetes "$clients" go
 }
 
 # WHAT: offers 3 and 10 times each system's own peak, beside a quiet client and a lease. The members share one core, and
@@ -159,9 +216,9 @@ compare_overload() {
   for system in ${SYSTEMS:-other ours}; do
     for times in 0 ${TIMES:-3 10}; do
       "begin_$system" "$system" --quota-backend-bytes=8589934592
-      [[ $what == put ]] || "$load" -endpoints "$ENDPOINTS" -do fill -keys "$keys" -bytes "$bytes" -clients 64 >/dev/null
+      [[ $what == put ]] || go_load -endpoints "$ENDPOINTS" -do fill -keys "$keys" -bytes "$bytes" -clients 64 >/dev/null
       for number in 1 2 3; do taskset -a -cp "${cpus[0]}" "${member_pid[$number]}" >/dev/null; done
-      local flags=(-endpoints "$ENDPOINTS" -keys "$keys" -bytes "$bytes" -seconds "$seconds")
+      local flags=(-tls "$tls" -endpoints "$ENDPOINTS" -keys "$keys" -bytes "$bytes" -seconds "$seconds")
       local flood=(taskset -c "${cpus[-1]}" "$LEAN" "${flags[@]}" -do "$what")
       [[ $what != list ]] || flood=(taskset -c "${cpus[-1]}" "$load" "${flags[@]}" -do list)
       local ctl=(taskset -c "${cpus[-1]}" etcdctl "--endpoints=$ENDPOINTS" --command-timeout=60s)
@@ -177,10 +234,13 @@ compare_overload() {
       taskset -c "${cpus[-1]}" "$LEAN" "${flags[@]}" -do "${what/list/range}" -rate 100 -clients 300 -connections 3 >"$work/quiet" 2>/dev/null &
       quiet=$!
       rate=$((times * peak))
+      "$here/cpu.sh" sample "${member_pid[@]}" >"$work/cpu"
       line="$("${flood[@]}" -rate "$rate" -clients $((rate < 1000000 ? rate : 1000000)) -connections "${CONNECTIONS:-100}" 2>/dev/null)"
+      "$here/cpu.sh" sample "${member_pid[@]}" >>"$work/cpu"
       wait "$quiet"
-      printf '%-5s %-9s %2s x %6s/s | goodput / peak %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
+      printf '%-5s %-9s %2s x %6s/s | goodput / peak %s | busiest thread, us %s | quiet client: p99 ms %s, failed %s | lease %s | elections %s\n' \
         "$what" "$([[ $system == ours ]] && echo lockstepd || echo "$label")" "$times" "$peak" "$(ratio "$(field rate <<<"$line")" "$peak")" \
+        "$("$here/cpu.sh" divide "$(field operations <<<"$line")" <"$work/cpu" | field thread_us)" \
         "$(field p99_ms <"$work/quiet")" "$(field failed <"$work/quiet")" \
         "$(kill "$keeper" 2>/dev/null && echo kept || echo lost)" \
         "$("${ctl[@]}" get key -w fields | awk -v before="$term" '/RaftTerm/ { print $3 - before }')"
@@ -195,7 +255,7 @@ compare_memory() {
   declare -A memory=() restart=()
   for system in other ours; do
     "begin_$system" "$system"
-    "$load" -endpoints "$ENDPOINTS" -do fill -keys "$million" -clients 512 -bytes "${VALUE_BYTES:-32}" >/dev/null 2>&1
+    go_load -endpoints "$ENDPOINTS" -do fill -keys "$million" -clients 512 -bytes "${VALUE_BYTES:-32}" >/dev/null 2>&1
     sleep 3
     memory[$system]="$(resident_mib "${member_pid[1]}")"
     for number in 1 2 3; do stop_member "$number" KILL; done
@@ -215,16 +275,16 @@ compare_memory() {
 # all, memory, disk, and the time from a SIGKILL to the first fresh read.
 compare_large() {
   local system flags line begun cache="${CACHE_BYTES:-1073741824}"
-  declare -A fill=() put=() range=() p99=() memory=() disk=() restart=()
+  declare -A fill=() put=() put_thread=() range=() range_thread=() p99=() memory=() disk=() restart=()
   for system in other ours; do
     flags=(--log-level=info --quota-backend-bytes=68719476736)
     [[ $system == ours ]] && flags+=(--storage-engine=disk "--cache-bytes=$cache")
     begin_large "$system" "${flags[@]}"
-    fill[$system]="$("$load" -endpoints "$ENDPOINTS" -do fill -keys "$large" -clients 512 | field rate)"
-    line="$("$load" -endpoints "$ENDPOINTS" -do put -keys "$large" -clients 64 -seconds "$seconds")"
-    put[$system]="$(field rate <<<"$line")"
-    line="$("$load" -endpoints "$ENDPOINTS" -do range -keys "$large" -clients 64 -seconds "$seconds")"
-    range[$system]="$(field rate <<<"$line")" p99[$system]="$(field p99_ms <<<"$line")"
+    fill[$system]="$(go_load -endpoints "$ENDPOINTS" -do fill -keys "$large" -clients 512 | field rate)"
+    line="$(measure go "${member_pid[1]}" -endpoints "$ENDPOINTS" -do put -keys "$large" -clients 64 -seconds "$seconds")"
+    put[$system]="$(field rate <<<"$line")" put_thread[$system]="$(field thread_us <<<"$line")"
+    line="$(measure go "${member_pid[1]}" -endpoints "$ENDPOINTS" -do range -keys "$large" -clients 64 -seconds "$seconds")"
+    range[$system]="$(field rate <<<"$line")" p99[$system]="$(field p99_ms <<<"$line")" range_thread[$system]="$(field thread_us <<<"$line")"
     memory[$system]="$(resident_mib "${member_pid[1]}")"
     disk[$system]="$(du -sm "$cluster_folder/m1" | cut -f1)"
     stop_member 1 KILL
@@ -237,18 +297,10 @@ compare_large() {
     rm -rf "$cluster_folder"
   done
   printf '%s keys on disk, one member | %s, lockstepd, ratio\n' "$large" "$label"
-  for line in 'fill: transactions of 100 a second' 'put: a second' 'range: a second' 'p99: of reads, ms' 'memory: MiB' 'disk: MiB' 'restart: ms to the first read'; do
+  for line in 'fill: transactions of 100 a second' 'put: a second' 'put_thread: busiest thread, us' 'range: a second' \
+    'range_thread: busiest thread, us' 'p99: of reads, ms' 'memory: MiB' 'disk: MiB' 'restart: ms to the first read'; do
     local -n figures="${line%%:*}"
     printf '  %-36s %10s %10s %6s\n' "$line" "${figures[other]}" "${figures[ours]}" "$(ratio "${figures[ours]}" "${figures[other]}")"
-  done
-}
-# Waits until the members do nothing any more, so that what they were given before does not count.
-await_rest() {
-  local before tries
-  for ((tries = 0; tries < 120; tries++)); do
-    before="$(cpu_micros)"
-    sleep 1
-    (($(cpu_micros) - before < 50000)) && return
   done
 }
 
@@ -262,12 +314,12 @@ compare_join() {
     flags=(--log-level=info --quota-backend-bytes=68719476736 --snapshot-count=5000)
     [[ $system == ours ]] && flags+=(--storage-engine=disk "--cache-bytes=${CACHE_BYTES:-1073741824}")
     begin_large "$system" "${flags[@]}"
-    mine="${client_url[1]#http://}"
-    "$load" -endpoints "$mine" -do fill -keys "$large" -clients 512 >/dev/null 2>&1
-    await_rest
-    before[$system]="$("$load" -endpoints "$mine" -do put -keys "$large" -clients 16 -seconds "$seconds" 2>/dev/null | field p99_ms)"
+    mine="${client_url[1]#*://}"
+    go_load -endpoints "$mine" -do fill -keys "$large" -clients 512 >/dev/null 2>&1
+    "$here/cpu.sh" rest "${member_pid[@]}"
+    before[$system]="$(go_load -endpoints "$mine" -do put -keys "$large" -clients 16 -seconds "$seconds" 2>/dev/null | field p99_ms)"
     assign_urls 2
-    learner="${client_url[2]#http://}"
+    learner="${client_url[2]#*://}"
     ETCDCTL_API=3 etcdctl --endpoints="$mine" member add m2 --learner --peer-urls="${peer_url[2]}" >/dev/null 2>&1
     cluster_initial+=",m2=${peer_url[2]}"
     begun="$(date +%s%N)"
@@ -275,7 +327,7 @@ compare_join() {
     : >"$work/puts"
     touch "$work/joining"
     while [[ -e $work/joining ]]; do
-      "$load" -endpoints "$mine" -do put -keys "$large" -clients 16 -seconds 1 2>/dev/null | field p99_ms >>"$work/puts"
+      go_load -endpoints "$mine" -do put -keys "$large" -clients 16 -seconds 1 2>/dev/null | field p99_ms >>"$work/puts"
     done &
     while kill -0 "${member_pid[2]}"; do
       applied="$(status_of "$learner" raftAppliedIndex)" newest="$(status_of "$mine" raftIndex)"
@@ -309,13 +361,13 @@ status_of() { # ENDPOINT FIELD: 0 while it does not answer
 begin_large() { # SYSTEM FLAGS...
   local program="$LOCKSTEPD"
   [[ $1 == other ]] && program="$(command -v "$beside")"
-  start_cluster "$program" "$work/$1" 1 "${@:2}"
+  start_cluster "$program" "$work/$1" 1 "${tls_flags[@]}" "${@:2}"
 }
 
 leader_number() {
   local number
   for number in "${!client_url[@]}"; do
-    if [[ "$(curl -s "${client_url[$number]}/metrics")" == *'etcd_server_is_leader 1'* ]]; then
+    if [[ "$(curl -s "${curl_flags[@]}" "${client_url[$number]}/metrics")" == *'etcd_server_is_leader 1'* ]]; then
       echo "$number"
       return
     fi
@@ -337,7 +389,7 @@ compare_failover() {
         sleep 2
         kill -KILL "${member_pid[$(leader_number)]}"
       ) &
-      gap="$("$load" -endpoints "$ENDPOINTS" -do gap -clients 30 -connections 30 -seconds 7 2>/dev/null | field gap_ms)"
+      gap="$(go_load -endpoints "$ENDPOINTS" -do gap -clients 30 -connections 30 -seconds 7 2>/dev/null | field gap_ms)"
       gaps[$name]+=" $gap"
       wait $! || true
       stop_cluster
@@ -360,14 +412,20 @@ check_perf() {
   done
 }
 
+if $wants_tls; then use_tls; fi
 [[ $only == *put* ]] && for clients in ${CLIENTS:-1 64 512 1000}; do compare put "$clients"; done
 [[ $only == *range* ]] && for clients in ${CLIENTS:-1 64 512}; do compare range "$clients"; done
-[[ $only == *overload* ]] && for what in ${OPERATIONS:-put range list}; do compare_overload "$what"; done
-[[ $only == *memory* ]] && compare_memory
-# The shell has something to say of each member that is killed.
-[[ $only == *failover* ]] && compare_failover 2>/dev/null
-[[ $only == *check* ]] && check_perf
+[[ $only == *fanout* ]] && generators=go compare fanout "$watchers" -connections $(((watchers + 99) / 100))
+for engine in ${engines//,/ }; do
+  [[ $only =~ overload|memory|failover|check ]] && echo "with the $engine engine:"
+  [[ $only == *overload* ]] && for what in ${OPERATIONS:-put range list}; do compare_overload "$what"; done
+  [[ $only == *memory* ]] && compare_memory
+  # The shell has something to say of each member that is killed.
+  [[ $only == *failover* ]] && compare_failover 2>/dev/null
+  [[ $only == *check* ]] && check_perf
+done
 [[ $only == *large* ]] && compare_large
 [[ $only == *join* ]] && compare_join
+[[ $only == *kubernetes* ]] && compare_kubernetes
 ((failures == 0)) || { echo "bench.sh: $failures requests failed, so the figures of those lines are not comparable" >&2 && exit 1; }
 exit 0

@@ -1,7 +1,7 @@
 // Load is many clients at once, on etcd's client library: how many operations a second a cluster does, and how long each
 // takes. One line of key=value pairs comes out.
 //
-//	load -endpoints A,B,C -do put|range|list|fill -clients N -connections N -seconds N [-keys N] [-bytes N] [-rate N]
+//	load -endpoints A,B,C -do put|range|list|fill|kubernetes|fanout -clients N -connections N -seconds N [-keys N] [-bytes N] [-rate N]
 package main
 
 import (
@@ -9,7 +9,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand"
-	"os"
 	"sort"
 	"strings"
 	"sync"
@@ -20,7 +19,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "where the cluster is, by commas")
-	do          = flag.String("do", "put", "put: puts; range: linearizable gets; list: scans of -keys keys that return none; fill: -keys keys, each once, a hundred in a transaction; gap: puts until -seconds are over, and the longest time without one")
+	do          = flag.String("do", "put", "put: puts; range: linearizable gets; list: scans of -keys keys that return none; fill: -keys keys, each once, a hundred in a transaction; gap: puts until -seconds are over, and the longest time without one; kubernetes, fanout: see their files")
 	clients     = flag.Int("clients", 64, "how many wait for an answer at a time")
 	connections = flag.Int("connections", 0, "how many connections they share; 0: a tenth of the clients, at least one for each endpoint")
 	seconds     = flag.Float64("seconds", 5, "how long")
@@ -50,31 +49,28 @@ func main() {
 	if *connections < 1 {
 		*connections = 1
 	}
-	var pool []*clientv3.Client
-	for i := 0; i < *connections; i++ {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{where[i%len(where)]}, DialTimeout: 10 * time.Second})
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "load:", err)
-			os.Exit(1)
-		}
+	switch *do {
+	case "kubernetes":
+		runKubernetes()
+	case "fanout":
+		runFanout()
+	default:
+		runRequests()
+	}
+}
+
+func runRequests() {
+	pool := connect(*connections)
+	for _, client := range pool {
 		if *do == "put" || *do == "range" || *do == "list" {
 			// Connecting is not measured. If this fails, so will what is.
 			limited, stop := context.WithTimeout(context.Background(), time.Second)
 			client.Get(limited, key(0), clientv3.WithSerializable())
 			stop()
 		}
-		pool = append(pool, client)
 	}
-	// Values are pieces of a text without a pattern, so that they compress no better than people's own.
-	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-	text := make([]byte, 1<<20+*size)
-	for i := range text {
-		text[i] = letters[rand.Intn(len(letters))]
-	}
-	value := func(random *rand.Rand) string {
-		from := random.Intn(1 << 20)
-		return string(text[from : from+*size])
-	}
+	text := newRandomText(*size)
+	value := func(random *rand.Rand) string { return text.value(random, *size) }
 	var next int64
 	var mutex sync.Mutex
 	const together = 100
@@ -88,8 +84,9 @@ func main() {
 	latencies := make([][]time.Duration, *clients)
 	failures := make([]int, *clients)
 	done := make([][]time.Time, *clients)
+	probe()
 	begun := time.Now()
-	end := begun.Add(time.Duration(*seconds * float64(time.Second)))
+	end := begun.Add(duration())
 	for offered := 0; *rate != 0 && time.Now().Before(end); offered++ {
 		due := begun.Add(time.Duration(offered) * time.Second / time.Duration(*rate))
 		time.Sleep(time.Until(due))
@@ -153,6 +150,7 @@ func main() {
 	}
 	wait.Wait()
 	elapsed := time.Since(begun).Seconds()
+	probe()
 	var all []time.Duration
 	failed := 0
 	for i := range latencies {

@@ -12,6 +12,7 @@ cluster_program=''
 cluster_folder=''
 cluster_initial=''
 cluster_flags=()
+cluster_scheme=http
 member_prefix=()
 
 # Each script has a random loopback address of its own, so all ports on that address are free.
@@ -36,9 +37,9 @@ retry() {
 assign_urls() {
   local port
   take_port
-  client_url[$1]="http://$cluster_host:$port"
+  client_url[$1]="$cluster_scheme://$cluster_host:$port"
   take_port
-  peer_url[$1]="http://$cluster_host:$port"
+  peer_url[$1]="$cluster_scheme://$cluster_host:$port"
 }
 
 start_member() {
@@ -77,7 +78,7 @@ start_cluster() {
   for ((number = 1; number <= count; number++)); do
     assign_urls "$number"
     cluster_initial+="${cluster_initial:+,}m$number=${peer_url[$number]}"
-    ENDPOINTS+="${ENDPOINTS:+,}${client_url[$number]#http://}"
+    ENDPOINTS+="${ENDPOINTS:+,}${client_url[$number]#*://}"
   done
   for ((number = 1; number <= count; number++)); do start_member "$number"; done
   for ((number = 1; number <= count; number++)); do await_ready "$number"; done

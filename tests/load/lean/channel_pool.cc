@@ -54,7 +54,10 @@ socklen_t Resolve(const std::string& authority, sockaddr_storage& address) {
 
 int64_t NowNanos() { return std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count(); }
 
-ChannelPool::ChannelPool() : epoll_(epoll_create1(EPOLL_CLOEXEC)), input_(256 << 10) {
+ChannelPool::ChannelPool(const std::string& tls_directory)
+    : credentials_(tls_directory.empty() ? nullptr : LoadCredentials(tls_directory)),
+      epoll_(epoll_create1(EPOLL_CLOEXEC)),
+      input_(256 << 10) {
   if (epoll_ < 0) ThrowErrno("epoll_create1");
 }
 
@@ -70,7 +73,7 @@ void ChannelPool::Add(std::string_view endpoint, size_t slots, Connection::OnDon
   if (endpoint.starts_with(kScheme)) endpoint.remove_prefix(kScheme.size());
   const std::string authority(endpoint);
   if (endpoint.find('/') != std::string_view::npos) {
-    throw std::runtime_error(absl::StrCat("the endpoint '", authority, "' must be HOST:PORT; TLS is not supported"));
+    throw std::runtime_error(absl::StrCat("the endpoint '", authority, "' must be HOST:PORT; for TLS, add -tls"));
   }
   Channel& channel = channels_.emplace_back(Channel{.connection = Connection(authority, slots, std::move(on_done))});
   channel.address_bytes = Resolve(authority, channel.address);
@@ -104,7 +107,11 @@ void ChannelPool::Poll(int wait_millis) {
       continue;
     }
     if (channel->fd < 0) Connect(*channel);
-    if (channel->fd >= 0) Flush(*channel);
+    try {
+      if (channel->fd >= 0) Flush(*channel);
+    } catch (const ConnectionError& error) {
+      Disconnect(*channel, error.what());
+    }
     has_failed = has_failed || channel->fd < 0;
   }
   flushing_.clear();
@@ -128,6 +135,7 @@ void ChannelPool::Connect(Channel& channel) {
   if (connect(channel.fd, address, channel.address_bytes) != 0 && errno != EINPROGRESS) {
     return Disconnect(channel, ErrnoText());
   }
+  if (credentials_ != nullptr) channel.tls = std::make_unique<TlsClient>(*credentials_);
   channel.is_blocked = false;
   Watch(channel, EPOLL_CTL_ADD);
 }
@@ -138,12 +146,12 @@ void ChannelPool::Watch(Channel& channel, int operation) {
 }
 
 void ChannelPool::Flush(Channel& channel) {
-  std::string& output = channel.connection.Output();
-  if (output.empty()) return;
-  const ssize_t sent = send(channel.fd, output.data(), output.size(), MSG_NOSIGNAL);
+  std::string& plain = channel.connection.Output();
+  std::string& output = channel.tls == nullptr ? plain : channel.tls->Encrypt(plain);
+  const ssize_t sent = output.empty() ? 0 : send(channel.fd, output.data(), output.size(), MSG_NOSIGNAL);
   if (sent < 0 && errno != EAGAIN && errno != EINTR) return Disconnect(channel, ErrnoText());
   if (sent > 0) output.erase(0, static_cast<size_t>(sent));
-  const bool is_blocked = !output.empty();
+  const bool is_blocked = !output.empty() || (sent > 0 && !plain.empty());
   if (std::exchange(channel.is_blocked, is_blocked) != is_blocked) Watch(channel, EPOLL_CTL_MOD);
 }
 
@@ -154,7 +162,13 @@ void ChannelPool::Read(Channel& channel) {
   if (count <= 0) return Disconnect(channel, count == 0 ? "the server has closed the connection" : ErrnoText());
   now_nanos_ = NowNanos();
   try {
-    channel.connection.Receive({input_.data(), static_cast<size_t>(count)});
+    std::string_view bytes(input_.data(), static_cast<size_t>(count));
+    if (channel.tls == nullptr) {
+      channel.connection.Receive(bytes);
+    } else {
+      channel.tls->Receive(bytes);
+      while (!(bytes = channel.tls->Decrypt(input_)).empty()) channel.connection.Receive(bytes);
+    }
   } catch (const ConnectionError& error) {
     return Disconnect(channel, error.what());
   }

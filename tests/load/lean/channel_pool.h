@@ -9,11 +9,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "tests/load/lean/connection.h"
+#include "tests/load/lean/tls_client.h"
 
 namespace lockstep::lean_load {
 
@@ -24,7 +26,8 @@ int64_t NowNanos();
 
 class ChannelPool {
  public:
-  ChannelPool();
+  // Uses TLS unless `tls_directory` is empty. See LoadCredentials.
+  explicit ChannelPool(const std::string& tls_directory);
   ~ChannelPool();
   ChannelPool(const ChannelPool&) = delete;
   ChannelPool& operator=(const ChannelPool&) = delete;
@@ -49,6 +52,7 @@ class ChannelPool {
  private:
   struct Channel {
     Connection connection;
+    std::unique_ptr<TlsClient> tls;
     sockaddr_storage address{};
     socklen_t address_bytes = 0;
     int fd = -1;
@@ -65,6 +69,7 @@ class ChannelPool {
   // Closes the socket. Unless `error` is empty, the channel's calls fail with it.
   void Disconnect(Channel& channel, std::string_view error);
 
+  const std::shared_ptr<SSL_CTX> credentials_;
   const int epoll_;
   std::deque<Channel> channels_;
   std::vector<Channel*> dirty_;  // These channels may have output, or wait to connect.

@@ -10,6 +10,7 @@ lean="$(readlink -f "$1")"
 server="$(readlink -f "$2")"
 source "$here/../../support/cluster.sh"
 source "$here/../../etcdctl/checks.sh"
+source "$here/../../etcdctl/certificates.sh"
 work="$(mktemp -d -p "${TEST_TMPDIR:-/tmp}")"
 trap 'stop_cluster; rm -rf "$work"' EXIT
 export ETCDCTL_API=3
@@ -54,3 +55,17 @@ check "$all_failed" -do put -clients 20 -connections 1 -bytes 4000000 -seconds 0
 expect 'an unknown workload' "invalid flag -do 'fill'" "$lean" -endpoints "$ENDPOINTS" -do fill
 stop_cluster
 expect 'a stopped server' "cannot read from $ENDPOINTS: Connection refused" "$lean" -endpoints "$ENDPOINTS"
+
+tls="$work/tls" cluster_scheme=https
+make_authority "$tls"
+make_certificate "$tls" member "IP:$cluster_host"
+make_certificate "$tls" client
+export ETCDCTL_CACERT="$tls/ca.pem" ETCDCTL_CERT="$tls/client.pem" ETCDCTL_KEY="$tls/client.key"
+start_cluster "$server" "$work/secure" 1 --log-level=info \
+  --{,peer-}{client-cert-auth,"trusted-ca-file=$tls/ca.pem","cert-file=$tls/member.pem","key-file=$tls/member.key"}
+check "$all_put" -tls "$tls" -do put -keys 1000 -clients 100 -connections 3
+check "$all_put" -tls "$tls" -do put -keys 1 -clients 16 -connections 1 -bytes 1200000 -seconds 0.01
+check "$all_read" -tls "$tls" -do range -keys 1 -clients 16 -connections 1 -seconds 0.01
+make_authority "$work/other"
+make_certificate "$work/other" client
+expect 'an unknown authority' 'TLS: certificate verify failed' "$lean" -endpoints "$ENDPOINTS" -tls "$work/other"

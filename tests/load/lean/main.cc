@@ -24,6 +24,7 @@ constexpr const char* kUsage = R"(usage: lean [-FLAG VALUE | -FLAG=VALUE]...
   -seconds 5                 the duration, at most 1000000
   -keys 100000               the number of keys, at most 10^13
   -bytes 256                 the size of a value, at most 32 MiB
+  -tls DIRECTORY             use mutual TLS, with ca.pem, client.pem and client.key from this directory
 )";
 
 bool ParseNumber(const std::string& text, size_t least, size_t most, size_t& number) {
@@ -42,6 +43,10 @@ bool ParseFlag(const std::string& name, const std::string& value, LoadOptions& o
   if (name == "-do") {
     options.is_put = value == "put";
     return options.is_put || value == "range";
+  }
+  if (name == "-tls") {
+    options.tls_directory = value;
+    return true;
   }
   if (name != "-endpoints") return false;
   options.endpoints = absl::StrSplit(value, ',');

@@ -209,7 +209,7 @@ class Workload {
 
   const LoadOptions& options_;
   const size_t channels_ = ConnectionCount(options_);
-  ChannelPool pool_;
+  ChannelPool pool_{options_.tls_directory};
   std::vector<Client> clients_;
   std::mt19937_64 random_{static_cast<uint64_t>(NowNanos())};
   std::string text_;

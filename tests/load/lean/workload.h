@@ -19,6 +19,7 @@ struct LoadOptions {
   double seconds = 5;
   size_t keys = 100'000;
   size_t bytes = 256;
+  std::string tls_directory;  // See LoadCredentials. If this is empty, connections are not encrypted.
 };
 
 // Keeps one operation of each client in flight for `seconds`, waits for the last ones, and returns the results as one
