@@ -1,5 +1,6 @@
 #include "server/common/fresh_reads.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace lockstep::runtime {
@@ -8,6 +9,11 @@ namespace {
 constexpr int64_t kReadRetryMicros = 20'000;
 // So long reads wait for the answer to those before, at most.
 constexpr int64_t kTurnMicrosMax = 10'000;
+// After a round that has answered this many reads, the next one waits for a third of that round's duration, within
+// these bounds. The clients' next reads can then share it. Timers are too coarse for a shorter wait.
+constexpr size_t kBusyReads = 4;
+constexpr int64_t kGatherMicrosMin = 50;
+constexpr int64_t kGatherMicrosMax = 300;
 
 }  // namespace
 
@@ -57,8 +63,13 @@ void FreshReads::Flush() {
 void FreshReads::Ask(std::shared_ptr<Batch> batch) {
   if (consensus_ != nullptr) {
     batch->patience.Reroute(headway());
-    const auto asked = consensus_->Read("", ReadLevel::kLinearizable,
-                                        [this, batch](const Answer& answer) { OnAnswer(batch, answer); });
+    auto answered = [this, batch, asked_micros = clock_.ReadMonotonic().micros](const Answer& answer) {
+      const int64_t pause = std::min((clock_.ReadMonotonic().micros - asked_micros) / 3, kGatherMicrosMax);
+      const bool gathers = batch == under_way_ && batch->reads.size() >= kBusyReads && pause >= kGatherMicrosMin;
+      OnAnswer(batch, answer);
+      if (gathers && next_ != nullptr) flush_.Set(pause, [this] { Flush(); });
+    };
+    const auto asked = consensus_->Read("", ReadLevel::kLinearizable, std::move(answered));
     if (asked.ok()) return;
     if (!absl::IsResourceExhausted(asked.status())) return End(batch, status_of_(RequestError::kStopped));
   }

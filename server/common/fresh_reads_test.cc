@@ -68,6 +68,25 @@ TEST_F(FreshReadsTest, WhatComesWhileAQuestionIsUnderWaySharesTheNext) {
   EXPECT_EQ(reads.waiting(), 0u);
 }
 
+TEST_F(FreshReadsTest, ReadsGatherBrieflyAfterABusyRound) {
+  for (const char* name : {"a", "b", "c", "d"}) Await(name);
+  clock.Advance(5'000);
+  Await("e");
+  consensus.asked.at(1)({});
+  clock.Advance(200);
+  Await("f");
+  EXPECT_EQ(consensus.asked.size(), 2u);
+  clock.Advance(101);
+  ASSERT_EQ(consensus.asked.size(), 3u);
+
+  clock.Advance(5'000);
+  Await("g");
+  consensus.asked[2]({});
+  EXPECT_EQ(ended, "a b c d e f ");
+  clock.Advance(1);
+  EXPECT_EQ(consensus.asked.size(), 4u) << "A round with two reads is not busy.";
+}
+
 TEST_F(FreshReadsTest, AReadThatTheNodeNeverAnswersTimesOutOnce) {
   Await("a");
   clock.Advance(6'999'000);
