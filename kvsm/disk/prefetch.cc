@@ -14,6 +14,20 @@ bool SatisfiesLookup(const HeldVersion& held, bool wants_value) {
   return held.get() != nullptr && (held.get()->has_value || !wants_value);
 }
 
+// A guarded update names its key three times: in the comparison and in both branches.
+std::vector<WantedKey> WithoutRepetitions(std::vector<WantedKey> keys) {
+  std::vector<WantedKey> distinct;
+  distinct.reserve(keys.size());
+  for (WantedKey& wanted : keys) {
+    if (distinct.empty() || distinct.back().key != wanted.key) {
+      distinct.push_back(std::move(wanted));
+    } else if (wanted.wants_value) {
+      distinct.back().wants_value = true;
+    }
+  }
+  return distinct;
+}
+
 }  // namespace
 
 bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
@@ -79,8 +93,9 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
   // Skip the keys that a range tombstone covers. While the task runs, the tombstone may be expanded into per-key
   // deletions, which are newer versions of those keys.
   std::erase_if(keys, [this](const WantedKey& wanted) { return tombstones_.Over(wanted.key) != nullptr; });
-  if (keys.size() <= database_->thresholds().prefetch_probes)
-    std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
+  const bool is_small = keys.size() <= database_->thresholds().prefetch_probes;
+  keys = WithoutRepetitions(std::move(keys));
+  if (is_small) std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
   if (keys.empty()) return nullptr;
   if (turn_->batch.Count() > 0) Flush();
   return [database = database_, state = state_, keys = std::move(keys)] {

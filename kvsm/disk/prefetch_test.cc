@@ -103,6 +103,16 @@ TEST_F(PrefetchTest, LargeBatchesProbeTheCacheInTheBackground) {
   EXPECT_EQ(found.value, "new");
 }
 
+TEST_F(PrefetchTest, ARepeatedKeyGetsItsValueIfAnyMentionWantsIt) {
+  const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/true);
+  std::vector<WantedKey> repeated;
+  for (const WantedKey& wanted : keys) {
+    for (const bool wants_value : {false, true, false}) repeated.push_back({wanted.key, wants_value});
+  }
+  engine->PrefetchForCommands(repeated)();
+  EXPECT_EQ(CountInMemory(keys), 100);
+}
+
 TEST_F(PrefetchTest, PrefetchedKeysAreInMemory) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/true);
   EXPECT_LT(CountInMemory(keys), 10) << "the keys are in files that have not been read";
