@@ -186,6 +186,7 @@ absl::StatusOr<MessageBody> TakeBody(const Header& in) {
 std::vector<uint64_t> PayloadSizes(const MessageBody& body) {
   std::vector<uint64_t> sizes;
   if (const auto* append = std::get_if<AppendEntries>(&body)) {
+    sizes.reserve(append->entries.size());
     for (const EntryMeta& entry : append->entries) {
       if (entry.kind == EntryKind::kCommand) sizes.push_back(entry.bytes);
     }

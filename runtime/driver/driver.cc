@@ -1,6 +1,7 @@
 #include "runtime/driver/driver.h"
 
 #include <algorithm>
+#include <span>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
@@ -48,6 +49,29 @@ bool IsHeartbeatOrReply(const Event& event) {
 bool IsIdleStep(const Event& event, const EffectSink& effects) {
   return (IsHeartbeatOrReply(event) || std::holds_alternative<input::HeartbeatTimeout>(event)) &&
          (effects.empty() || !std::holds_alternative<effect::RoleChanged>(effects[effects.size() - 1]));
+}
+
+// Moves runs of small payloads into shared blocks. The cache then frees a few blocks instead of two for each command,
+// long after their last use, and a run goes to a peer as one piece.
+void PackSmallPayloads(std::span<Payload> payloads) {
+  constexpr size_t kSmallBytes = 1 << 10;
+  constexpr size_t kBlockBytes = 32 << 10;
+  while (payloads.size() > 1) {
+    size_t count = 0;
+    size_t bytes = 0;
+    while (count < payloads.size() && payloads[count].bytes.size() <= kSmallBytes && bytes < kBlockBytes) {
+      bytes += payloads[count++].bytes.size();
+    }
+    if (count > 1) {
+      const std::shared_ptr<char[]> block = std::make_unique_for_overwrite<char[]>(bytes);
+      char* end = block.get();
+      for (Payload& payload : payloads.first(count)) {
+        const char* const begin = std::exchange(end, std::copy_n(payload.bytes.data(), payload.bytes.size(), end));
+        payload.bytes = SharedBytes(block, begin, payload.bytes.size());
+      }
+    }
+    payloads = payloads.subspan(std::max<size_t>(count, 1));
+  }
 }
 
 Host WithLog(const Host& host, DataLog* log) {
@@ -333,6 +357,7 @@ void Driver::QueueProposals() {
     payloads.push_back(std::move(proposed.payload));
   }
   proposed_.clear();
+  PackSmallPayloads(payloads);
   inputs_.push_back({std::move(propose), std::move(payloads)});
 }
 

@@ -32,6 +32,7 @@ void Driver::Do(effect::AppendLog& write) {
   // Entries that are written again have theirs in the cache: all are found before any is put there anew.
   std::vector<Payload> all(write.entries.size());
   std::vector<Payload> payloads;
+  payloads.reserve(all.size());
   for (size_t i = 0; i < all.size(); ++i) {
     if (write.entries[i].kind != EntryKind::kCommand) continue;
     const Payload* found = FindPayload({write.first + i, write.entries[i].term});
@@ -73,6 +74,9 @@ void Driver::Send(Envelope&& envelope) {
 
 // The input may bring the entry that takes the place of this one, which is written once more before that.
 const Payload* Driver::FindPayload(LogPosition entry) const {
+  // The input's entries are consecutive unless some are not commands.
+  const size_t guess = input_payloads_.empty() ? 0 : entry.index - input_payloads_.front().entry.index;
+  if (guess < input_payloads_.size() && input_payloads_[guess].entry == entry) return &input_payloads_[guess].payload;
   const auto at = std::lower_bound(input_payloads_.begin(), input_payloads_.end(), entry.index,
                                    [](const InputPayload& each, Index wanted) { return each.entry.index < wanted; });
   if (at != input_payloads_.end() && at->entry == entry) return &at->payload;
@@ -98,6 +102,7 @@ bool Driver::AttachEntries(const AppendEntries& append, std::vector<Payload>& pa
     }
     payloads = *std::move(read);
   }
+  payloads.reserve(append.entries.size());
   for (Index index = std::max(first, missing + 1); index <= append.last_index(); ++index) {
     const EntryMeta& entry = append.entries[index - first];
     if (entry.kind == EntryKind::kCommand) payloads.push_back(*FindPayload({index, entry.term}));

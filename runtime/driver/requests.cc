@@ -96,7 +96,7 @@ absl::StatusOr<RequestId> Requests::Add(Request request) {
                      "`request_bytes_max`): try again later"));
   }
   bytes_ += request.bytes;
-  open_.emplace(++last_id_, std::move(request));
+  open_.emplace_hint(open_.end(), ++last_id_, std::move(request));
   UpdateShares();
   return last_id_;
 }

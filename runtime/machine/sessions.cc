@@ -85,6 +85,7 @@ void SessionMachine::Apply(std::span<const Command> commands, std::vector<std::s
 
 std::function<void()> SessionMachine::Prefetch(std::span<const Command> commands) {
   std::vector<Command> inner;
+  inner.reserve(commands.size());
   for (const Command& command : commands) {
     const auto kind = KindOf(command.bytes);
     if (kind != Kind::kPlain && kind != Kind::kCommand) continue;
@@ -192,6 +193,7 @@ void SessionMachine::Pass(const Command& command, std::string_view bytes, Pendin
 void SessionMachine::Flush(std::vector<std::string>& replies) {
   if (passing_.empty()) return;
   std::vector<std::string> inner;
+  inner.reserve(passing_.size());
   try {
     inner_.Apply(passing_, inner);
     if (inner.size() != pending_.size()) {
@@ -209,6 +211,7 @@ void SessionMachine::Flush(std::vector<std::string>& replies) {
     if (session != sessions_.end() && pending.sequence >= session->second.first_open) {
       session->second.replies[pending.sequence] = std::move(inner[i]);
     }
+    std::string().swap(inner[i]);  // The next reply can reuse this memory.
   }
   passing_.clear();
   pending_.clear();

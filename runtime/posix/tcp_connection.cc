@@ -257,10 +257,16 @@ absl::StatusOr<size_t> TcpConnection::WriteSome(bool* more) {
   size_t count = 0;
   size_t skip = sent_of_first_;
   size_t wanted = 0;
+  const char* end = nullptr;
   for (const SharedBytes& part : out_) {
     if (count == kPiecesMax) break;
-    // sendmsg does not change what it sends.
-    pieces[count++] = {const_cast<char*>(part.data()) + skip, part.size() - skip};
+    // The kernel copies one long piece much faster than many short ones, so adjacent parts are joined.
+    if (part.data() == std::exchange(end, part.data() + part.size())) {
+      pieces[count - 1].iov_len += part.size();
+    } else {
+      // sendmsg does not change what it sends.
+      pieces[count++] = {const_cast<char*>(part.data()) + skip, part.size() - skip};
+    }
     wanted += part.size() - skip;
     skip = 0;
   }

@@ -146,6 +146,21 @@ TEST_P(TcpNetworkTest, SmallPiecesKeepTheirOrderBehindAFullSocket) {
   EXPECT_TRUE(at_two.received == sent);
 }
 
+TEST_P(TcpNetworkTest, AdjacentPartsOfABlockArriveIntact) {
+  auto connection = Connect();
+  std::string numbers;
+  while (numbers.size() < (16 << 20)) numbers += std::to_string(numbers.size());
+  const SharedBytes block(std::move(numbers));
+  std::string sent;
+  for (size_t i = 0; i < block.size() / 1000; ++i) {
+    const SharedBytes part = block.Part(i * 1000, i % 7 == 0 ? 999 : 1000);
+    connection->Write({part});
+    sent += part.view();
+  }
+  RunUntil([&] { return at_two.received.size() >= sent.size(); });
+  EXPECT_TRUE(at_two.received == sent);
+}
+
 TEST_P(TcpNetworkTest, ClosingIsTold) {
   auto connection = Connect();
   accepted.reset();
