@@ -172,7 +172,9 @@ void TcpConnection::Read() {
     }
     handler_->OnBytes(count);
     if (!*alive) return;
-    if (tls_ == nullptr && count < space.size()) return;  // There is no more at present.
+    // After a short read, the socket is probably empty. Epoll reports it otherwise.
+    const bool may_have_more = tls_ != nullptr && (count == kTlsRecordBytes || tls_->has_buffered_input());
+    if (count < space.size() && !may_have_more) return;
     const int64_t micros_max = handler_ != nullptr && handler_->serves_client() ? kClientReadMicrosMax : kReadMicrosMax;
     if (loop_.ReadMonotonic().micros - begin_micros >= micros_max) break;
   }

@@ -161,6 +161,26 @@ TEST_P(TcpNetworkTest, AdjacentPartsOfABlockArriveIntact) {
   EXPECT_TRUE(at_two.received == sent);
 }
 
+// TLS takes several records from the socket at once, and epoll does not report those.
+TEST_P(TcpNetworkTest, WritesThatArriveTogetherAreAllDeliveredAcrossAPause) {
+  auto connection = Connect();
+  accepted->SetReadPaused(true);
+  for (const char* text : {"a", "b", "c", "d"}) {
+    connection->Write({SharedBytes(text)});
+    while (connection->unsent_bytes() > 0) {
+      loop.RunAfter(0, [this] { loop.Stop(); });
+      loop.Run();
+    }
+  }
+  RunUntil([&] {
+    accepted->SetReadPaused(!at_two.received.empty());
+    return !at_two.received.empty();
+  });
+  accepted->SetReadPaused(false);
+  RunUntil([&] { return at_two.received.size() >= 4; });
+  EXPECT_EQ(at_two.received, "abcd");
+}
+
 TEST_P(TcpNetworkTest, ClosingIsTold) {
   auto connection = Connect();
   accepted.reset();

@@ -43,6 +43,11 @@ std::string AddressOfOther(int fd) {
   return address.ss_family == AF_INET6 ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
 }
 
+// Clearing OpenSSL's error queue visits all of its slots, even if it is empty.
+void ClearErrors() {
+  if (ERR_peek_error() != 0) ERR_clear_error();
+}
+
 }  // namespace
 
 // What a context and its sessions have in common.
@@ -149,6 +154,8 @@ absl::StatusOr<bool> TlsSession::Handshake(TlsProgress* progress) {
     status = absl::PermissionDeniedError(bad_certificate_);
   }
   if (status.ok()) {
+    // OpenSSL would otherwise read the header and the body of each record with a system call each.
+    SSL_set_read_ahead(session_, 1);
     number_ = shared_->next_number++;
     shared_->open[number_] = this;
     return true;
@@ -199,14 +206,16 @@ void TlsSession::Refuse(const absl::Status& why) {
 
 absl::StatusOr<TlsProgress> TlsSession::Read(std::span<char> out) {
   if (!refused_.ok()) return refused_;
-  ERR_clear_error();
+  ClearErrors();
   return Result(SSL_read(session_, out.data(), static_cast<int>(std::min<size_t>(out.size(), INT_MAX))), "read");
 }
+
+bool TlsSession::has_buffered_input() const { return SSL_has_pending(session_) == 1; }
 
 absl::StatusOr<TlsProgress> TlsSession::Write(std::string_view bytes) {
   if (!refused_.ok()) return refused_;
   if (is_broken_) return absl::UnavailableError("TLS: cannot write: the connection has ended");
-  ERR_clear_error();
+  ClearErrors();
   return Result(SSL_write(session_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), INT_MAX))), "write");
 }
 

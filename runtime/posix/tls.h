@@ -80,6 +80,8 @@ class TlsSession {
   absl::StatusOr<bool> Handshake(TlsProgress* progress);
   // Errors: OutOfRange at the end of the stream; Unavailable; PermissionDenied once the other side is refused.
   absl::StatusOr<TlsProgress> Read(std::span<char> out);
+  // Returns true if bytes have been taken from the socket that Read has yet to return. Epoll does not report those.
+  bool has_buffered_input() const;
   absl::StatusOr<TlsProgress> Write(std::string_view bytes);
   // Tells the other side that this was all (close_notify), so that it knows that nothing is missing. The last call.
   void Close();
