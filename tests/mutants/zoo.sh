@@ -102,7 +102,7 @@ total="$(wc -l <"$work/table")"
   if ((${#lost[@]})); then printf '\n**Caught by nothing:**\n\n'; fi
   for id in "${lost[@]}"; do
     reason="$(sed -n 's/^missed: //p' "$folder/patches/$id.patch")"
-    echo "- 🔴 **$id**: $(sed -n 's/^plants: //p' "$folder/patches/$id.patch"). ${reason:-found only with larger budgets than these}"
+    echo "- 🔴 **$id**: $(sed -n 's/^plants: //p' "$folder/patches/$id.patch"). ${reason:-not found within these budgets}"
   done
 } >$page
 heading && table
