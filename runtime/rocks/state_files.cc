@@ -150,7 +150,6 @@ absl::Status StateFiles::OpenFiles(bool exists) {
   const bool in_memory = options_.memory != nullptr;
   blocks_ = rocksdb::NewLRUCache(options_.cache_bytes);
   statistics_ = rocksdb::CreateDBStatistics();
-  statistics_->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);  // Only counters are read.
   statistics_->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
 
   rocksdb::DBOptions options = MakeDatabaseOptions(*options_.environment);
