@@ -94,7 +94,7 @@ measure() {
   if [[ $1 == go ]]; then
     line="$(go_load -probe "$probe" -rest "${here@Q}/cpu.sh rest $2" "${@:3}")" || return
   else
-    line="$(eval "$probe" && "$LEAN" -tls "$tls" "${@:3}" && eval "$probe")" || return
+    line="$("$LEAN" -tls "$tls" -probe "$probe" "${@:3}")" || return
   fi
   echo "$line $("$here/cpu.sh" divide "$(field operations <<<"$line")" <"$work/cpu")"
 }
@@ -198,6 +198,7 @@ compare_kubernetes() {
       begin "$system" kubernetes --quota-backend-bytes=8589934592
       line="$(measure go "${member_pid[*]}" -endpoints "$ENDPOINTS" -do kubernetes -keys "$objects" -clients "$clients" -seconds "$seconds")"
       mib="$(for pid in "${member_pid[@]}"; do awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status"; done | sort -n | tail -n 1)"
+      echo "  $system: $line mib=$mib" # A run takes minutes, and a later one may fail.
       record "go-$system" "$line mib=$mib"
       discard_cluster
     done
@@ -361,6 +362,7 @@ status_of() { # ENDPOINT FIELD: 0 while it does not answer
 begin_large() { # SYSTEM FLAGS...
   local program="$LOCKSTEPD"
   [[ $1 == other ]] && program="$(command -v "$beside")"
+  rm -rf "${work:?}/$1"
   start_cluster "$program" "$work/$1" 1 "${tls_flags[@]}" "${@:2}"
 }
 

@@ -25,6 +25,7 @@ constexpr const char* kUsage = R"(usage: lean [-FLAG VALUE | -FLAG=VALUE]...
   -keys 100000               the number of keys, at most 10^13
   -bytes 256                 the size of a value, at most 32 MiB
   -tls DIRECTORY             use mutual TLS, with ca.pem, client.pem and client.key from this directory
+  -probe COMMAND             a shell command that runs right before and right after the measured time
 )";
 
 bool ParseNumber(const std::string& text, size_t least, size_t most, size_t& number) {
@@ -44,8 +45,8 @@ bool ParseFlag(const std::string& name, const std::string& value, LoadOptions& o
     options.is_put = value == "put";
     return options.is_put || value == "range";
   }
-  if (name == "-tls") {
-    options.tls_directory = value;
+  if (name == "-tls" || name == "-probe") {
+    (name == "-tls" ? options.tls_directory : options.probe) = value;
     return true;
   }
   if (name != "-endpoints") return false;

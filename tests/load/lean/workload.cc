@@ -5,6 +5,7 @@
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <deque>
 #include <random>
@@ -71,6 +72,7 @@ class Workload {
     for (; in_flight_ < channels_; ++in_flight_) pool_.Start(in_flight_, 0, request_);
     AwaitCalls(NowNanos() + kGraceNanos);
 
+    Probe();
     is_measuring_ = true;
     pool_.SetMethod(options_.is_put ? kPutMethod : kRangeMethod, is_open_loop() ? "1S" : "");
     const std::clock_t start_cpu = std::clock();
@@ -81,6 +83,7 @@ class Workload {
     AwaitCalls(end_nanos_ + kGraceNanos);
     const double seconds = static_cast<double>(pool_.now_nanos() - start_nanos) / kNanosPerSecond;
     const double cpu_micros = static_cast<double>(std::clock() - start_cpu) * 1e6 / CLOCKS_PER_SEC;
+    Probe();
 
     const auto operations = static_cast<double>(operations_);
     return absl::StrFormat(
@@ -106,6 +109,11 @@ class Workload {
 
   const std::string& EndpointOf(size_t client) const {
     return options_.endpoints[client % channels_ % options_.endpoints.size()];
+  }
+
+  void Probe() const {
+    if (options_.probe.empty() || std::system(options_.probe.c_str()) == 0) return;
+    throw std::runtime_error("the probe has failed: " + options_.probe);
   }
 
   bool is_open_loop() const { return options_.rate != 0; }

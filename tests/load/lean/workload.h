@@ -20,6 +20,7 @@ struct LoadOptions {
   size_t keys = 100'000;
   size_t bytes = 256;
   std::string tls_directory;  // See LoadCredentials. If this is empty, connections are not encrypted.
+  std::string probe;          // This shell command runs right before and right after the measured time.
 };
 
 // Keeps one operation of each client in flight for `seconds`, waits for the last ones, and returns the results as one
