@@ -93,7 +93,7 @@ def stale_paths(tree):
 
 def long_cells(tree):
     for source, parsed in tree.pages.items():
-        if source.startswith("docs/"):
+        if source.startswith("docs/") or "/" not in source:
             for line, text in parsed.cells:
                 if (words := len(text.split())) > CELL_WORDS_MAX:
                     yield f"{source}:{line}: a table cell has {words} words; keep one fact, and move the rest to prose"

@@ -64,6 +64,7 @@ class CheckerTest(unittest.TestCase):
         text = f"| a | b |\n|---|---|\n| {full} | {full} |\n| | {full} more |\n\n{full} more"
         [message] = check({"docs/README.md": text, "core/README.md": text})
         self.assertIn("docs/README.md:4: a table cell has 41 words", message)
+        self.assertEqual(2, len(check({"README.md": text, "ARCHITECTURE.md": text})))
 
 
 class ProjectTest(unittest.TestCase):
