@@ -1,23 +1,26 @@
 #!/usr/bin/env bash
-# Runs the commands of the pages in docs/operations exactly as they are written.
+# Runs the commands of the pages in docs/operations as they are written, except for ZooKeeper's paths and address.
 #
 #   pages_test.sh LOCKSTEPD PAGE...
-set -euo pipefail
+set -Eeuo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 program="$(readlink -f "$1")"
 mapfile -t manual < <(readlink -f "${@:2}")
 folder="${TEST_TMPDIR:-$(mktemp -d)}/pages"
 source "$here/../support/cluster.sh"
+source "$here/certificates.sh"
+source "$here/checks.sh"
 trap stop_cluster EXIT
+trap 'echo "FAIL: $BASH_COMMAND" >&2' ERR
 export ETCDCTL_API=3
 patience=(--heartbeat-interval=100 --election-timeout=1000)
 
-fail() {
-  echo "FAIL: $*" >&2
-  exit 1
+# Prints the indented lines under a heading, and notes that the section is tested.
+commands() {
+  echo "$1" >>"$folder/tested"
+  awk -v title="$1" '/^#/ { sub(/^#+ /, ""); on = ($0 == title) } on && /^    /' "${manual[@]}" |
+    sed -E "s#/(var/lib|etc)/zookeeper#zookeeper#g; s#10\.0\.0\.1#$cluster_host#"
 }
-# The indented lines of a page.
-commands() { awk -v title="$1" '/^#/ { on = ($0 == title) } on && /^    /' "${manual[@]}"; }
 # As in the pages; what only takes its time is tried again.
 etcdctl() {
   local deadline=$((SECONDS + 120))
@@ -29,11 +32,11 @@ etcdctl() {
   cat "$folder/error" >&2
   return 1
 }
-# A member's process, by the name it is given; `restore` ends by itself.
+# Starts a member in the background, or runs a subcommand to its end.
 cluster_folder="$folder"
 lockstepd() {
-  if [[ $1 == restore ]]; then
-    "$program" "$@" 2>>"$folder/restore.log"
+  if [[ $1 != --* ]]; then
+    "$program" "$@"
     return
   fi
   local name="${1#--name=}"
@@ -43,12 +46,13 @@ lockstepd() {
   # Founders and restored members become ready only when the last one runs.
   [[ $* != *--initial-cluster-state=existing* && $* != *--force-new-cluster* && $name != m3 ]] || await_ready "${name#m}"
 }
+# Runs a section. Do not call this in a condition, where Bash would ignore the failure of all commands but the last.
 page() {
   local text
-  text="$(commands "## $1")"
+  text="$(commands "$1")"
   [[ -n $text ]] || fail "no page '$1' in ${manual[*]}"
   echo "== $1"
-  eval "$text" || fail "page '$1'"
+  eval "$text"
 }
 value() { ETCDCTL_ENDPOINTS="$1" command etcdctl get greeting --print-value-only; }
 
@@ -60,20 +64,23 @@ done
 CLUSTER="m1=$P1,m2=$P2,m3=$P3"
 export ETCDCTL_ENDPOINTS="$C1,$C2,$C3"
 cd "$folder"
-eval "$(commands '# Running a cluster')"
+page 'Running a cluster'
 
 page 'Bootstrap a cluster'
 await_ready 1
 await_ready 2
 etcdctl put greeting hello
 
-eval "$(commands '# Monitoring')" >signs || fail "page 'Monitoring'"
+page 'Monitoring' >signs
 [[ $(grep -cE '^(etcd|lockstep)_[a-z_]+ 1$' signs) == 2 ]] || fail "the member does not look healthy: $(cat signs)"
+
+page 'Size a member' >signs
+[[ $(grep -c '^etcd_' signs) == 2 ]] || fail "the data or the quota is not shown: $(cat signs)"
 
 page 'The cluster is slow' >signs
 for metric in wal_fsync_duration_seconds_sum apply_duration_seconds_count calls_waiting memory_waiting \
-  turns_long_total leader_changes_seen_total; do
-  grep -q "_$metric " signs || fail "the page's commands do not show $metric"
+  turns_long_total loop_blocked_seconds_total leader_changes_seen_total; do
+  [[ $(grep -c "_$metric " signs) == 3 ]] || fail "the page's commands do not show $metric of every member"
 done
 
 fill() { printf '%600000s' '' | etcdctl put "scratch/$1"; }
@@ -100,13 +107,63 @@ etcdctl put greeting hello # Once there is a leader.
 page 'Replace a member that lost its disk'
 [[ $(value "$C3") == hello ]] || fail 'the member that came back has not the keys'
 
-for number in 1 2 3; do stop_member "$number" KILL; done
+for number in 2 3; do stop_member "$number" KILL; done
+await 'the symptom of a lost majority' 'waiting for a quorum' cat m1.log
+stop_member 1 KILL
 rm -rf "$folder/m2" "$folder/m3"
 page 'Recover from the loss of a majority'
 [[ $(value "$C1") == hello && $(value "$C2") == hello ]] || fail 'the keys of the last member are not there'
+[[ $(etcdctl member list | grep -c ', started, .*false$') == 3 ]] || fail 'the cluster does not have three voters'
 
 page 'Back up'
 stop_cluster
 page 'Restore' >"$folder/restored"
 grep -q '^hello$' "$folder/restored" || fail 'the restored cluster has not the keys'
+
+for number in 1 2 3; do await "m$number has the usual version" '"version":"5"' cat "m$number.log"; done
+page 'Roll back'
+for number in 1 2 3; do await "m$number is downgraded" 'the cluster is downgraded' cat "m$number.log"; done
+stop_cluster
+
+# The remaining sections need only one member. The export provides the files of ZooKeeper that the import reads.
+mkdir -p single/zookeeper/conf
+cd single
+CLUSTER="m1=$P1"
+ETCDCTL_ENDPOINTS=$C1
+start_alone() {
+  lockstepd --name=m1 --listen-peer-urls="$P1" --initial-advertise-peer-urls="$P1" \
+    --listen-client-urls="$C1" --advertise-client-urls="$C1" "$@"
+  await_ready 1
+}
+# An export needs znodes, which the first session creates. A request for a session is its length and 44 zero bytes.
+open_session() {
+  { printf '\0\0\0\54' && head -c 44 /dev/zero; } >&3 && [[ $(head -c 4 <&3 | wc -c) == 4 ]]
+} 3<>"/dev/tcp/$cluster_host/2181"
+start_alone --data-dir=m1 --zookeeper-client-port=2181 --zookeeper-client-address="$cluster_host"
+retry open_session
+page 'Go back to ZooKeeper'
+stop_cluster
+# Once ZooKeeper has run, it also has a log. This one has only its header: the magic, the version and the database id.
+{ printf 'ZKLG\0\0\0\2' && head -c 8 /dev/zero; } >zookeeper/version-2/log.1
+ln -s zookeeper zookeeper-log
+echo clientPort=2181 >zookeeper/conf/zoo.cfg
+page 'Dry run' >flags
+expect 'the dry run translates zoo.cfg' --zookeeper-client-port=2181 cat flags
+page 'Procedure'
+await 'the imported member serves' 'lockstep_zookeeper_serving 1' curl -sS "$C1/metrics"
+stop_cluster
+
+make_authority .
+make_certificate . m1 "IP:$cluster_host"
+C1=${C1/http/https} P1=${P1/http/https}
+export ETCDCTL_ENDPOINTS=$C1 ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=m1.pem ETCDCTL_KEY=m1.key
+eval "start_alone --data-dir=secure $(commands TLS)"
+ROOT_PASSWORD=first APP_PASSWORD=second page 'Users and roles'
+expect 'the role is confined to its prefix' 'permission denied' etcdctl --user=app:second put greeting hello
+
+# The tests in tests/recording run these two sections.
+printf '%s\n' 'Replay an outage' 'Check client responses' >>"$folder/tested"
+if awk '/^#/ { sub(/^#+ /, ""); title = $0 } /^    / { print title }' "${manual[@]}" | grep -vxFf "$folder/tested"; then
+  fail 'no test runs the commands of the sections above'
+fi
 echo PASS
