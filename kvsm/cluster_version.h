@@ -27,10 +27,14 @@ inline constexpr uint32_t kClusterVersionZnodes = 4;
 // Version 5 adds ZooKeeper's ACL scheme "sasl" (znodes::kSaslAllowed) and deeply nested transactions (parse.h), and
 // lets the disk engine drop rows lazily.
 inline constexpr uint32_t kClusterVersionSasl = 5;
+inline constexpr uint32_t kClusterVersionDeepTransactions = 5;
+inline constexpr uint32_t kClusterVersionDroppedRows = 5;
+// From this version on, a cluster that is founded anew takes ZooKeeper's sessions from the former members.
+inline constexpr uint32_t kClusterVersionDisownedSessions = 5;
 // Version 6 allows several learners.
 inline constexpr uint32_t kClusterVersionLearners = 6;
 // A cluster goes beyond this version only if its flags need that, so that it can still return to the previous release.
-inline constexpr uint32_t kClusterVersionDefault = kClusterVersionSasl;
+inline constexpr uint32_t kClusterVersionDefault = 5;
 // This program supports all cluster versions up to and including this one.
 inline constexpr uint32_t kClusterVersionMax = kClusterVersionLearners;
 

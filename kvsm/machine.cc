@@ -128,7 +128,8 @@ class Machine::LeasesRest final : public Rest {
     for (; next_ < ids_.size(); ++next_) {
       if (!lease_.has_value()) {
         if (next_ > 0 && slice.is_over()) return true;
-        lease_.emplace(machine.store_, machine.leases_, ids_[next_], machine.cluster_version() >= kClusterVersionSasl);
+        lease_.emplace(machine.store_, machine.leases_, ids_[next_],
+                       machine.cluster_version() >= kClusterVersionDroppedRows);
       }
       if (lease_->Step(slice)) return true;
       machine.store_.End();
@@ -287,7 +288,7 @@ Error Machine::RunDeleteRange(const Command& command) {
 
 Error Machine::RunTxn(const Command& command) {
   auto rest = std::make_unique<TxnRest>();
-  const auto parse = cluster_version() >= kClusterVersionSasl ? Parse : ParseShallow;
+  const auto parse = cluster_version() >= kClusterVersionDeepTransactions ? Parse : ParseShallow;
   if (!parse(command.body, rest->request)) return kMalformed;
   const Error denied = Permit(auth_, leases_, command.asker, rest->request);
   if (denied != Error::kNone) return denied;
@@ -453,7 +454,7 @@ Error Machine::RunChangeMember(const Command& command, std::string& reply) {
   const Error error = members_.Change(request, *response.mutable_member());
   if (error != Error::kNone) return error;
   if (znodes_->state() != nullptr) {
-    if (request.action() == proto::ChangeMember::REFOUND && cluster_version() >= kClusterVersionSasl) {
+    if (request.action() == proto::ChangeMember::REFOUND && cluster_version() >= kClusterVersionDisownedSessions) {
       znodes_->state()->DisownSessions();
     }
     znodes_->FollowMembers(members_);

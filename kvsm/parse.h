@@ -12,7 +12,7 @@ namespace lockstep::kvsm {
 
 // Transactions may be nested this deep, which is all that etcd's default of 128 operations allows.
 inline constexpr int kTxnDepthMax = 128;
-// Protobuf's default limit holds this many. Deeper transactions need kClusterVersionSasl.
+// Protobuf's default limit holds this many. Deeper transactions need kClusterVersionDeepTransactions.
 inline constexpr int kShallowTxnDepthMax = 49;
 // A nested transaction takes two levels of messages, and a range's response three more.
 inline constexpr int kMessageDepthMax = 2 * kTxnDepthMax + 3;

@@ -1,5 +1,7 @@
 #include "kvsm/range_request.h"
 
+#include <algorithm>
+
 #include "core/check.h"
 
 namespace lockstep::kvsm {
@@ -58,11 +60,40 @@ Error RangeScan::Begin(const Store& store, const Moment& moment) {
   if (counts && at_ != kNewest && at_ == store.revision() && !store.is_open()) {
     total_ = store.engine().Count(KeyRange::Of(request_.key(), request_.range_end()), kNewest);
   }
+  const bool is_page = counts && !request_.count_only() && !request_.range_end().empty();
+  if (!is_page || (at_ == kNewest ? store.is_open() : at_ > store.revision())) return Error::kNone;
+  page_counts_ = &store.page_counts();
+  page_revision_ = std::min(at_, store.revision());
+  // The range may end before it begins.
+  const bool is_empty = !KeyRange::Of(request_.key(), request_.range_end()).Contains(request_.key());
+  if (total_ >= 0 || at_ == kNewest || is_empty) return Error::kNone;
+  if (const auto* const earlier = page_counts_->Find(at_, request_.key(), request_.range_end())) earlier_ = *earlier;
   return Error::kNone;
 }
 
+// Clients spread the pages of a list over all members, so this member may have missed several.
+bool RangeScan::CountFromEarlierPage(const Engine& engine, const Slice& slice) {
+  constexpr size_t kMissedPagesMax = 32;
+  const auto is_near = [this] { return skipped_ / kMissedPagesMax < limit_; };
+  const auto skip = [&](const VersionView&) {
+    ++skipped_;
+    return is_near();
+  };
+  const std::string from = earlier_->key;
+  const bool more =
+      engine.ScanSome(KeyRange::Between(from, request_.key()).WithValues(false), at_, slice, skip, &earlier_->key);
+  if (more && is_near()) return true;
+  if (is_near()) total_ = earlier_->count - static_cast<int64_t>(skipped_);
+  earlier_.reset();
+  return false;
+}
+
 bool RangeScan::Step(const Engine& engine, const Slice& slice, Add add) {
+  if (earlier_.has_value() && CountFromEarlierPage(engine, slice)) return true;
   if (!scanned_ && ScanSome(engine, slice, add)) return true;
+  if (page_counts_ != nullptr && more_ && !is_too_large()) {
+    page_counts_->Add({page_revision_, request_.key(), request_.range_end(), count_});
+  }
   scanned_ = true;
   return sorter_.has_value() && AddSorted(engine, slice, add);
 }
@@ -80,7 +111,8 @@ bool RangeScan::ScanSome(const Engine& engine, const Slice& slice, Add add) {
     return false;
   }
   const std::string from = next_;
-  KeyRange rest = range;
+  const bool only_counts = more_ && !is_sorted_;
+  KeyRange rest = only_counts ? range.WithValues(false) : range;
   if (!from.empty()) {
     rest.begin = from;
     rest.goes_on = true;

@@ -2,7 +2,7 @@
 //
 // Limits, order, revision bounds; keys without values, counts without keys. A range in key order that has a limit costs
 // what it returns, and its count O(log keys); one that is sorted or filtered, and the count of an older revision, costs
-// all that it looks at.
+// all that it looks at. The later pages of a list derive their counts from earlier ones (page_counts.h).
 #ifndef LOCKSTEP_KVSM_RANGE_REQUEST_H_
 #define LOCKSTEP_KVSM_RANGE_REQUEST_H_
 
@@ -39,6 +39,9 @@ class RangeScan {
   bool more() const { return more_; }
 
  private:
+  // Counts the keys from `earlier_` to this page, and sets `total_` unless they are too many. Returns true if
+  // work remains.
+  bool CountFromEarlierPage(const Engine& engine, const Slice& slice);
   bool ScanSome(const Engine& engine, const Slice& slice, Add add);
   void Keep(const Engine& engine, VersionView version);
   bool AddSorted(const Engine& engine, const Slice& slice, Add add);
@@ -52,7 +55,11 @@ class RangeScan {
   const bool is_filtered_;
   const bool is_sorted_;
   Revision at_ = kNewest;
-  int64_t total_ = -1;  // Keys in the range, if it was known from the beginning.
+  int64_t total_ = -1;                 // Keys in the range, if it was known from the beginning.
+  PageCounts* page_counts_ = nullptr;  // This is set if the scan is of a page whose revision is complete.
+  Revision page_revision_ = 0;
+  std::optional<PageCounts::Entry> earlier_;
+  size_t skipped_ = 0;  // This many keys lie between the earlier page's first key and `earlier_->key`, which advances.
   bool scanned_ = false;
   std::string next_;  // Where the scan goes on, unless it begins.
   size_t added_ = 0;

@@ -15,6 +15,7 @@
 #include "kvsm/engine.h"
 #include "kvsm/errors.h"
 #include "kvsm/leases.h"
+#include "kvsm/page_counts.h"
 
 namespace lockstep::kvsm {
 
@@ -38,6 +39,7 @@ class Store {
   Revision compact_revision() const { return compact_revision_; }
   const Engine& engine() const { return *engine_; }
   Engine& engine() { return *engine_; }
+  PageCounts& page_counts() const { return page_counts_; }
 
   // As the command under way sees it: with all that it has done so far.
   Moment Within() const { return {revision_ + (changes_ > 0 ? 1 : 0), kNewest, compact_revision_}; }
@@ -83,6 +85,7 @@ class Store {
   Revision compact_revision_ = -1;
   uint32_t changes_ = 0;  // Of the write under way.
   bool is_open_ = false;
+  mutable PageCounts page_counts_;
 };
 
 }  // namespace lockstep::kvsm

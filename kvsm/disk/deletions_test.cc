@@ -206,12 +206,12 @@ TEST_F(DeletionsTest, TombstonesAreEquivalentToSingleDeletions) {
 TEST_F(DeletionsTest, RevocationCostIsPerBucketOnceAllMembersKnowDroppedRows) {
   etcdserverpb::LeaseRevokeRequest revoke;
   revoke.set_id(kLease);
-  for (const uint32_t version : {kClusterVersionZnodes, kClusterVersionSasl}) {
+  for (const uint32_t version : {kClusterVersionZnodes, kClusterVersionDroppedRows}) {
     Begin();
     SetClusterVersion(version);
     Apply(Puts(0, 5000, kLease));
-    EXPECT_EQ(Apply(revoke, CommandKind::kLeaseRevoke) < 1000, version == kClusterVersionSasl);
-    EXPECT_EQ(Format(), version == kClusterVersionSasl ? "5" : "3");
+    EXPECT_EQ(Apply(revoke, CommandKind::kLeaseRevoke) < 1000, version == kClusterVersionDroppedRows);
+    EXPECT_EQ(Format(), version == kClusterVersionDroppedRows ? "5" : "3");
     Crash();
     CollectAll();
     EXPECT_EQ(Format(), "3");
@@ -226,7 +226,7 @@ TEST_F(DeletionsTest, RevocationByRangesIsEquivalentToSingleDeletions) {
   revoke.set_id(kLease);
   std::mt19937 random(1);
   const auto below = [&random](int end) { return static_cast<int>(random() % static_cast<uint32_t>(end)); };
-  SetClusterVersion(kClusterVersionSasl);
+  SetClusterVersion(kClusterVersionDroppedRows);
   for (int step = 0; step < 300; ++step) {
     machine->work().SetThresholdDivisor(128);
     machine->work().SetSlice(1 + static_cast<uint64_t>(below(100)));
@@ -312,6 +312,34 @@ TEST_F(DeletionsTest, Format2GetsBucketWeightsAtFirstStart) {
   EXPECT_LT(Apply(Deletion(0)), 200U);
   Compact(machine->revision());
   CheckAll();
+}
+
+TEST_F(DeletionsTest, AListAtAnOlderRevisionTakesLinearWork) {
+  constexpr int kKeys = 3000;
+  Apply(Puts(0, kKeys));
+  const Revision listed = machine->revision();
+  Apply(Deletion(100, 200));
+  Apply(Puts(kKeys, kKeys + 7));
+  for (const auto& store : {machine, reference}) {
+    const auto count = [&](int first, int end, Revision at) {
+      etcdserverpb::RangeRequest request;
+      request.set_key(Name(first));
+      request.set_range_end(Name(end));
+      request.set_revision(at);
+      request.set_limit(10);
+      etcdserverpb::RangeResponse response;
+      EXPECT_EQ(store->Range(request, response), Error::kNone);
+      return response.count();
+    };
+    const uint64_t before = store->work().done();
+    // Each of three members gets every third page.
+    for (int first = 0; first < kKeys; first += 30) ASSERT_EQ(count(first, 9000, listed), kKeys - first);
+    EXPECT_LT(store->work().done() - before, 4 * kKeys);
+    EXPECT_EQ(count(30, 9000, listed + 1), kKeys - 130);
+    EXPECT_EQ(count(2000, 9000, listed + 1), kKeys - 2000);
+    EXPECT_EQ(count(30, 50, listed), 20);
+    EXPECT_EQ(count(60, 50, listed), 0);
+  }
 }
 
 }  // namespace

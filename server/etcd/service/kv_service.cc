@@ -228,7 +228,7 @@ void KvService::Txn(std::string_view bytes, Call call) {
   if (depth > kvsm::kTxnDepthMax) return call->Finish(NestedTooDeeply());
   if (kvsm::IsReadOnly(*request)) return Admit<TxnRequest>(request, bytes.size(), IsSerializable(*request), call);
   if (depth <= kvsm::kShallowTxnDepthMax) return WriteTxn(request, bytes, std::move(call));
-  versions_.Require(kvsm::kClusterVersionSasl, call,
+  versions_.Require(kvsm::kClusterVersionDeepTransactions, call,
                     [this, request, kept = std::string(bytes), call] { WriteTxn(request, kept, call); });
 }
 

@@ -318,7 +318,7 @@ TEST_F(ResponseBudgetTest, TransactionsAreNestedAsDeeplyAsInEtcd) {
 }
 
 TEST_F(ResponseBudgetTest, DeepTransactionsWaitUntilEveryMemberCanParseThem) {
-  cluster.options.cluster_version_max = kvsm::kClusterVersionSasl - 1;
+  cluster.options.cluster_version_max = kvsm::kClusterVersionDeepTransactions - 1;
   Start();
   EXPECT_EQ(cluster.Call(leader, kTxn, Nested(49), &txn_response).text, "");
   EXPECT_EQ(cluster.Call(leader, kTxn, Nested(50), &txn_response).code, RpcCode::kFailedPrecondition);
