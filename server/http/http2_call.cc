@@ -60,6 +60,7 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
 }
 
 void Http2Call::OnHeaders() {
+  session_->Interleave(*this);
   kind_ = method_ == "POST" && content_type_.starts_with("application/grpc") ? Kind::kStream : Kind::kPage;
   UpdateCharge();
   if (!input_.Admits(0)) {

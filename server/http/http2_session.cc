@@ -274,7 +274,7 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
   nghttp2_mem memory{this, Callbacks::Allocate, Callbacks::Free, Callbacks::AllocateZeroed, Callbacks::Reallocate};
   LOCKSTEP_CHECK(nghttp2_session_server_new3(&session_, Callbacks::Table(), this, Callbacks::Options(), &memory) == 0);
   initial_bytes_ = library_bytes_;
-  // Without the old priorities streams take turns, and cost less.
+  // Streams cost less without the old priorities.
   const std::array<nghttp2_settings_entry, 4> settings = {
       nghttp2_settings_entry{NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, service.options.calls_max},
@@ -486,6 +486,11 @@ void Http2Session::SendPageHeaders(Http2Call& call, const HttpResponse& response
 void Http2Session::Resume(Http2Call& call) {
   nghttp2_session_resume_data(session_, call.id());
   WantSend();
+}
+
+void Http2Session::Interleave(Http2Call& call) {
+  const nghttp2_extpri in_turns{NGHTTP2_EXTPRI_DEFAULT_URGENCY, /*inc=*/1};
+  nghttp2_session_change_extpri_stream_priority(session_, call.id(), &in_turns, /*ignore_client_signal=*/1);
 }
 
 void Http2Session::WatchDeadline(int64_t micros) {

@@ -71,6 +71,8 @@ class Http2Session {
   void SendStatusOnly(Http2Call& call);
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
   void Resume(Http2Call& call);
+  // Lets other streams send between the frames of `call`. By default, nghttp2 sends the oldest stream's data first.
+  void Interleave(Http2Call& call);
   void WatchDeadline(int64_t micros);
   // Makes the connection send what there is, and decide anew whether to read.
   void WantSend();

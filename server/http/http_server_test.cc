@@ -131,6 +131,21 @@ TEST_F(HttpServerTest, AServerIsNamedAsItsClientsLike) {
   EXPECT_EQ(metadata.authority, "http://localhost:2379");
 }
 
+TEST_F(HttpServerTest, ASmallResponseOvertakesLargeOnes) {
+  TestClient client(server);
+  const int32_t large = client.Call("/test.Echo/Later", "");
+  for (int i = 0; i < 3; ++i) client.Call("/test.Echo/Later", "");
+  Run(client);
+  for (const auto& call : kept) call->Reply(std::string(1 << 20, 'x'));
+  const int32_t small = client.Call("/test.Echo/Once", "hi");
+  for (int round = 0; round < 1000 && !client.result(small).closed; ++round) {
+    client.Exchange();
+    clock.Advance(1000);
+  }
+  EXPECT_EQ(client.result(small).body, GrpcMessage("<hi>"));
+  EXPECT_LT(client.result(large).body.size(), 1 << 18);
+}
+
 TEST_F(HttpServerTest, MessagesCrossFramesOfAnySize) {
   const std::string big(3 << 20, 'x');
   EXPECT_EQ(Ask("/test.Echo/Once", big).body, GrpcMessage("<" + big + ">"));
