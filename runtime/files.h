@@ -50,6 +50,12 @@ class File {
   // file are carried out, and told, in the order in which they were asked for.
   virtual void WriteAndSync(uint64_t offset, std::vector<SharedBytes> parts, Completion done) = 0;
 
+  // Writes `bytes` in order with the writes of WriteAndSync, without a sync, and without blocking if the implementation
+  // can. It reports no error, and the end of the process may drop the write.
+  virtual void WriteInBackground(uint64_t offset, const SharedBytes& bytes) {
+    Write(offset, bytes.view()).IgnoreError();
+  }
+
   virtual absl::StatusOr<uint64_t> Size() const = 0;
 };
 

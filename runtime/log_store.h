@@ -52,6 +52,8 @@ class LogStore {
   // Nothing has been committed for a while, and nothing is under way: the store may note down what helps the next
   // opening.
   virtual void Rest() {}
+  // Does the same, but does not wait for the disk if the store can avoid that.
+  virtual void RestInBackground() { Rest(); }
   // Whether anything is collected, and how many bytes.
   virtual bool has_collected() const = 0;
   virtual uint64_t collected_bytes() const = 0;

@@ -299,6 +299,12 @@ class MemoryFile final : public File {
                     });
   }
 
+  void WriteInBackground(uint64_t offset, const SharedBytes& bytes) override {
+    files_.faults_.SetAwaited(false);
+    Write(offset, bytes.view()).IgnoreError();
+    files_.faults_.SetAwaited(true);
+  }
+
   absl::StatusOr<uint64_t> Size() const override { return inode_->bytes.size(); }
 
  private:

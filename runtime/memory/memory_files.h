@@ -35,7 +35,7 @@ class DiskFaults {
   virtual absl::Status OnNames(const std::string&) { return absl::OkStatus(); }
   // May damage what is read, in `bytes`.
   virtual absl::Status OnRead(const std::string&, uint64_t, std::span<char>) { return absl::OkStatus(); }
-  // Whether who asks waits for the operations that follow: for all but the writes of WriteAndSync.
+  // Whether who asks waits for the operations that follow: for all but WriteAndSync and WriteInBackground.
   virtual void SetAwaited(bool) {}
   virtual uint64_t capacity_bytes() { return UINT64_MAX; }
   // How long the next write with sync, or background work, takes.

@@ -49,6 +49,12 @@ class IoUringQueue final : public SyncQueue {
     if (jobs_.size() == 1) Begin();
   }
 
+  void Write(std::shared_ptr<const Descriptor> file, const std::string& path, uint64_t offset, const SharedBytes& bytes,
+             Completion done) override {
+    jobs_.push_back({std::move(file), path, offset, {bytes}, std::move(done), /*syncs=*/false});
+    if (jobs_.size() == 1) Begin();
+  }
+
  private:
   struct Job {
     std::shared_ptr<const Descriptor> file;
@@ -56,6 +62,7 @@ class IoUringQueue final : public SyncQueue {
     uint64_t offset = 0;
     std::vector<SharedBytes> parts;
     Completion done;
+    bool syncs = true;
   };
   enum Mark : uint64_t { kWrite, kSync };
 
@@ -65,7 +72,7 @@ class IoUringQueue final : public SyncQueue {
     next_piece_ = 0;
     next_offset_ = job.offset;
     is_direct_ = false;
-    if (is_broken_) return DoPlainly();
+    if (is_broken_ || !job.syncs) return DoPlainly();
     if (const size_t bytes = buffer_.Fill(*job.file, job.offset, job.parts); bytes > 0) {
       is_direct_ = true;
       pieces_.push_back({const_cast<char*>(buffer_.data()), bytes});
@@ -153,8 +160,9 @@ class IoUringQueue final : public SyncQueue {
   // done. They may take long, so a thread makes them.
   void DoPlainly() {
     const Job& job = jobs_.front();
-    plain_->WriteAndSync(job.file, job.path, job.offset, job.parts,
-                         [this](const absl::Status& status) { Finish(status); });
+    const Completion finish = [this](const absl::Status& status) { Finish(status); };
+    if (!job.syncs) return plain_->Write(job.file, job.path, job.offset, job.parts.front(), finish);
+    plain_->WriteAndSync(job.file, job.path, job.offset, job.parts, finish);
   }
 
   void Finish(const absl::Status& status) {

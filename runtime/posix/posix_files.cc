@@ -52,6 +52,9 @@ class PosixFile final : public File {
     queue_.WriteAndSync(file_, path_, offset, std::move(parts), std::move(done));
   }
 
+  void WriteInBackground(uint64_t offset, const SharedBytes& bytes) override {
+    queue_.Write(file_, path_, offset, bytes, [](const absl::Status&) {});
+  }
   absl::StatusOr<uint64_t> Size() const override { return SizeOf(*file_, path_); }
 
  private:

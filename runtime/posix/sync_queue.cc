@@ -39,14 +39,21 @@ class ThreadQueue final : public SyncQueue {
   void WriteAndSync(std::shared_ptr<const Descriptor> file, const std::string& path, uint64_t offset,
                     std::vector<SharedBytes> parts, Completion done) override {
     worker_.Add([this, file = std::move(file), path, offset, parts = std::move(parts), done = std::move(done)] {
-      absl::Status status = Write(*file, path, offset, parts);
+      absl::Status status = WriteDurably(*file, path, offset, parts);
       loop_.Post(lifetime_.Guard([status = std::move(status), done] { done(status); }));
     });
   }
 
+  void Write(std::shared_ptr<const Descriptor> file, const std::string& path, uint64_t offset, const SharedBytes& bytes,
+             Completion done) override {
+    worker_.Add([this, file = std::move(file), path, offset, bytes, done = std::move(done)] {
+      loop_.Post(lifetime_.Guard([status = WriteAll(*file, path, offset, bytes.view()), done] { done(status); }));
+    });
+  }
+
  private:
-  absl::Status Write(const Descriptor& file, const std::string& path, uint64_t offset,
-                     const std::vector<SharedBytes>& parts) {
+  absl::Status WriteDurably(const Descriptor& file, const std::string& path, uint64_t offset,
+                            const std::vector<SharedBytes>& parts) {
     if (const size_t bytes = buffer_.Fill(file, offset, parts); bytes > 0) {
       const iovec piece{const_cast<char*>(buffer_.data()), bytes};
       const ssize_t count = file.calls().PWriteV2(file.direct_fd(), &piece, 1, static_cast<off_t>(offset), RWF_DSYNC);

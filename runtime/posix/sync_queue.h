@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/files.h"
@@ -22,6 +23,11 @@ class SyncQueue {
   virtual ~SyncQueue() = default;
   virtual void WriteAndSync(std::shared_ptr<const Descriptor> file, const std::string& path, uint64_t offset,
                             std::vector<SharedBytes> parts, Completion done) = 0;
+  // Does the same, but need not sync.
+  virtual void Write(std::shared_ptr<const Descriptor> file, const std::string& path, uint64_t offset,
+                     const SharedBytes& bytes, Completion done) {
+    WriteAndSync(std::move(file), path, offset, {bytes}, std::move(done));
+  }
 };
 
 std::unique_ptr<SyncQueue> MakeThreadQueue(EventLoop& loop);

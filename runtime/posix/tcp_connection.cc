@@ -61,6 +61,7 @@ void TcpConnection::Begin(int fd, std::unique_ptr<TlsSession> tls, Ready ready, 
   tls_ = std::move(tls);
   ready_ = std::move(ready);
   stage_ = Stage::kShaking;
+  shaken_micros_ = loop_.ReadMonotonic().micros;
   watching_write_ = true;
   loop_.Watch(fd_, EPOLLIN | EPOLLOUT, [this](uint32_t events) { OnEvents(events); });
 }
@@ -103,7 +104,12 @@ void TcpConnection::SetReadPaused(bool paused) {
 
 void TcpConnection::OnEvents(uint32_t events) {
   if (stage_ == Stage::kEnded) return;
-  if (stage_ == Stage::kShaking) return GoOn();
+  if (stage_ == Stage::kShaking) {
+    // Epoll keeps reporting an error, whatever is watched.
+    if (wants_turn_ == nullptr || (events & (EPOLLHUP | EPOLLERR)) != 0) return GoOn();
+    loop_.ChangeWatch(fd_, 0);
+    return wants_turn_();
+  }
   const std::shared_ptr<const bool> alive = lifetime_.alive();
   if ((events & EPOLLOUT) != 0) Flush();
   if (!*alive || stage_ != Stage::kUp) return;
@@ -114,8 +120,14 @@ void TcpConnection::OnEvents(uint32_t events) {
   if (is_closed || (events & EPOLLIN) != 0) Read();
 }
 
+void TcpConnection::TakeHandshakeTurn() {
+  UpdateWatch();
+  GoOn();
+}
+
 // Shaking hands.
 void TcpConnection::GoOn() {
+  shaken_micros_ = loop_.ReadMonotonic().micros;
   if (may_be_plain_ && !FindOutWhetherPlain()) return WatchFor(false);
   if (tls_ != nullptr) {
     TlsProgress progress;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/lifetime.h"
@@ -31,6 +32,9 @@ class TcpConnection final : public Connection {
   // place of the handler's OnConnected, or of why it cannot be; the latter may be the end of this object.
   using Ready = std::function<void(const absl::Status&)>;
   void Begin(int fd, std::unique_ptr<TlsSession> tls, Ready ready, bool may_be_plain = false);
+  // Makes the handshake call `wants_turn` before each of its steps, and wait for TakeHandshakeTurn.
+  void PaceHandshake(std::function<void()> wants_turn) { wants_turn_ = std::move(wants_turn); }
+  void TakeHandshakeTurn();
   // Tells the handler, soon, that there will be no connection.
   void Fail(const absl::Status& why);
 
@@ -43,6 +47,8 @@ class TcpConnection final : public Connection {
   std::string peer_address() const override;
   std::string peer_subject() const override { return tls_ == nullptr ? "" : tls_->peer_subject(); }
 
+  // Returns when the handshake has last advanced.
+  int64_t shaken_micros() const { return shaken_micros_; }
   const Lifetime& lifetime() const { return lifetime_; }
 
  private:
@@ -73,7 +79,9 @@ class TcpConnection final : public Connection {
   int fd_ = -1;
   std::unique_ptr<TlsSession> tls_;
   bool may_be_plain_ = false;
+  int64_t shaken_micros_ = 0;
   Ready ready_;
+  std::function<void()> wants_turn_;
   std::deque<SharedBytes> out_;
   size_t sent_of_first_ = 0;
   size_t unsent_ = 0;

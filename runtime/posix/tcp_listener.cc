@@ -14,7 +14,12 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kHandshakeMicros = 5'000'000;
+// A handshake gets as much time as gRPC's servers allow, because links can be slow and thousands of clients can
+// reconnect at once. A silent one is closed sooner only if descriptors are short, or very many take memory.
+constexpr int64_t kHandshakeMicros = 120'000'000;
+constexpr int64_t kSilentHandshakeMicros = 5'000'000;
+constexpr size_t kPatientHandshakesMax = 1024;
+constexpr int64_t kSweepMicros = 1'000'000;
 // One loop iteration accepts at most this many connections.
 constexpr int kAcceptsMax = 64;
 
@@ -53,12 +58,13 @@ TcpListener::TcpListener(EventLoop& loop, int fd, std::string address, std::shar
       tls_(std::move(tls)),
       options_(options),
       accept_(std::move(accept)),
-      pause_(loop) {
+      pause_(loop),
+      sweep_(loop),
+      turn_(loop) {
   loop_.Watch(fd_, EPOLLIN, [this](uint32_t) { AcceptAll(); });
 }
 
 TcpListener::~TcpListener() {
-  lifetime_.End();
   loop_.Unwatch(fd_);
   loop_.calls().Close(fd_);
   if (IsUnixAddress(address_)) RemoveStaleSocket(loop_.calls(), address_);
@@ -89,20 +95,44 @@ void TcpListener::StartHandshake(int fd) {
   const uint64_t number = next_number_++;
   auto connection = std::make_unique<TcpConnection>(loop_, nullptr);
   TcpConnection& fresh = *connection;
-  handshaking_[number] = std::move(connection);
+  handshaking_[number] = {std::move(connection), loop_.ReadMonotonic().micros};
+  if (tls_ != nullptr) {
+    fresh.PaceHandshake([this, number] {
+      runnable_.insert(number);
+      if (!turn_.is_set()) turn_.Set(0, [this] { GiveTurn(); });
+    });
+  }
   fresh.Begin(
       fd, tls_ == nullptr ? nullptr : tls_->Server(fd),
       [this, number](const absl::Status& status) { OnHandshakeDone(number, status); },
       tls_ != nullptr && tls_->policy().accepts_plain);
-  loop_.RunAfter(kHandshakeMicros, lifetime_.Guard([this, number] { handshaking_.erase(number); }));
+  if (!sweep_.is_set()) sweep_.Set(kSweepMicros, [this] { CloseStaleHandshakes(); });
+}
+
+void TcpListener::GiveTurn() {
+  const auto next = handshaking_.find(runnable_.extract(runnable_.begin()).value());
+  if (!runnable_.empty()) turn_.Set(0, [this] { GiveTurn(); });
+  if (next != handshaking_.end()) next->second.connection->TakeHandshakeTurn();
+}
+
+void TcpListener::CloseStaleHandshakes() {
+  const int64_t now = loop_.ReadMonotonic().micros;
+  const bool lacks_descriptors = pause_.is_set() || NextDescriptor(fd_) >= ReserveOf(options_.reserved_files).begin;
+  for (auto at = handshaking_.begin(); at != handshaking_.end();) {
+    const bool is_silent =
+        !runnable_.contains(at->first) && now - at->second.connection->shaken_micros() >= kSilentHandshakeMicros;
+    const bool gives_way = is_silent && (lacks_descriptors || handshaking_.size() > kPatientHandshakesMax);
+    at = gives_way || now - at->second.begun_micros >= kHandshakeMicros ? handshaking_.erase(at) : std::next(at);
+  }
+  if (!handshaking_.empty()) sweep_.Set(kSweepMicros, [this] { CloseStaleHandshakes(); });
 }
 
 void TcpListener::OnHandshakeDone(uint64_t number, const absl::Status& status) {
   auto node = handshaking_.extract(number);
   if (node.empty()) return;
-  if (status.ok()) return accept_(std::move(node.mapped()));
+  if (status.ok()) return accept_(std::move(node.mapped().connection));
   // This code runs inside one of the connection's own callbacks, so the connection is destroyed in a later task.
-  loop_.RunAfter(0, [ended = std::shared_ptr<TcpConnection>(std::move(node.mapped()))] {});
+  loop_.RunAfter(0, [ended = std::shared_ptr<TcpConnection>(std::move(node.mapped().connection))] {});
 }
 
 void TcpListener::Pause(const std::string& why) {

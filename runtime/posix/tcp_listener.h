@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
-#include "runtime/lifetime.h"
 #include "runtime/network.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/tcp_connection.h"
@@ -28,9 +28,16 @@ class TcpListener final : public Listener {
   std::string address() const override { return address_; }
 
  private:
+  struct Handshake {
+    std::unique_ptr<TcpConnection> connection;
+    int64_t begun_micros = 0;
+  };
+
   void AcceptAll();
   void StartHandshake(int fd);
   void OnHandshakeDone(uint64_t number, const absl::Status& status);
+  void GiveTurn();
+  void CloseStaleHandshakes();
   void Pause(const std::string& why);
   void Resume();
 
@@ -40,10 +47,14 @@ class TcpListener final : public Listener {
   const std::shared_ptr<TlsContext> tls_;
   const TcpOptions& options_;
   const Network::Accept accept_;
-  Lifetime lifetime_;
-  std::map<uint64_t, std::unique_ptr<TcpConnection>> handshaking_;
+  std::map<uint64_t, Handshake> handshaking_;
   uint64_t next_number_ = 1;
   Timer pause_;  // This timer is set while accepting is paused.
+  Timer sweep_;
+  // These handshakes can advance. A step takes milliseconds, so each is a task of its own, or hundreds of them would
+  // keep the loop from its heartbeats. The oldest goes first, so that some clients finish before all of them give up.
+  std::set<uint64_t> runnable_;
+  Timer turn_;
 };
 
 }  // namespace lockstep::runtime

@@ -4,8 +4,10 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <atomic>
 #include <utility>
 
+#include "runtime/posix/system_calls.h"
 #include "runtime/posix/tcp_connection.h"
 #include "runtime/posix/testing/test_certificates.h"
 
@@ -111,6 +113,33 @@ TEST_P(TcpNetworkTest, ThePeersAddressAndSubjectAreKnown) {
   EXPECT_NE(accepted->peer_address(), listener->address());
   EXPECT_EQ(connection->peer_subject(), GetParam() ? "CN=two" : "");
   EXPECT_EQ(accepted->peer_subject(), GetParam() ? "CN=one" : "");
+}
+
+class SkippingClock final : public SystemCalls {
+ public:
+  int ClockGetTime(clockid_t clock, timespec* time) override {
+    const int result = SystemCalls::ClockGetTime(clock, time);
+    time->tv_sec += skipped_seconds;
+    return result;
+  }
+
+  std::atomic<int> skipped_seconds = 0;
+};
+
+TEST(HandshakeTest, ASlowClientHasTwoMinutes) {
+  SkippingClock clock;
+  EventLoop loop(clock);
+  TcpNetwork server(loop, *TlsContext::Load(Certificates(testing::TempDir() + "/slow_tls").Make("server")));
+  const auto listener = *server.Listen("127.0.0.1:0", [](std::unique_ptr<Connection>) {});
+  TcpNetwork plain(loop, nullptr);
+  Collector client;
+  const auto silent = plain.Connect(listener->address(), client);
+  while (client.closed.ok() && ++clock.skipped_seconds < 1000) {
+    loop.RunAfter(1000, [&loop] { loop.Stop(); });
+    loop.Run();
+  }
+  EXPECT_GT(clock.skipped_seconds, 60);
+  EXPECT_FALSE(client.closed.ok());
 }
 
 TEST(PeerAddressTest, AnIpv4ClientOfAnIpv6SocketHasItsIpv4Address) {

@@ -24,7 +24,8 @@ void LowerThreadPriority() {
   setpriority(PRIO_PROCESS, 0, kNiceness);
 }
 
-// ReaderPool has the threads that help with parallel reads. It starts them on demand, and they never exit.
+// ReaderPool has the threads that help with parallel reads. It starts them on demand, and they never exit. They
+// keep the normal priority, because the event loop waits for them, and other programs would otherwise delay it.
 class ReaderPool final {
  public:
   static ReaderPool& OfProcess() {
@@ -70,9 +71,6 @@ class ReaderPool final {
   }
 
   void Serve() {
-    // Run at a low priority. Reads that hit the page cache never block, so these threads could otherwise starve the
-    // node's event loop thread of CPU.
-    LowerThreadPriority();
     std::unique_lock lock(mutex_);
     while (true) {
       has_request_.wait(lock, [this] { return !requests_.empty(); });

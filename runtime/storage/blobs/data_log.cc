@@ -177,6 +177,10 @@ void DataLog::Rest() {
   if (!committing_ && !has_collected()) log_.Rest();
 }
 
+void DataLog::RestInBackground() {
+  if (!committing_ && !has_collected()) log_.RestInBackground();
+}
+
 // ---- Reading -------------------------------------------------------------------------------------------
 
 std::vector<DataLog::Part> DataLog::PartsOf(Index first, Index last) const {

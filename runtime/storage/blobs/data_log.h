@@ -37,6 +37,7 @@ class DataLog final : public LogStore {
   void Commit(Completion done) override;
   bool committing() const override { return committing_; }
   void Rest() override;
+  void RestInBackground() override;
   bool has_collected() const override { return !collected_.writes.empty(); }
   uint64_t collected_bytes() const override { return collected_.bytes; }
 

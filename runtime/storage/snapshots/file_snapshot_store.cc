@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "core/check.h"
+#include "runtime/storage/snapshots/lazy_file.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -295,6 +296,7 @@ std::string FileSnapshotStore::checkpoint_form() const {
 // knows nothing of it. Or it is the same one again: then its files have taken the others' place.
 void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<const CheckpointImage> checkpoint) {
   transfers_begun_ = 0;
+  installed_ = nullptr;
   RemoveOthersBefore(snapshot.last_included.index);
   if (checkpoint != nullptr) {
     // The files of an interrupted installation of this checkpoint had the same names, so those names are now in use.
@@ -318,18 +320,19 @@ void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<co
 }
 
 void FileSnapshotStore::Retire() {
+  const auto image = std::dynamic_pointer_cast<const LazyFile>(FileOf(current_->last_included));
   const LogPosition last = std::exchange(current_, std::nullopt)->last_included;
+  installed_ = nullptr;
   Kept& kept = open_[{last.index, last.term}];
   if (checkpoint_ != nullptr) {
     kept = {std::exchange(checkpoint_, nullptr), true};
     return;
   }
   // Whoever is being sent it goes on reading it through the open file.
-  if (kept.file == nullptr) {
-    auto file = files_.Open(PathOf(last), OpenMode::kRead);
-    if (file.ok()) kept.file = *std::move(file);
-  }
-  RemoveLater(last);
+  RunRemoval(last.index, [&files = files_, path = PathOf(last), sent = std::weak_ptr(image)] {
+    if (const auto file = sent.lock()) file->Open().IgnoreError();
+    return files.Remove(path);
+  });
 }
 
 void FileSnapshotStore::RunRemoval(Index index, std::function<absl::Status()> removal) {
@@ -431,22 +434,25 @@ void FileSnapshotStore::Install(const Snapshot& snapshot, Completion done) {
   incoming_.reset();
   installing_.try_emplace(snapshot.last_included.index);
   auto kept = std::make_shared<std::shared_ptr<const CheckpointImage>>();
+  auto reader = std::make_shared<std::unique_ptr<ImageReader>>();
   files_.RunInBackground(
-      [image, kept, expected = HeaderOf(snapshot), path = PathOf(snapshot.last_included),
+      [&files = files_, image, kept, reader, expected = HeaderOf(snapshot), path = PathOf(snapshot.last_included),
        from = PartPath("incoming")]() -> absl::Status {
         if (image == nullptr) {
           return absl::DataLossError(absl::StrCat(from, " is not the snapshot that was announced"));
         }
         auto result = image->Keep(expected, path);
         if (!result.ok()) return result.status();
+        if (*result == nullptr) *reader = ImageReader::Open(files, path).value_or(nullptr);
         if (*result != nullptr) *kept = std::make_shared<CheckpointImage>(expected, *std::move(result));
         return absl::OkStatus();
       },
-      lifetime_.Guard([this, snapshot, kept, done = std::move(done)](const absl::Status& status) {
+      lifetime_.Guard([this, snapshot, kept, reader, done = std::move(done)](const absl::Status& status) {
         if (auto held = installing_.extract(snapshot.last_included.index); !held.empty() && !status.ok()) {
           for (auto& removal : held.mapped()) RunRemoval(held.key(), std::move(removal));
         }
         if (status.ok()) MakeCurrent(snapshot, *kept);
+        installed_ = std::move(*reader);
         done(status);
       }));
 }
@@ -458,8 +464,7 @@ std::shared_ptr<const File> FileSnapshotStore::FileOf(LogPosition last_included)
   const bool current = current_.has_value() && current_->last_included == last_included;
   if (current && checkpoint_ != nullptr) return checkpoint_;
   if (!open_.contains(position) && current) {
-    auto opened = files_.Open(PathOf(last_included), OpenMode::kRead);
-    if (opened.ok()) open_[position].file = *std::move(opened);
+    open_[position].file = std::make_shared<LazyFile>(files_, PathOf(last_included), current_->bytes);
   }
   const auto at = open_.find(position);
   return at == open_.end() ? nullptr : at->second.file;
@@ -516,6 +521,7 @@ void FileSnapshotStore::Retain(const std::vector<LogPosition>& in_use) {
 absl::StatusOr<std::unique_ptr<SnapshotSource>> FileSnapshotStore::OpenCurrent() {
   if (!current_.has_value()) return absl::NotFoundError(absl::StrCat(options_.directory, " holds no snapshot"));
   if (checkpoint_ != nullptr) return std::make_unique<CheckpointSource>(checkpoint_->checkpoint());
+  if (installed_ != nullptr) return std::move(installed_);
   auto reader = ImageReader::Open(files_, PathOf(current_->last_included));
   if (!reader.ok()) return reader.status();
   return *std::move(reader);

@@ -110,6 +110,8 @@ class FileSnapshotStore final : public SnapshotStore {
   std::shared_ptr<const CheckpointImage> checkpoint_;  // The current one, if it is none that lies in one file.
   std::map<Position, Kept> open_;                      // Opened when first read.
   int transfers_begun_ = 0;                            // Of the current image.
+  // Install has opened the current image in the background, so that the next OpenCurrent does not wait for the disk.
+  std::unique_ptr<SnapshotSource> installed_;
   std::optional<Taking> taking_;
   std::optional<Incoming> incoming_;
   // Maps the index of a snapshot that is being installed to the removals of earlier files with the same names. They

@@ -145,8 +145,8 @@ void WriteAheadLog::Write() {
   if (end_.address.offset == kSegmentHeaderBytes) {
     // The first batch of a segment is acknowledged only once the loss of that segment would be noticed.
     done = lifetime_.Guard([this, written = std::move(done)](const absl::Status& status) {
-      status.ok() ? UpdateNewestSegment(files_, options_.directory, salt_, end_.address.segment, written)
-                  : written(status);
+      if (!status.ok() || newest_ == nullptr) return written(status);
+      UpdateNewestSegment(*newest_, salt_, end_.address.segment, written);
     });
   }
   file.WriteAndSync(batch.offset, std::move(batch.parts), std::move(done));
@@ -222,7 +222,7 @@ void WriteAheadLog::Fail(const absl::Status& status) {
 }
 
 // Says, not durably, that the last batch is: the next one would, but there may be none for long.
-void WriteAheadLog::Rest() {
+void WriteAheadLog::WriteMark(bool blocks) {
   if (marked_ || tainted_ || committing() || has_collected()) return;
   Record mark = RecordOf(RecordType::kMark);
   mark.synced = synced_.address;
@@ -230,7 +230,9 @@ void WriteAheadLog::Rest() {
   if (end_.address.offset + EncodedBytes(mark) > current.bytes) return;
   std::string bytes;
   const uint32_t chain = EncodeRecordHead(mark, {salt_, end_.address, end_.chain}, bytes);
-  if (!current.file->Write(end_.address.offset, bytes).ok()) return;
+  if (blocks && !current.file->Write(end_.address.offset, bytes).ok()) return;
+  // If this write fails, no gap is left, because the next batch in this segment repeats `tail_`.
+  if (!blocks) current.file->WriteInBackground(end_.address.offset, SharedBytes(bytes));
   end_.address.offset += static_cast<uint32_t>(bytes.size());
   end_.chain = chain;
   tail_ += bytes;

@@ -70,7 +70,8 @@ class WriteAheadLog final : public LogStore {
   void Commit(Completion done) override;
   bool committing() const override { return writing_ != nullptr; }
   bool has_collected() const override { return !collected_.empty(); }
-  void Rest() override;
+  void Rest() override { WriteMark(/*blocks=*/true); }
+  void RestInBackground() override { WriteMark(/*blocks=*/false); }
   uint64_t collected_bytes() const override { return collected_bytes_; }
 
   absl::StatusOr<std::vector<Payload>> Read(Index first, Index last) override;
@@ -133,6 +134,7 @@ class WriteAheadLog final : public LogStore {
   Batch Encode();
   void Written(const absl::Status& status);
   void Fail(const absl::Status& status);
+  void WriteMark(bool blocks);
   void FreeSegments();
   void PrepareNext(uint64_t bytes);
   void Prepared(const absl::Status& status);
@@ -148,7 +150,8 @@ class WriteAheadLog final : public LogStore {
   LogIndex index_;                        // What is on disk.
   std::map<uint32_t, Segment> segments_;  // Those that hold some of it; the last one is current.
   std::unique_ptr<SegmentPool> pool_;
-  bool removes_freed_ = false;  // The next compaction keeps no spares.
+  std::unique_ptr<File> newest_;  // This file names the newest segment. It is null if a full disk had no room for it.
+  bool removes_freed_ = false;    // The next compaction keeps no spares.
 
   End synced_;            // The log is on disk up to here ...
   End end_;               // ... and a mark, which need not be, up to here.

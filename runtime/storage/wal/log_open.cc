@@ -103,6 +103,9 @@ absl::StatusOr<WriteAheadLog::Opened> WriteAheadLog::Open(Files& files, const Wr
   if (!saved.ok() && !absl::IsResourceExhausted(saved)) return saved;
   opened.log->Rest();
   if (!opened.log->pool_->HasNext()) opened.log->PrepareNext(options.segment_bytes);
+  auto record = OpenNewestSegment(files, options.directory);
+  if (!record.ok() && !absl::IsNotFound(record.status())) return record.status();
+  if (record.ok()) opened.log->newest_ = *std::move(record);
   return opened;
 }
 

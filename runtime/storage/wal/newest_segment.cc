@@ -50,11 +50,12 @@ absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint3
   return ReplaceFile(files, directory, kName, Encode(salt, segment));
 }
 
-void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment,
-                         const Completion& done) {
-  const auto file = files.Open(absl::StrCat(directory, "/", kName), OpenMode::kReadWrite);
-  if (!file.ok()) return done(absl::IsNotFound(file.status()) ? absl::OkStatus() : file.status());
-  (*file)->WriteAndSync(0, {SharedBytes(Encode(salt, segment))}, done);
+absl::StatusOr<std::unique_ptr<File>> OpenNewestSegment(Files& files, const std::string& directory) {
+  return files.Open(absl::StrCat(directory, "/", kName), OpenMode::kReadWrite);
+}
+
+void UpdateNewestSegment(File& file, uint32_t salt, uint32_t segment, const Completion& done) {
+  file.WriteAndSync(0, {SharedBytes(Encode(salt, segment))}, done);
 }
 
 }  // namespace lockstep::runtime

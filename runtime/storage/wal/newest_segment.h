@@ -7,6 +7,7 @@
 #define LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
@@ -26,10 +27,11 @@ absl::Status ForgetNewestSegment(Files& files, const std::string& directory);
 // those of the disk.
 absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment);
 
-// Overwrites the file in place, which needs no free space. `done` runs once that is durable, or within this call if
-// the file cannot be opened. A missing file is not an error.
-void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t salt, uint32_t segment,
-                         const Completion& done);
+// Opens the file for UpdateNewestSegment. Errors: NotFound; those of the disk.
+absl::StatusOr<std::unique_ptr<File>> OpenNewestSegment(Files& files, const std::string& directory);
+
+// Overwrites `file` in place, which needs no free space. `done` runs once that is durable.
+void UpdateNewestSegment(File& file, uint32_t salt, uint32_t segment, const Completion& done);
 
 }  // namespace lockstep::runtime
 
