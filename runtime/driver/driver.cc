@@ -278,7 +278,7 @@ void Driver::Turn() {
   const Index durable = state_.storage.durable_index;
   ShrinkCache(Lags() ? durable : std::min(durable, applier_.applied()));
   writes_.MaybeCommit();
-  if (ReadClock().micros - committed_micros_ >= kRestMicros) host_.log.Rest();
+  if (ReadClock().micros - committed_micros_ >= kRestMicros) host_.log.RestInBackground();
   if (!inputs_.empty()) ScheduleTurn();
 }
 

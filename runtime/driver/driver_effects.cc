@@ -159,7 +159,10 @@ void Driver::Do(effect::LoadEntries& load) {
   const Index held = std::clamp(cache_.first(), load.first, load.last + 1);
   std::vector<Payload> tail;
   for (Index index = held; index <= load.last; ++index) {
-    if (state_.log.At(index).kind == EntryKind::kCommand) tail.push_back(*cache_.Find(index));
+    if (state_.log.At(index).kind != EntryKind::kCommand) continue;
+    const Payload* const cached = cache_.Find(index);
+    LOCKSTEP_CHECK(cached != nullptr);
+    tail.push_back(*cached);
   }
   if (held == load.first) return FinishLoad(load, terms, std::move(tail));
   host_.log.ReadInBackground(load.first, held - 1,
@@ -238,6 +241,8 @@ void Driver::Do(effect::SetTimer& timer) {
 
 // Begun only once all outcomes of the step are known, so that each reply finds its request.
 void Driver::Do(effect::Apply& apply) {
+  // The core waits for each range to be applied. A second one would overwrite the first.
+  LOCKSTEP_CHECK(!apply_.has_value());
   apply_ = apply;
   uint64_t bytes = 0;
   for (Index index = apply.first; index <= apply.last; ++index) bytes += state_.log.At(index).bytes;

@@ -19,6 +19,7 @@
 #include "runtime/group/kind_exchange.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/members.h"
+#include "runtime/group/sole_voter.h"
 #include "runtime/group/state_comparison.h"
 #include "runtime/machine/sessions.h"
 
@@ -27,11 +28,6 @@ namespace {
 
 uint64_t CommandBytesMax(const GroupOptions& options) {
   return CommandBytesMax(options.driver, {.send_bytes_max = options.send_bytes_max});
-}
-
-bool IsSoleVoter(const State& state) {
-  const NodeSet& voters = state.configuration().voters;
-  return voters.size() == 1 && voters.contains(state.id);
 }
 
 absl::Status NamingDirectory(const GroupOptions& options, const absl::Status& error) {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/check.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -126,6 +128,7 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
   in_flight_ -= cost;
   --places_;
   if (place.overtakes_) overtaking_ -= cost;
+  LOCKSTEP_CHECK(0 <= overtaking_ && overtaking_ <= in_flight_ && (places_ == 0) == (in_flight_ == 0));
   ResumeWaitersSoon();
 }
 
@@ -213,6 +216,7 @@ AdmissionQueue::Waiter AdmissionQueue::Take(uint64_t source, Line& line, std::mu
   if (!line.waiters.empty()) return waiter;
   ranks_.erase(line.rank);
   lines_.erase(source);
+  LOCKSTEP_CHECK(ranks_.size() == lines_.size() && lines_.empty() == (waiting_ == 0));
   return waiter;
 }
 

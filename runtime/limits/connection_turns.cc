@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/check.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -45,6 +47,8 @@ void ConnectionTurns::Seat::OnCall(int64_t timeout_micros, int64_t lag_micros) {
 }
 
 void ConnectionTurns::Seat::OnEnded(bool is_answered) {
+  // A call stops waiting before it ends.
+  LOCKSTEP_CHECK(open_ > waiting_);
   --open_;
   if (is_answered) ++turns_.answered_;
 }
@@ -55,6 +59,7 @@ void ConnectionTurns::Seat::OnWait() {
 }
 
 void ConnectionTurns::Seat::OnWaitEnded(bool has_started) {
+  LOCKSTEP_CHECK(waiting_ > 0);
   --waiting_;
   if (has_started) ++turns_.started_;
 }
@@ -177,6 +182,7 @@ void ConnectionTurns::Enter(Seat& seat, Seat::Stage stage, int64_t now) {
   if (seat.stage_ == Seat::Stage::kFree) ++limited_;
   if (stage == Seat::Stage::kFree) --limited_;
   seat.stage_ = stage;
+  LOCKSTEP_CHECK(limited_ <= seats_.size());
   seat.since_micros_ = seat.opened_micros_ = now;
   seat.calls_ = seat.lost_ = 0;
   seat.window_ = stage == Seat::Stage::kServed ? WindowOf(seat) : 0;

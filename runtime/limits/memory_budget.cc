@@ -251,6 +251,9 @@ void MemoryCharge::Set(size_t bytes) {
       budget.excess_[account_] += budget.Excess(account_, held) - budget.Excess(account_, held - growth);
     }
   }
+  // A count that has wrapped around breaks this order.
+  LOCKSTEP_CHECK(budget.excess_[account_] <= budget.held_[account_] &&
+                 budget.held_[account_] <= budget.used_[account_] && budget.used_[account_] <= budget.total_);
   if (bytes > before && budget.is_overdrawn()) budget.Schedule(budget.will_evict_, 0, &MemoryBudget::EvictOverdrawn);
   if (may_wake && (unreserved > 0 || (was_short && !budget.is_short(account_)) || (is_waiting() && Allows(wish_)) ||
                    (was_congested && !holder_->is_congested(account_)))) {
