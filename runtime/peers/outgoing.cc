@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 
 namespace lockstep::runtime {
 namespace {
 
 // This much unconfirmed data counts as a lag before any ping is late.
 constexpr size_t kLagBytes = 2 << 20;
+// At most this much is kept for repetition. The oldest frames go first, because they are the likeliest to have arrived.
+constexpr uint64_t kRepeatableBytesMax = 8 << 20;
 
 }  // namespace
 
@@ -28,7 +31,14 @@ Outgoing::Outgoing(Scheduler& scheduler, Entropy& entropy, Network& network, std
 Outgoing::~Outgoing() = default;
 
 void Outgoing::Send(std::vector<SharedBytes> frame, bool urgent, TransitToken token) {
-  Queued queued{std::move(frame), 0, std::move(token)};
+  Enqueue({.parts = std::move(frame), .token = std::move(token)}, urgent);
+}
+
+void Outgoing::SendRepeatable(std::vector<SharedBytes> frame, bool urgent) {
+  Enqueue({.parts = std::move(frame), .is_repeatable = true}, urgent);
+}
+
+void Outgoing::Enqueue(Queued queued, bool urgent) {
   for (const SharedBytes& part : queued.parts) queued.bytes += part.size();
   if (queued_bytes_ > 0 && queued_bytes_ + queued.bytes > options_.send_bytes_max) {
     callbacks_.lost(absl::ResourceExhaustedError(
@@ -51,6 +61,8 @@ bool Outgoing::lags() const { return unconfirmed_bytes() >= (progress_.is_backlo
 bool Outgoing::is_loaded() const { return unconfirmed_bytes() >= LinkProgress::kLoadBytes; }
 
 void Outgoing::Connect() {
+  // A token that outlived its connection would keep its message from being sent again.
+  LOCKSTEP_CHECK(stage_ != Stage::kUp && unpinged_tokens_.empty() && pinged_tokens_.empty());
   stage_ = Stage::kConnecting;
   reader_ = FrameReader(options_.frames);
   progress_.OnConnecting();
@@ -98,6 +110,7 @@ void Outgoing::OnBytes(size_t count) {
       TakeReply(**frame);
     } else if ((*frame)->kind == FrameKind::kPing && progress_.OnEcho()) {
       pinged_tokens_.clear();
+      ForgetConfirmed();
     } else if ((*frame)->kind == FrameKind::kProgress) {
       progress_.OnHeard();
     } else {
@@ -113,9 +126,11 @@ void Outgoing::OnProgress() {
 
 // While a connection is being made, and while it is up.
 void Outgoing::Test() {
+  LOCKSTEP_CHECK(stage_ != Stage::kIdle && connection_ != nullptr);
   if (const absl::Status status = progress_.Tick(connection_->unsent_bytes()); !status.ok()) return End(status);
   if (progress_.is_backlogged()) ++backlog_steps_;
   if (progress_.TakePing()) {
+    LOCKSTEP_CHECK(pinged_tokens_.empty());
     pinged_tokens_.swap(unpinged_tokens_);
     connection_->Write({EncodeFrameHead(FrameKind::kPing, "", 0)});
   }
@@ -154,12 +169,40 @@ void Outgoing::Pump() {
     if (from.empty()) return;
     Queued next = std::move(from.front());
     from.pop_front();
+    LOCKSTEP_CHECK(queued_bytes_ >= next.bytes);
     queued_bytes_ -= next.bytes;
     progress_.OnSent(next.bytes);
     // A node of the first release confirms nothing.
     if (next.token != nullptr && timer_.is_set()) unpinged_tokens_.push_back(std::move(next.token));
+    if (next.is_repeatable && timer_.is_set()) {
+      repeatable_.push_back({.parts = next.parts, .bytes = next.bytes, .end_offset = sent_bytes()});
+      repeatable_bytes_ += next.bytes;
+      ForgetConfirmed();
+    }
     connection_->Write(std::move(next.parts));
   }
+}
+
+void Outgoing::ForgetConfirmed() {
+  const uint64_t confirmed = sent_bytes() - progress_.unconfirmed_bytes();
+  while (!repeatable_.empty() &&
+         (repeatable_.front().end_offset <= confirmed || repeatable_bytes_ > kRepeatableBytesMax)) {
+    repeatable_bytes_ -= repeatable_.front().bytes;
+    repeatable_.pop_front();
+  }
+}
+
+void Outgoing::ResetQueues(bool was_up) {
+  queued_bytes_ = std::exchange(repeatable_bytes_, 0);
+  for (std::deque<Queued>* const queue : {&urgent_, &others_}) {
+    for (Queued& frame : *queue) {
+      if (!was_up || !std::exchange(frame.is_repeatable, false)) continue;
+      queued_bytes_ += frame.bytes;
+      repeatable_.push_back(std::move(frame));
+    }
+    queue->clear();
+  }
+  others_.swap(repeatable_);
 }
 
 void Outgoing::End(const absl::Status& why) {
@@ -172,9 +215,7 @@ void Outgoing::End(const absl::Status& why) {
   pinged_tokens_.clear();
   // What waits is old by the time of the next connection.
   const bool dropped = queued_bytes_ > 0;
-  urgent_.clear();
-  others_.clear();
-  queued_bytes_ = 0;
+  ResetQueues(was_up);
   // Attempts begin so far from each other; one that took its time has waited already.
   const int64_t tried = was_up ? 0 : progress_.silent_micros();
   const int64_t apart = entropy_.DrawBetween(reconnect_micros_ / 2, reconnect_micros_);

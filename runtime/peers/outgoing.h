@@ -55,6 +55,8 @@ class Outgoing final : private ConnectionHandler {
   // Queues a frame; an urgent one goes before those that are not. Connects if need be. `token` is kept until a later
   // ping has been answered, or the frame is lost.
   void Send(std::vector<SharedBytes> frame, bool urgent, TransitToken token = nullptr);
+  // Works like Send. If the connection ends before the peer has confirmed the frame, the next one carries it again.
+  void SendRepeatable(std::vector<SharedBytes> frame, bool urgent);
   // The peer has just connected to this node, so the network is whole: what waits for another attempt waits no more.
   // Not to be called within a call of this object.
   void PeerIsThere();
@@ -80,6 +82,8 @@ class Outgoing final : private ConnectionHandler {
     std::vector<SharedBytes> parts;
     uint64_t bytes = 0;
     TransitToken token;
+    bool is_repeatable = false;
+    uint64_t end_offset = 0;  // This was sent_bytes() once the connection had taken the frame.
   };
 
   void OnConnected() override;
@@ -89,6 +93,10 @@ class Outgoing final : private ConnectionHandler {
   void OnClosed(const absl::Status& why) override { End(why); }
 
   uint64_t unconfirmed_bytes() const;
+  void Enqueue(Queued queued, bool urgent);
+  void ForgetConfirmed();
+  // Drops the queued frames. If `was_up`, it queues the repeatable ones instead, for one more attempt.
+  void ResetQueues(bool was_up);
   void Connect();
   void TakeReply(const Frame& frame);
   void Test();
@@ -117,6 +125,8 @@ class Outgoing final : private ConnectionHandler {
   // These are the tokens of the unconfirmed frames that were sent after and before the last ping, respectively.
   std::vector<TransitToken> unpinged_tokens_;
   std::vector<TransitToken> pinged_tokens_;
+  std::deque<Queued> repeatable_;  // These frames have been sent, but not confirmed. The oldest comes first.
+  uint64_t repeatable_bytes_ = 0;
 };
 
 }  // namespace lockstep::runtime

@@ -153,6 +153,8 @@ class Peers final : public GroupTransport {
   void SendNote(uint64_t group, NodeId dest, std::string_view bytes);
   // Works like the previous function, but the note overtakes no large one that this function has sent.
   void SendNoteInOrder(uint64_t group, NodeId dest, std::string_view bytes);
+  // Sends a note that outlasts the loss of one connection, and may therefore arrive twice.
+  void SendRepeatableNote(uint64_t group, NodeId dest, std::string_view bytes);
 
   // ---- Multiplexing. These replace messages, notes and their receivers.
 
@@ -169,7 +171,8 @@ class Peers final : public GroupTransport {
 
   void LoseContact(NodeId peer);
   void Deliver(Envelope&& envelope);
-  void QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, bool keeps_order);
+  enum class NoteMode : uint8_t { kPlain, kInOrder, kRepeatable };
+  void QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, NoteMode mode);
   void DeliverNote(NodeId source, const Frame& frame);
   const ReceiveNote* FindUnlabelledReceiver(uint64_t key) const;
   Outgoing& ChannelTo(NodeId dest, Peer& peer, Channel channel);

@@ -44,14 +44,19 @@ void Peers::SendNote(uint64_t group, NodeId dest, std::string_view bytes) {
 }
 
 void Peers::SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) {
-  QueueNote(group, topic, dest, bytes, /*keeps_order=*/false);
+  QueueNote(group, topic, dest, bytes, NoteMode::kPlain);
 }
 
 void Peers::SendNoteInOrder(uint64_t group, NodeId dest, std::string_view bytes) {
-  QueueNote(group, Topic::kApplication, dest, bytes, /*keeps_order=*/true);
+  QueueNote(group, Topic::kApplication, dest, bytes, NoteMode::kInOrder);
 }
 
-void Peers::QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, bool keeps_order) {
+void Peers::SendRepeatableNote(uint64_t group, NodeId dest, std::string_view bytes) {
+  QueueNote(group, Topic::kApplication, dest, bytes, NoteMode::kRepeatable);
+}
+
+void Peers::QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, NoteMode mode) {
+  const bool keeps_order = mode == NoteMode::kInOrder;
   const auto at = peers_.find(dest);
   std::string header;
   AppendLittle(header, NoteKey(group, topic));
@@ -78,7 +83,9 @@ void Peers::QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view
   // On a slow link, the answer to a forwarded renewal would otherwise wait for entries that the socket has taken.
   const bool may_detour = is_urgent && topic == Topic::kApplication;
   const Channel channel = may_detour ? at->second->Detour(&Outgoing::lags) : Channel::kMessages;
-  ChannelTo(dest, *at->second, channel).Send(std::move(parts), is_urgent, std::move(token));
+  Outgoing& outgoing = ChannelTo(dest, *at->second, channel);
+  if (mode == NoteMode::kRepeatable) return outgoing.SendRepeatable(std::move(parts), is_urgent);
+  outgoing.Send(std::move(parts), is_urgent, std::move(token));
 }
 
 void Peers::DeliverNote(NodeId source, const Frame& frame) {

@@ -307,6 +307,21 @@ TEST_F(PeersTest, AConnectionThatAnswersNothingIsGivenUp) {
   EXPECT_EQ(one.connected, 2);
 }
 
+TEST_F(PeersTest, ARepeatableNoteOutlastsItsConnectionUntilItIsConfirmed) {
+  std::vector<std::string> notes;
+  two->peers->SetNoteReceiver(7, [&notes](NodeId, std::string_view note) { notes.emplace_back(note); });
+  Meet();
+  one.peers->SendRepeatableNote(7, {2, 0}, "confirmed");
+  clock.Advance(10'000'000);
+  lines.cut = true;
+  one.peers->SendNote(7, {2, 0}, "lost");
+  one.peers->SendRepeatableNote(7, {2, 0}, "repeated");
+  lines.cut = false;
+  clock.Advance(10'000'000);
+  EXPECT_EQ(one.connected, 2);
+  EXPECT_EQ(notes, (std::vector<std::string>{"confirmed", "repeated"}));
+}
+
 // Without a peer that connects, attempts go on at least once a second.
 TEST_F(PeersTest, ACutPeerIsTriedAgainSoon) {
   lines.notice = 900'000'000;

@@ -78,7 +78,9 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
     return pieces_.Send(source.node, EncodeHead(encoded, reply.body.size()), reply.body);
   }
   if (!reply.body.empty()) encoded.set_body(reply.body.data(), reply.body.size());
-  pieces_.Send(source.node, message.SerializeAsString());
+  // A refusal makes the source send its request again under the same id, so a second copy could have it applied twice.
+  if (reply.not_leader) return pieces_.Send(source.node, message.SerializeAsString());
+  pieces_.SendRepeatable(source.node, message.SerializeAsString());
 }
 
 void PeerCalls::TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body) {

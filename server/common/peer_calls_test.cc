@@ -21,6 +21,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
     while (body.size() < 5 * Pieces::kPieceBytes) body += std::to_string(body.size());
   }
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
+  void SendRepeatable(NodeId /*peer*/, std::string bytes) override { sent.insert(sent.end(), 2, bytes); }
   void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
   // Returns the test's reply in protobuf's standard serialization, which is what earlier releases sent to peers.
   std::string Encoded() const {
@@ -60,6 +61,13 @@ TEST_F(PeerCallsTest, SendsALongReplyAsPlainProtobufOnePiecePerIteration) {
     sent.clear();
   }
   EXPECT_TRUE(whole == Encoded());
+}
+
+TEST_F(PeerCallsTest, OnlyAFinalReplyMayBeRepeated) {
+  calls.Reply({kPeer, 9, kStart}, {.not_leader = true});
+  EXPECT_EQ(std::exchange(sent, {}).size(), 1U);
+  calls.Reply({kPeer, 9, kStart}, {});
+  EXPECT_EQ(sent.size(), 2U);
 }
 
 TEST_F(PeerCallsTest, ReassemblesReorderedAndDuplicatedPieces) {

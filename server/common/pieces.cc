@@ -22,6 +22,11 @@ void Pieces::SendInOrder(NodeId dest, std::string message) {
   while (unsent.offset < unsent.head.size()) channel_->SendInOrder(dest, EncodeNextPiece(unsent));
 }
 
+void Pieces::SendRepeatable(NodeId dest, std::string message) {
+  if (message.size() <= piece_bytes()) return channel_->SendRepeatable(dest, std::move(message));
+  Send(dest, std::move(message));
+}
+
 std::string Pieces::EncodeNextPiece(Unsent& unsent) const {
   const std::string_view head = unsent.head;
   const std::string_view left =

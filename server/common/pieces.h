@@ -43,6 +43,8 @@ class Pieces {
   void Send(NodeId dest, std::string head, SharedBytes rest = {});
   // Sends all pieces of an encoded PeerMessage at once, with SideChannel::SendInOrder.
   void SendInOrder(NodeId dest, std::string message);
+  // Works like Send, but uses SideChannel::SendRepeatable for a message of one piece.
+  void SendRepeatable(NodeId dest, std::string message);
   // Takes a piece in. Returns the message, if it is now whole.
   std::optional<SharedBytes> Take(NodeId source, const proto::Piece& piece);
 

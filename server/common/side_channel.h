@@ -14,13 +14,15 @@ namespace lockstep::runtime {
 
 struct Envelope;
 
-// Messages may be lost, delayed or reordered, but are never duplicated.
+// Messages may be lost, delayed or reordered, but only those of SendRepeatable are ever duplicated.
 class SideChannel {
  public:
   virtual ~SideChannel() = default;
   virtual void Send(NodeId peer, std::string bytes) = 0;
   // Works like Send, but a short message does not overtake a long one of this function merely because it is short.
   virtual void SendInOrder(NodeId peer, std::string bytes) { Send(peer, std::move(bytes)); }
+  // Works like Send, but may send the message again if its connection ends.
+  virtual void SendRepeatable(NodeId peer, std::string bytes) { Send(peer, std::move(bytes)); }
   // Returns the newest cluster version that a connected peer supports, and nothing if the peer is not connected.
   virtual std::optional<uint32_t> VersionOf(NodeId /*peer*/) const { return std::nullopt; }
   // Blocks all traffic, including Raft messages, to and from peers that do not support cluster version `version`.

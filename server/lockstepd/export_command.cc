@@ -26,7 +26,7 @@ int RunExport(const std::vector<std::string>& arguments) {
     (asks ? std::cout : std::cerr) << kExportUsage;
     return asks ? 0 : 2;
   }
-  const LogLines log(LogLevel::kInfo, [](std::string_view line) { std::cerr << line << "\n"; });
+  const LogLines log(LogLevel::kInfo, [](std::string_view line) { std::cerr << line; });
   EventLoop loop;
   PosixEnvironment env(loop, log);
   std::error_code error;

@@ -99,8 +99,8 @@ void SayStep(const RecoveryStep& step, const Inspection* peer) {
     case RecoveryStep::Action::kForce:
       return SayStart(*step.directory, " --force-new-cluster");
     case RecoveryStep::Action::kRemove:
-      return Say(step.directory == nullptr ? "  Only if its data is lost: " : "    ", "etcdctl member remove ",
-                 HexId(step.member));
+      return Say(step.directory == nullptr ? "  Only if its data is lost, and a majority runs: " : "    ",
+                 "etcdctl member remove ", HexId(step.member));
     case RecoveryStep::Action::kJoin:
       return SayJoin(*step.directory, step.is_learner, peer);
   }
@@ -162,7 +162,7 @@ int RunInspect(const std::vector<std::string>& arguments) {
     (asks ? std::cout : std::cerr) << kInspectUsage;
     return asks ? 0 : 2;
   }
-  const LogLines log(LogLevel::kError, [](std::string_view line) { std::cerr << line << "\n"; });
+  const LogLines log(LogLevel::kError, [](std::string_view line) { std::cerr << line; });
   EventLoop loop;
   std::vector<Inspection> inspections;
   for (const std::string& directory : arguments) {

@@ -99,6 +99,9 @@ class Daemon final : private SideChannel {
   void Send(NodeId peer, std::string bytes) override {
     if (node_ != nullptr) node_->SendNote(peer, bytes);
   }
+  void SendRepeatable(NodeId peer, std::string bytes) override {
+    if (node_ != nullptr) node_->peers().SendRepeatableNote(/*group=*/0, peer, bytes);
+  }
   void SendInOrder(NodeId peer, std::string bytes) override {
     if (node_ != nullptr) node_->peers().SendNoteInOrder(/*group=*/0, peer, bytes);
   }

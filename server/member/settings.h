@@ -12,23 +12,11 @@
 
 #include "absl/status/statusor.h"
 #include "kvsm/cluster_version.h"
+#include "server/common/url.h"
 #include "server/telemetry/log_rotation.h"
 #include "server/zookeeper/options.h"
 
 namespace lockstep::runtime {
-
-// http://HOST:PORT or unix://PATH, or with TLS https://HOST:PORT or unixs://PATH.
-struct Url {
-  bool is_secure = false;
-  std::string address;  // "host:port" or "unix://path".
-
-  friend auto operator<=>(const Url&, const Url&) = default;
-};
-
-// Errors: InvalidArgument.
-absl::StatusOr<Url> ParseUrl(const std::string& text);
-// Returns the text from which ParseUrl makes `url`.
-std::string FormatUrl(const Url& url);
 
 // Returns the microseconds of a duration such as "1h30m", or nothing if `text` is not a duration.
 std::optional<int64_t> ParseDuration(std::string_view text);

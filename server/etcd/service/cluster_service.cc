@@ -1,11 +1,11 @@
 #include "server/etcd/service/cluster_service.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <utility>
 
 #include "runtime/group/promotion.h"
+#include "server/common/url.h"
 #include "server/etcd/service/composed_response.h"
 #include "server/etcd/service/member_id.h"
 
@@ -20,24 +20,6 @@ using kvsm::proto::ChangeMember;
 constexpr int64_t kPublishMicros = 500'000;
 constexpr int64_t kReconcileMicros = 50'000;
 constexpr int64_t kHearingMicros = 10'000;
-
-// "http://host:port", https, and nothing behind; or a Unix socket.
-bool IsPeerUrl(std::string_view url) {
-  for (const std::string_view scheme : {"unix://", "unixs://"}) {
-    if (url.starts_with(scheme)) return url.size() > scheme.size();
-  }
-  for (const std::string_view scheme : {"http://", "https://"}) {
-    if (!url.starts_with(scheme)) continue;
-    url.remove_prefix(scheme.size());
-    const size_t colon = url.rfind(':');
-    if (colon == std::string_view::npos || colon == 0 || colon + 1 == url.size()) return false;
-    const std::string_view port = url.substr(colon + 1);
-    uint16_t number = 0;
-    std::from_chars(port.data(), port.data() + port.size(), number);
-    return port == std::to_string(number);
-  }
-  return false;
-}
 
 template <typename Urls>
 bool ArePeerUrls(const Urls& urls) {

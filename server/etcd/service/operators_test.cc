@@ -263,7 +263,7 @@ TEST_F(OperatorsTest, MembersAreAddedPromotedAndRemoved) {
   add.set_islearner(true);
   EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
   add.add_peerurls("");
-  for (const std::string port : {"65536", "02381"}) {
+  for (const std::string port : {"65536", "02381", "2384/", "2384/path:80"}) {
     add.set_peerurls(0, "http://127.0.0.1:" + port);
     EXPECT_EQ(Ask(follower, "Cluster/MemberAdd", add, &added).text, "etcdserver: given member URLs are invalid");
   }
