@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <string>
 
 #include "server/zookeeper/options.h"
 #include "sim/history.h"
@@ -90,6 +91,9 @@ struct Context : StackContext {
   int64_t last_renewal_micros = 0;            // A member has last applied a lease's grant or renewal at this time.
   std::map<int64_t, int64_t> renewal_micros;  // Holds the same for the renewals of each lease.
   bool clients_raise_alarms = false;
+  // A failure of progress reports the last call that has failed, if that was recently.
+  std::string last_failed_call;
+  int64_t last_failed_micros = 0;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
   // If this is set, it is called when a member slows down in the middle of a command.

@@ -17,8 +17,8 @@
 #include "runtime/memory/memory_files.h"
 #include "sim/member/command_line.h"
 #include "sim/member/context.h"
-#include "sim/member/file_mistakes.h"
-#include "sim/member/restore_command.h"
+#include "sim/member/operator/file_mistakes.h"
+#include "sim/member/operator/restore_command.h"
 #include "sim/process/supervisor.h"
 
 namespace lockstep::kvsm {

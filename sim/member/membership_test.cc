@@ -15,7 +15,7 @@
 #include "server/member/daemon.h"
 #include "server/member/member_file.h"
 #include "server/member/member_server.h"
-#include "sim/member/operator.h"
+#include "sim/member/operator/operator.h"
 #include "sim/member/process.h"
 #include "sim/swarm.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/member/bad_requests.h"
+#include "sim/member/clients/bad_requests.h"
+#include "sim/member/clients/stalled_client.h"
 #include "sim/member/process.h"
-#include "sim/member/stalled_client.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim::member {

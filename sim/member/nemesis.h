@@ -5,12 +5,12 @@
 #include <optional>
 
 #include "runtime/memory/memory_files.h"
-#include "sim/member/api.h"
-#include "sim/member/auth_clients.h"
+#include "sim/member/clients/api.h"
+#include "sim/member/clients/auth_clients.h"
+#include "sim/member/clients/zookeeper_clients.h"
 #include "sim/member/context.h"
 #include "sim/member/fleet.h"
-#include "sim/member/operator.h"
-#include "sim/member/zookeeper_clients.h"
+#include "sim/member/operator/operator.h"
 #include "sim/process/process_nemesis.h"
 
 namespace lockstep::sim::member {

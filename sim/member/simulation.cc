@@ -12,18 +12,18 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
-#include "sim/member/careless_clients.h"
-#include "sim/member/floods.h"
-#include "sim/member/idle_checks.h"
-#include "sim/member/lock_clients.h"
+#include "sim/member/checks/floods.h"
+#include "sim/member/checks/idle_checks.h"
+#include "sim/member/checks/steady_load.h"
+#include "sim/member/clients/careless_clients.h"
+#include "sim/member/clients/lock_clients.h"
+#include "sim/member/clients/typed_clients.h"
+#include "sim/member/clients/visitors.h"
+#include "sim/member/clients/workload.h"
+#include "sim/member/clients/zookeeper_clients.h"
 #include "sim/member/nemesis.h"
-#include "sim/member/outages.h"
-#include "sim/member/site.h"
-#include "sim/member/steady_load.h"
-#include "sim/member/typed_clients.h"
-#include "sim/member/visitors.h"
-#include "sim/member/workload.h"
-#include "sim/member/zookeeper_clients.h"
+#include "sim/member/operator/outages.h"
+#include "sim/member/operator/site.h"
 #include "sim/process/run_result.h"
 #include "sim/server_disk.h"
 
@@ -109,8 +109,9 @@ class Simulation {
           deadline = world_.now + world_.scenario.liveness_bound_micros;
       }
       if (!procedure.is_idle() && world_.checks.liveness) {
-        world_.Fail("Liveness", kNoNode,
-                    "after the healing, this never happened: " + procedure.Describe() + DescribeHeld());
+        world_.Fail(
+            "Liveness", kNoNode,
+            "after the healing, this never happened: " + procedure.Describe() + DescribeFailedCall() + DescribeHeld());
       }
       return !world_.failed() && procedure.is_idle();
     };
@@ -155,6 +156,11 @@ class Simulation {
     PlanComparison();
     PlanReload();
     if (finish(recovery_)) context_.Reach(Goal::kRecovered);
+  }
+
+  std::string DescribeFailedCall() const {
+    const bool is_recent = world_.now - context_.last_failed_micros <= 2 * world_.scenario.request_timeout_micros;
+    return is_recent && !context_.last_failed_call.empty() ? "; lately, " + context_.last_failed_call : "";
   }
 
   std::string DescribeHeld() {

@@ -15,6 +15,6 @@ require_calls() {
 
 require_calls client/objects/object_caller.h 'objects\(\)\.' sim/multi/object_requests.cc
 # The simulated clients' locks and leases make some calls for them.
-require_calls server/kv/operations.h '\b' sim/member/typed_*.cc server/kv/{contender,lease_keeper}.cc
-require_calls server/kv/administration.h '\b' sim/member/typed_*.cc
+require_calls server/kv/operations.h '\b' sim/member/clients/typed_*.cc server/kv/{contender,lease_keeper}.cc
+require_calls server/kv/administration.h '\b' sim/member/clients/typed_*.cc
 exit $status

@@ -91,7 +91,7 @@ const std::vector<IncludeRule>& IncludeRules() {
        true},
       // It starts the processes of an adapter.
       {"sim/adapter/child", {"sim/adapter/"}, {"absl/"}, {}, true},
-      {"sim/member/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
+      {"sim/member/clients/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
        {"absl/", "google/protobuf/", "nlohmann/"},

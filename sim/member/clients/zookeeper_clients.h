@@ -1,0 +1,48 @@
+// ZooKeeperClients connects the clients and checks of sim/zookeeper to the members of a run. It does nothing in a run
+// whose members have no ZooKeeper port.
+#ifndef LOCKSTEP_SIM_MEMBER_CLIENTS_ZOOKEEPER_CLIENTS_H_
+#define LOCKSTEP_SIM_MEMBER_CLIENTS_ZOOKEEPER_CLIENTS_H_
+
+#include <memory>
+
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/member/operator/procedure.h"
+
+namespace lockstep::sim::member {
+
+class ZooKeeperClients {
+ public:
+  // The arguments outlive this object.
+  ZooKeeperClients(Context& context, Fleet& fleet);
+  ~ZooKeeperClients();
+
+  // The clients run from Start until Stop, or until PlanRecovery's steps stop them. Some leave their sessions to
+  // expire.
+  void Start();
+  // Follows the members' logs, which Start does too. Call it before any member applies a command.
+  void FollowLog();
+  // Runs the simulation, which has no faults now, while a client pings each port. No ping may wait for a disk.
+  void CheckPromptPings();
+  void Stop();
+  // Returns true if the process on `host` listens for ZooKeeper's clients.
+  bool HasPort(const Host& host) const;
+  // Requires: HasPort(host).
+  void StartStalledClient(const Host& host);
+
+  // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
+  // emptied container nodes and TTL nodes are eventually removed.
+  void PlanRecovery(Procedure& recovery);
+  // Appends steps that load all ports at once, and require a response to every request.
+  void PlanLoad(Procedure& recovery);
+  // Checks that all members have the model's znodes. Requires: the members have applied the whole log.
+  void CheckFinalState();
+
+ private:
+  class Parts;
+  const std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_CLIENTS_ZOOKEEPER_CLIENTS_H_

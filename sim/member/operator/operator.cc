@@ -1,0 +1,521 @@
+#include "sim/member/operator/operator.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/api/cluster.pb.h"
+#include "kvsm/api/maintenance.pb.h"
+#include "server/etcd/service/member_id.h"
+#include "server/member/members_page.h"
+#include "sim/member/clients/administrator.h"
+#include "sim/member/clients/workload.h"
+#include "sim/member/operator/etcd_wal.h"
+#include "sim/member/operator/zookeeper_import.h"
+#include "sim/process/directories.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using kvsm::Error;
+
+constexpr Method kMemberAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
+constexpr Method kMemberRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
+constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote"};
+constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
+                           Method::Kind::kWholeStream};
+
+// A restored member logs twice per second which peers it is waiting for. This wait is long enough for it to do so.
+constexpr int64_t kRefusalReportMicros = 1'200'000;
+// The operator sometimes starts a new member first and runs `member add` up to this much later. A joining member
+// that is not in the member list gives up and exits after about half of this time, so the delay tests both
+// outcomes: the member joins, or it exits first.
+constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
+constexpr size_t kMembersMax = 5;
+constexpr size_t kClustersMax = 3;
+// The members report their log positions to each other several times during this wait.
+constexpr int64_t kPositionSampleMicros = 1'200'000;
+
+bool HasStored(const Host& host, const NodeSet& voters, size_t learners) {
+  if (host.state() == nullptr) return false;
+  const ConfigurationEntry& entry = host.state()->log.configuration();
+  return entry.index <= host.stable_index() && entry.configuration.voters == voters &&
+         entry.configuration.learners.size() == learners && !entry.configuration.joint();
+}
+
+// The latest configuration may not have reached the disk yet.
+bool MayStartAsSoleVoter(const State& state) {
+  const Index stored = std::max(state.storage.durable_index, state.log.base_index());
+  return state.configuration().voters.size() == 1 || state.log.ConfigurationAt(stored).configuration.voters.size() == 1;
+}
+
+// A sole voter knows no other member, so it can only wait for an election timeout to be reached (docs/limits.md).
+bool ReachesSoleVoterInTime(const Scenario& scenario) {
+  return 8 * scenario.steady_link_micros <= scenario.election_timeout_micros;
+}
+
+bool ListsUnstartedMember(const HttpResult& members_page, const std::string& peer_url) {
+  const auto page = runtime::DecodeMembersPage(members_page.body);
+  return page.ok() && std::ranges::any_of(page->members, [&peer_url](const runtime::ListedMember& member) {
+           return member.name.empty() && member.peer_urls == std::vector{peer_url};
+         });
+}
+
+}  // namespace
+
+CommandLine Operator::DrawCommandLine(std::vector<uint32_t> initial_cluster) {
+  return {.initial_cluster = std::move(initial_cluster),
+          .uses_disk_engine = world_.choices.Chance(context_.tuning.disk_engine_ppm)};
+}
+
+std::vector<uint32_t> Operator::MemberNumbers() {
+  std::vector<uint32_t> numbers;
+  for (const Host* host : fleet_.Members()) numbers.push_back(host->number());
+  return numbers;
+}
+
+ClusterRecord& Operator::AddCluster(const ClusterRecord& parent) {
+  ClusterRecord& cluster = context_.clusters.emplace_back();
+  cluster.number = context_.clusters.size() - 1;
+  cluster.parent = &parent;
+  return cluster;
+}
+
+void Operator::BeginProcedure() {
+  procedure_.Abandon();
+  is_change_acknowledged_ = false;
+}
+
+void Operator::Found() {
+  std::vector<uint32_t> founders;
+  for (uint32_t number = 1; number <= std::min(world_.scenario.founders, kServersMax); ++number)
+    founders.push_back(number);
+  const bool has_old_releases = world_.scenario.fault_ppm[Fault::kVersionChange] != 0;
+  for (const uint32_t number : founders) {
+    CommandLine line = DrawCommandLine(founders);
+    line.is_old_release = has_old_releases && world_.choices.Below(3) != 0;
+    fleet_[number].Install(context_.clusters.back(), std::move(line));
+  }
+  Settle();
+  AddObserver();
+}
+
+void Operator::Settle() {
+  procedure_.Await("every member is ready", [this] {
+    return std::ranges::all_of(fleet_.Members(), [](const Host* host) { return host->was_ready(); });
+  });
+  procedure_.Await("every member has stored the configuration", [this, seen = std::make_shared<std::set<uint32_t>>()] {
+    const std::vector<Host*> members = fleet_.Members();
+    NodeSet voters;
+    for (const Host* host : members) voters.insert(host->node_id());
+    for (const Host* host : members) {
+      if (HasStored(*host, voters, fleet_.Observers().size())) seen->insert(host->number());
+    }
+    return seen->size() == members.size();
+  });
+}
+
+// On slow disks, a start takes longer than the later checks wait for a response.
+void Operator::AwaitRestarts() {
+  for (const Host* host : fleet_.Members()) {
+    procedure_.Await(absl::StrCat("server ", host->number(), " is ready again"), [host] { return host->is_ready(); });
+  }
+}
+
+// ---- Membership.
+
+void Operator::RiskQuorum() {
+  std::vector<Host*> running = fleet_.Members();
+  if (running.size() < 3 || running.size() % 2 == 0) return;
+  for (size_t spare = running.size() / 2; spare > 0; --spare) {
+    Host* const host = context_.Pick(running);
+    std::erase(running, host);
+    procedure_.Await("a member stays down", [host] {
+      host->SetHeldDown(true);
+      host->Stop();
+      return host->process() == nullptr;
+    });
+  }
+  const auto expect_refusal = [this, &asked = *context_.Pick(running)](const Method& method, const auto& request) {
+    procedure_.Retry(absl::StrCat(method.json_path, " is refused"), [=, this, &asked](Procedure::Done done) {
+      procedure_.Call<etcdserverpb::MemberListResponse>(
+          asked, method, request, Error::kUnhealthy, std::move(done), [this](const auto&) {
+            world_.Fail("Liveness", kNoNode, "the cluster has accepted a change that costs its quorum");
+          });
+    });
+  };
+  etcdserverpb::MemberRemoveRequest remove;
+  remove.set_id(runtime::MemberOf(context_.Pick(running)->node_id()));
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls(PeerUrl(kServersMax + 2));
+  world_.choices.Below(2) == 0 ? expect_refusal(kMemberRemove, remove) : expect_refusal(kMemberAdd, add);
+  procedure_.Do([this] {
+    context_.Reach(Goal::kQuorumProtected);
+    for (Host& host : fleet_.all()) host.SetHeldDown(false);
+  });
+  AwaitRestarts();
+}
+
+void Operator::ChangeMembership() {
+  BeginProcedure();
+  const std::vector<Host*> members = fleet_.Members();
+  if (context_.tuning.has_observers && world_.choices.Below(3) == 0 && AddObserver()) return;
+  if (members.size() == 1 || (members.size() < kMembersMax && world_.choices.Below(2) == 0)) {
+    Host& host = *fleet_.Pick([this](const Host& other) { return !fleet_.Serves(other); });
+    world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, 1);
+    return Add(host);
+  }
+  Host& host = *context_.Pick(fleet_.Serving());
+  world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, -1);
+  host.Expect(Host::Expectation::kRemoval);
+  Remove(host.node_id());
+  procedure_.Do([this] { is_change_acknowledged_ = true; });
+  Settle();
+  procedure_.Sleep(context_.DrawDuration());
+  procedure_.Do([this, &host] {
+    if (host.has_exited_as_expected()) context_.Reach(Goal::kRemovedMemberExited);
+    context_.Reach(Goal::kRemoved);
+    host.Retire();
+  });
+}
+
+bool Operator::AddObserver() {
+  if (!context_.tuning.has_observers || fleet_.Observers().size() >= kObserversMax) return false;
+  Host* const host = fleet_.Pick([this](const Host& other) { return !fleet_.Serves(other); });
+  if (host != nullptr) Add(*host, /*as_observer=*/true);
+  return host != nullptr;
+}
+
+void Operator::Add(Host& host, bool as_observer) {
+  const bool as_learner = as_observer || world_.choices.Below(2) != 0;
+  procedure_.Do([&host] { host.Retire(); });
+  const auto start = [this, &host, as_observer] {
+    CommandLine line = DrawCommandLine(MemberNumbers());
+    line.initial_cluster.push_back(host.number());
+    line.joins = true;
+    line.is_observer = as_observer;
+    host.Install(context_.clusters.back(), std::move(line));
+  };
+  // Operators sometimes start the member before they add it. Its supervisor restarts it until it can join.
+  const bool starts_early = world_.choices.Below(4) == 3;
+  if (starts_early) {
+    procedure_.Do(start);
+    procedure_.Sleep(world_.choices.Between(0, kLateAdditionMicrosMax));
+  }
+  Announce(PeerUrl(host.number()), as_learner);
+  if (!starts_early) procedure_.Do(start);
+  procedure_.Await("the new member is ready", [&host] { return host.was_ready(); });
+  procedure_.Do([this, &host, as_learner, as_observer] {
+    context_.Reach(Goal::kJoined);
+    if (as_learner && fleet_.Observers().size() > (as_observer ? 1 : 0)) context_.Reach(Goal::kSeveralLearners);
+    if (as_learner && !as_observer) {
+      etcdserverpb::MemberPromoteRequest promote;
+      promote.set_id(runtime::MemberOf(host.node_id()));
+      procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
+      procedure_.Do([this] { context_.Reach(Goal::kPromoted); });
+    }
+    procedure_.Do([this] { is_change_acknowledged_ = true; });
+    Settle();
+  });
+}
+
+void Operator::Announce(const std::string& peer_url, bool as_learner) {
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls(peer_url);
+  add.set_islearner(as_learner);
+  procedure_.RetryOnMember("the member is added", [this, add](const Host& asked, const Procedure::Done& done) {
+    // The refusal of a second learner gives this advice.
+    if (add.islearner() && context_.tuning.has_observers && asked.store()->is_downgraded()) {
+      etcdserverpb::DowngradeRequest cancel;
+      cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
+      api_.Call<etcdserverpb::DowngradeResponse>(asked, kRoot, kDowngrade, cancel, [](const auto&, const auto&) {});
+    }
+    // An earlier MemberAdd request may have succeeded although its response was lost. The cluster may then have no
+    // quorum until the new member starts, so only the /members page can show that the member was added.
+    api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},
+               world_.scenario.request_timeout_micros,
+               [this, &asked, add, done, generation = asked.generation()](const HttpResult& page) {
+                 if (asked.generation() != generation) return done(false);
+                 if (ListsUnstartedMember(page, add.peerurls(0))) return done(true);
+                 procedure_.Call<etcdserverpb::MemberAddResponse>(asked, kMemberAdd, add, Error::kPeerUrlExists, done);
+               });
+  });
+}
+
+void Operator::Remove(NodeId node) {
+  etcdserverpb::MemberRemoveRequest remove;
+  remove.set_id(runtime::MemberOf(node));
+  procedure_.Send<etcdserverpb::MemberRemoveResponse>(kMemberRemove, remove, Error::kMemberNotFound);
+}
+
+void Operator::ReplaceMember() {
+  const std::vector<Host*> members = fleet_.Members();
+  // The remaining members must form a majority without the one that is replaced.
+  if (members.size() < 3) return;
+  BeginProcedure();
+  Host& host = *context_.Pick(members);
+  const NodeId node = host.node_id();
+  world_.Inject(Fault::kWipe, FaultPhase::kOnce, {host.number(), 0});
+  const bool is_founder = host.cluster()->parent == nullptr && !host.command_line().joins;
+  // A sole founder elects itself if a fault keeps its peers away (docs/limits.md), so EmptySoleFounder covers that one.
+  if (is_founder && host.command_line().initial_cluster.size() > 1 && world_.choices.Below(2) != 0) {
+    StartWithEmptyDirectory(host);
+  } else {
+    host.Retire();
+  }
+  Remove(node);
+  Settle();
+  procedure_.Do([this] { context_.Reach(Goal::kReplaced); });
+  Add(host);
+}
+
+void Operator::StartWithEmptyDirectory(Host& founder) {
+  founder.Install(*founder.cluster(), CommandLine(founder.command_line()));
+  founder.Expect(Host::Expectation::kRefusal);
+  procedure_.Sleep(context_.DrawDuration());
+  procedure_.Do([this, &founder] {
+    context_.Reach(Goal::kEmptyFounderKeptOut);
+    founder.Retire();
+  });
+}
+
+// ---- New clusters.
+
+void Operator::Restore() {
+  if (context_.clusters.size() >= kClustersMax || !backup_.is_idle()) return;
+  world_.Inject(Fault::kRestore, FaultPhase::kOnce, kNoNode);
+  Choices& choices = world_.choices;
+  // An operator is most likely to restore onto the same servers, with the same flags.
+  std::vector<uint32_t> servers = MemberNumbers();
+  if (servers.empty() || choices.Below(2) != 0) {
+    std::set<uint32_t> drawn;
+    for (uint64_t i = choices.Below(3); i < 3; ++i)
+      drawn.insert(static_cast<uint32_t>(choices.Between(1, kServersMax)));
+    servers.assign(drawn.begin(), drawn.end());
+  }
+  if (context_.tuning.zookeeper_servers != 0 && choices.Below(3) == 2) return ImportFromZooKeeper(servers);
+  const auto backup = std::make_shared<Backup>();
+  backup->options.bump_revision = choices.Below(2) != 0 ? 1000 : 0;
+  backup->options.skip_hash_check = choices.Below(4) == 3;
+  const std::string prefix = absl::StrCat("imported/", context_.clusters.size(), "/");
+  const bool imports = !context_.tuning.backups_are_images && choices.Below(2) != 0;
+  const EtcdWal wal = imports ? DrawEtcdWal(choices, prefix) : EtcdWal();
+  backup->etcd_wal = wal.files;
+  struct Origin {
+    const ClusterRecord* cluster;
+    int64_t revision;
+    int64_t zxid;
+  };
+  const auto origin = std::make_shared<Origin>();
+  backup_.RetryOnMember("a backup is saved", [this, backup, origin](const Host& host, Procedure::Done done) {
+    *origin = {host.cluster(), host.cluster()->newest_revision, host.cluster()->newest_zxid};
+    const auto store = [backup](const std::vector<etcdserverpb::SnapshotResponse>& parts) {
+      for (const etcdserverpb::SnapshotResponse& part : parts) backup->bytes += part.blob();
+    };
+    backup_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
+                                                 std::move(done), store);
+  });
+  if (is_hasty_) backup_.Sleep(context_.DrawDuration());
+  backup_.Do([=, this] {
+    BeginProcedure();
+    ClusterRecord& cluster = AddCluster(*origin->cluster);
+    cluster.inherited_revision = origin->revision;
+    cluster.inherited_zxid = origin->zxid;
+    InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
+    if (imports) CheckImportedKeys(prefix, wal.keys);
+  });
+}
+
+void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
+  // Each member imports the files of a different ZooKeeper server. sim/zookeeper/ledger.h checks the imported znodes.
+  ZooKeeperImport source = DrawZooKeeperImport(world_.choices, servers.size());
+  const int64_t bump = world_.choices.Below(4) == 3 ? 1000 : 0;
+  std::vector<std::shared_ptr<const Backup>> backups;
+  backups.reserve(servers.size());
+  for (zookeeper::files::ServerFiles& files : source.servers) {
+    const runtime::RestoreOptions options{.bump_revision = bump, .zookeeper_data_log_dir = files.options.data_log_dir};
+    backups.push_back(std::make_shared<const Backup>(Backup{.options = options, .zookeeper = std::move(files)}));
+  }
+  BeginProcedure();
+  AddCluster(context_.clusters.back()).imported_znodes = source.znodes;
+  InstallRestored(servers, backups);
+  procedure_.Do([this] { context_.Reach(Goal::kZooKeeperImported); });
+}
+
+void Operator::InstallRestored(const std::vector<uint32_t>& servers,
+                               const std::vector<std::shared_ptr<const Backup>>& backups) {
+  const bool begins_wrong = servers.size() > 1 && world_.choices.Below(3) == 2;
+  if (begins_wrong) InstallDifferently(servers, backups.back());
+  for (size_t i = 0; i < servers.size(); ++i) {
+    const uint32_t server = servers[i];
+    // InstallDifferently has restored servers.back() with the wrong data or flags. Wait before restoring it correctly,
+    // so that the other members connect to it while it is misconfigured.
+    if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
+    procedure_.Do([this, server, servers, backup = backups[i]] {
+      Host& host = fleet_[server];
+      if (host.expectation() == Host::Expectation::kRefusal) context_.Reach(Goal::kDifferentRestoreKeptOut);
+      host.Install(context_.clusters.back(), DrawCommandLine(servers), *backup);
+    });
+    procedure_.Sleep(context_.DrawDuration() / 4);
+  }
+  Settle();
+  procedure_.Do([this, is_alone = servers.size() == 1] {
+    context_.Reach(is_alone ? Goal::kRestoredAlone : Goal::kRestoredTogether);
+  });
+}
+
+void Operator::InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup) {
+  procedure_.Do([this, servers, backup] {
+    Backup wrong = *backup;
+    CommandLine line = DrawCommandLine(servers);
+    if (world_.choices.Below(2) == 0) {
+      wrong.options.bump_revision += 1;
+    } else {
+      line.initial_cluster.push_back(kServersMax + 2);
+    }
+    Host& host = fleet_[servers.back()];
+    host.Install(context_.clusters.back(), std::move(line), std::move(wrong));
+    host.Expect(Host::Expectation::kRefusal);
+  });
+}
+
+void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected) {
+  etcdserverpb::RangeRequest range;
+  range.set_key(prefix);
+  range.set_range_end(prefix + "~");
+  const auto check = [this, expected](const std::vector<etcdserverpb::RangeResponse>& responses) {
+    std::map<std::string, std::string> found;
+    for (const auto& pair : responses.front().kvs()) found[pair.key()] = pair.value();
+    if (found != expected) {
+      world_.Fail("InheritedWrites", kNoNode, "the imported keys are not those that etcd's Raft log leaves");
+    }
+    context_.Reach(Goal::kEtcdImported);
+  };
+  procedure_.RetryOnMember("the imported keys are read", [this, range, check](const Host& host, Procedure::Done done) {
+    procedure_.Call<etcdserverpb::RangeResponse>(host, kRange, range, Error::kNone, std::move(done), check);
+  });
+}
+
+void Operator::ForceNewCluster() {
+  Host* const survivor = fleet_.Pick([this](const Host& host) {
+    return fleet_.IsMember(host) && host.was_ready() && host.is_listening() && host.can_be_stopped() &&
+           !host.was_started_with_force();
+  });
+  if (survivor == nullptr || context_.clusters.size() >= kClustersMax) return;
+  world_.Inject(Fault::kForceNewCluster, FaultPhase::kOnce, {survivor->number(), 0});
+  const std::vector<Host*> former = fleet_.Members();
+  BeginProcedure();
+  survivor->ForceNewCluster(AddCluster(context_.clusters.back()));
+  Settle();
+  Host* const successor = context_.Pick(former);
+  if (successor != survivor) Add(*successor);
+}
+
+// ---- Restarting a member on an older copy of its data directory.
+
+bool Operator::HasCopy(const Host& host) {
+  const auto copy = copies_.find(host.number());
+  return fleet_.IsMember(host) && copy != copies_.end() && copy->second.generation == host.generation();
+}
+
+void Operator::CopyDirectory() {
+  Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
+  if (host == nullptr || HasCopy(*host)) return;
+  copies_[host->number()] = {host, host->generation(), host->state()->log.last_index(),
+                             MayStartAsSoleVoter(*host->state()),
+                             std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
+  context_.Log(host->number(), "the directory is copied");
+  // A restart gives the directory other stamps than the copy has.
+  if (world_.faults_on && world_.choices.Below(2) != 0) host->Stop();
+}
+
+void Operator::RollBackPart() {
+  Host* const host = fleet_.Pick([this](const Host& any) { return HasCopy(any) && any.is_ready(); });
+  if (host == nullptr) return;
+  const std::shared_ptr<runtime::MemoryDisk> older = copies_[host->number()].disk;
+  // The whole directory and the roster are drawn more often, because only a peer can tell that they are older.
+  const std::string any = DrawPath(context_, FilesAt(*older, kDataDirectory), 1);
+  const auto path = context_.Pick<std::string>({any, any, kDataDirectory, kRosterPath});
+  const auto roll_back = [this, path, older, host](runtime::MemoryDisk& disk) -> std::optional<Damage> {
+    if (world_.choices.Below(3) == 2 && CopyOntoOlder(disk, *older)) {
+      context_.Log(host->number(), "the directory is copied onto its older copy, which takes its place");
+      // The copy may be interrupted before it reaches the log.
+      if (world_.choices.Below(4) == 3) return Damage(Fault::kOlderCopy, kLogPath, disk, *older);
+      context_.Reach(Goal::kCopiedOntoOlder);
+      return std::nullopt;
+    }
+    return Damage::CopyFrom(context_, Fault::kOlderCopy, path, disk, *older);
+  };
+  host->mistakes().Plan(roll_back, /*must_be_refused=*/false);
+  host->Stop();
+}
+
+bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
+  if (!HasCopy(*copy.host)) return false;
+  const auto knows_more = [&copy](const Host* leader) {
+    const State* const state = leader->state();
+    if (!leader->is_listening() || state->role != Role::kLeader || state->commit_index <= copy.last_index) return false;
+    // A leader's followers know its position from its reports.
+    const auto has_more = [&copy, leader](const Peer& peer) {
+      return (leader == copy.host || peer.id == copy.host->node_id()) && peer.progress.match_index > copy.last_index;
+    };
+    return state->storage.durable_index > copy.last_index && std::ranges::any_of(state->leading.peers, has_more);
+  };
+  return copy.host->can_be_stopped() && std::ranges::any_of(fleet_.Members(), knows_more);
+}
+
+void Operator::TryOlderCopy() {
+  const Host* const chosen = fleet_.Pick([this](const Host& any) { return HasCopy(any); });
+  if (chosen == nullptr) return;
+  const OlderCopy& copy = copies_[chosen->number()];
+  if (!LeaderKnowsNewerState(copy) || (copy.has_one_voter && !ReachesSoleVoterInTime(world_.scenario))) return;
+  const Term term = chosen->state() == nullptr ? 0 : chosen->state()->current_term;
+  procedure_.Sleep(kPositionSampleMicros);
+  procedure_.Do([this, &copy, term] {
+    Host& host = *copy.host;
+    if (!LeaderKnowsNewerState(copy) || host.state() == nullptr || host.state()->current_term != term) return;
+    world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
+    // Any one member that has seen the newer state must be enough.
+    const Host* const witness = fleet_.Pick([&](const Host& any) { return fleet_.IsMember(any) && &any != &host; });
+    for (Host* other : fleet_.Members()) {
+      if (other == &host || other == witness || world_.choices.Below(2) == 0) continue;
+      other->SetHeldDown(true);
+      other->Stop();
+    }
+    ExpectRefusal(host, copy.disk, Goal::kOlderCopyRefused);
+    procedure_.Do([this] {
+      for (Host& other : fleet_.all()) other.SetHeldDown(false);
+    });
+    AwaitRestarts();
+  });
+}
+
+void Operator::EmptySoleFounder() {
+  Host* const founder = fleet_.Pick([this](const Host& host) {
+    return fleet_.IsMember(host) && host.cluster()->parent == nullptr &&
+           host.command_line().initial_cluster.size() == 1;
+  });
+  if (founder == nullptr || fleet_.Members().size() == 1) return;
+  if (!ReachesSoleVoterInTime(world_.scenario)) return;
+  procedure_.Sleep(kPositionSampleMicros);
+  procedure_.Do([this, founder] {
+    context_.Log(founder->number(), "the directory is emptied");
+    ExpectRefusal(*founder, std::make_shared<runtime::MemoryDisk>(), Goal::kEmptyFounderKeptOut);
+    AwaitRestarts();
+  });
+}
+
+void Operator::ExpectRefusal(Host& host, std::shared_ptr<runtime::MemoryDisk> disk, Goal goal) {
+  const std::shared_ptr<runtime::MemoryDisk> newest = host.SwapDisk(std::move(disk));
+  host.Expect(Host::Expectation::kRefusal);
+  procedure_.Await("the member that has forgotten stops", [&host] { return host.has_exited_as_expected(); });
+  procedure_.Do([this, &host, newest, goal] {
+    context_.Reach(goal);
+    host.Expect(Host::Expectation::kNone);
+    host.SwapDisk(newest);
+  });
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,206 @@
+#include "sim/member/operator/wrong_files.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "sim/process/directories.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+class WrongFiles {
+ public:
+  WrongFiles(careless::Site& site, Context& context, std::function<std::string()> write)
+      : site_(site), context_(context), write_(std::move(write)) {}
+
+  void Run(std::deque<SiteHost>& servers, const std::string& backup) {
+    const std::string key = write_();
+    for (SiteHost& host : servers) {
+      host.line().forces_new_cluster = false;
+      const bool is_member = host.process() != nullptr && Applies(host, key);
+      is_member ? members_.push_back(&host) : host.Halt();
+    }
+    if (members_.empty()) return;
+    host_ = context_.Pick(members_);
+    is_founder_ = host_->state() != nullptr &&
+                  host_->history() ==
+                      FoundedClusterId(SettingsOf(context_, host_->number(), context_.clusters.front(), host_->line()));
+    // The older copy comes from a start without faults.
+    StopAll();
+    if (!Serve(members_)) return;
+    older_ = StopAll();
+    if (!Serve(members_)) return;
+    SyncAll(live_ = host_->disk().Clone());
+    if (!Serve(members_)) return;
+    newest_ = StopAll();
+    if (!backup.empty() && host_->Restore(backup).ok()) return Fail("a restore has replaced the member's files");
+    MixCopies();
+    if (members_.size() >= 3) return context_.world.choices.Below(3) != 0 ? RollBackOne() : RollBackOthers();
+    if (host_->line().uses_disk_engine) RollBackKeys();
+  }
+
+ private:
+  using Disk = runtime::MemoryDisk;
+  using Disks = std::map<uint32_t, Disk>;  // The key is the server's number.
+
+  static constexpr int64_t kWaitTimeouts = 40;
+  // The members report their positions to each other several times during this wait.
+  static constexpr int64_t kReportMicros = 1'200'000;
+  // A start that asks the other members first takes at most this long.
+  static constexpr int64_t kInquiryMicros = 60'000'000;
+  static constexpr const char* kKeysPath = "data/keys";
+
+  // Some backup tools skip empty files.
+  static Disk WithoutStamps(Disk disk) {
+    for (const std::string& path : disk.Paths()) {
+      if (absl::StrContains(path, "/tie-")) Erase(disk, path);
+    }
+    return disk;
+  }
+  static Disk Overwritten(const Disk& disk, const Disk& from) {
+    Disk result = disk.Clone();
+    Copy(from, result, kDataDirectory);
+    return result;
+  }
+  static Disk Exchanged(const Disk& disk, const std::vector<std::string>& paths, const Disk& from) {
+    Disk result = disk.Clone();
+    for (const std::string& path : paths) {
+      Erase(result, path);
+      Copy(from, result, path);
+    }
+    return result;
+  }
+
+  const Disk& older() const { return older_.at(host_->number()); }
+  const Disk& newest() const { return newest_.at(host_->number()); }
+  std::vector<SiteHost*> Others() const {
+    std::vector<SiteHost*> others = members_;
+    std::erase(others, host_);
+    return others;
+  }
+  void Fail(const std::string& evidence) { context_.world.Fail("MistakeRefused", {host_->number(), 0}, evidence); }
+
+  bool Applies(SiteHost& host, const std::string& key) {
+    return site_.RunUntil([&] { return host.is_ready() && host.Has(key); }, kWaitTimeouts);
+  }
+
+  // Starts `hosts`, and returns true once each has applied a new write, and knows that of the others.
+  bool Serve(const std::vector<SiteHost*>& hosts) {
+    for (SiteHost* const host : hosts) host->Resume();
+    last_key_ = write_();
+    if (!std::ranges::all_of(hosts, [this](SiteHost* host) { return Applies(*host, last_key_); })) return false;
+    site_.Sleep(kReportMicros + 2 * context_.pace_micros());
+    return !context_.world.failed();
+  }
+
+  // Shuts all members down, and returns copies of their disks.
+  Disks StopAll() {
+    for (SiteHost* const host : members_) {
+      host->SetHeldDown(true);
+      if (host->process() != nullptr) host->Shutdown();
+    }
+    Disks copies;
+    for (SiteHost* const host : members_) {
+      site_.RunUntil([host] { return host->process() == nullptr; }, kWaitTimeouts);
+      host->Halt();
+      host->SetHeldDown(false);
+      SyncAll(copies[host->number()] = host->disk().Clone());
+    }
+    return copies;
+  }
+
+  bool Starts(const std::string& files, Disk disk) {
+    context_.Log(host_->number(), "operator: starts the server on " + files);
+    host_->Halt();
+    host_->disk() = std::move(disk);
+    host_->Resume();
+    const int before = host_->starts();
+    site_.RunUntil([&] { return host_->starts() != before || !host_->refusal().ok(); }, kWaitTimeouts);
+    return host_->starts() != before;
+  }
+
+  void ExpectRefusal(const std::string& files, Disk disk) {
+    if (Starts(files, std::move(disk))) return Fail("the member has started on " + files);
+    // A member that may be joining rightly tries again until another one answers.
+    const bool can_ask = std::ranges::any_of(Others(), [](SiteHost* other) { return other->is_ready(); });
+    if (can_ask && !site_.RunUntil([this] { return !host_->refusal().ok(); },
+                                   kWaitTimeouts + kInquiryMicros / context_.pace_micros()))
+      context_.world.Fail("RemedyWorks", {host_->number(), 0}, "the member keeps trying to start on " + files);
+    host_->Halt();
+  }
+
+  bool Stops(const SiteHost& host) {
+    return site_.RunUntil([&host] { return !host.refusal().ok(); }, kWaitTimeouts);
+  }
+
+  void MixCopies() {
+    host_->disk() = Overwritten({}, WithoutStamps(newest().Clone()));
+    if (const absl::Status refusal = host_->Inspect().refusal; !refusal.ok())
+      context_.world.Fail("RemedyWorks", {host_->number(), 0},
+                          "inspect rejects a copy that lacks only empty files and directories: " + refusal.ToString());
+    ExpectRefusal("a directory without member.json", Exchanged(newest(), {"data/member.json"}, {}));
+    ExpectRefusal("an older member/", Exchanged(newest(), {"data/member"}, older()));
+    ExpectRefusal("an older copy on top of the newest", Overwritten(newest(), older()));
+    ExpectRefusal("an interrupted copy onto an older one",
+                  Exchanged(Overwritten(older(), newest()), {kLogPath, kRosterPath, "data/member/snapshots", kKeysPath},
+                            older()));
+    context_.Reach(Goal::kMixedCopiesRefused);
+    if (!host_->line().uses_disk_engine) return;
+    ExpectRefusal("keys/ alone", WithoutStamps(Exchanged({}, {kKeysPath}, newest())));
+    ExpectRefusal("an older member/ beside the newest keys/", WithoutStamps(Exchanged(older(), {kKeysPath}, newest())));
+    ExpectRefusal("a volume's snapshot beside the newest keys/", Exchanged(live_, {kKeysPath}, newest()));
+  }
+
+  // The start may succeed if the log reaches back far enough.
+  void RollBackKeys() {
+    const std::string key = last_key_;
+    if (Starts("an older keys/", WithoutStamps(Exchanged(newest(), {kKeysPath}, older()))) && Serve(members_) &&
+        !Applies(*host_, key))
+      Fail("the member has started on an older keys/, and lacks " + key);
+  }
+
+  void RollBackOne() {
+    if (!Serve(Others())) return;
+    if (is_founder_) ExpectRefusal("an empty directory", {});
+    for (const SiteHost* const other : Others()) host_->line().initial_cluster.push_back(other->number());
+    host_->line().joins = true;
+    ExpectRefusal("an empty directory, with the flags of a new member", {});
+    if (Starts("an older copy", older().Clone()) && !Stops(*host_)) return Fail("the member runs on an older copy");
+    ExpectRefusal("files that a peer has found to be older, while no peer runs",
+                  std::move(StopAll().at(host_->number())));
+  }
+
+  // The others write and restart on their older copies, so that their terms and logs no longer show the loss.
+  void RollBackOthers() {
+    const std::vector<SiteHost*> others = Others();
+    for (SiteHost* const other : others) other->disk() = older_.at(other->number()).Clone();
+    if (!Serve(others) || !Serve(others)) return;
+    StopAll();
+    if (!Serve(others) || !Starts("its newest files", newest().Clone())) return;
+    if (std::ranges::none_of(others, [this](const SiteHost* other) { return Stops(*other); }))
+      Fail("the other members go on with older copies, although this one has seen their newer files");
+  }
+
+  careless::Site& site_;
+  Context& context_;
+  const std::function<std::string()> write_;
+  std::vector<SiteHost*> members_;
+  SiteHost* host_ = nullptr;
+  bool is_founder_ = false;  // The flags of `host_` are those with which its cluster was founded.
+  std::string last_key_;
+  Disks older_;
+  Disk live_;  // This is a snapshot of the volume of `host_`, from the same start as the newest files.
+  Disks newest_;
+};
+
+}  // namespace
+
+void StartOnWrongFiles(careless::Site& site, Context& context, std::deque<SiteHost>& servers,
+                       const std::function<std::string()>& write, const std::string& backup) {
+  WrongFiles(site, context, write).Run(servers, backup);
+}
+
+}  // namespace lockstep::sim::member
