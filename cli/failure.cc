@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/campaign/report.h"
 #include "cli/fault_story.h"
+#include "cli/process_story.h"
 #include "sim/choices.h"
 #include "sim/recording/record.h"
 #include "traces/application.h"
@@ -62,10 +63,14 @@ std::string TracePath(const std::string& folder, uint64_t seed) {
 RecordedFailure RecordTrace(const sim::CampaignFailure& failure, const std::string& folder, const Program& program) {
   const std::string path = TracePath(folder, failure.seed);
   LastLines last(failure.result.violation->time_micros);
+  ProcessStory story;
+  const bool has_story =
+      failure.scenario.stack() == sim::Stack::kMember || failure.scenario.stack() == sim::Stack::kMulti;
   const absl::StatusOr<sim::RunResult> run =
       sim::RecordRun(failure.scenario, sim::Choices::Seeded(failure.seed), program.recorder, path,
-                     [&last](const traces::proto::Record& record) { last.Take(record); });
-  RecordedFailure recorded{.seed = failure.seed, .violation = *failure.result.violation, .last_lines = last.lines()};
+                     [&](const traces::proto::Record& record) { has_story ? story.Take(record) : last.Take(record); });
+  RecordedFailure recorded{.seed = failure.seed, .violation = *failure.result.violation,
+                           .last_lines = has_story ? story.Tell() : last.lines()};
   if (run.ok()) {
     recorded.trace = path;
     recorded.is_repeatable = run->digest == failure.result.digest;

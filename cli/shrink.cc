@@ -18,6 +18,7 @@
 #include "cli/cpus.h"
 #include "cli/fault_story.h"
 #include "cli/interrupt.h"
+#include "cli/process_story.h"
 #include "cli/program.h"
 #include "cli/safe_output.h"
 #include "cli/terminal.h"
@@ -156,7 +157,7 @@ sim::FailingRun ShrinkBothWays(sim::FailingRun run, sim::ShrinkOptions options) 
 }
 
 // The random search needs hundreds of attempts, so it gets only the time that the coarse one leaves.
-sim::FailingRun ShrinkApplication(const sim::FailingRun& failing, const sim::ShrinkOptions& options) {
+sim::FailingRun ShrinkProcesses(const sim::FailingRun& failing, const sim::ShrinkOptions& options) {
   const sim::FailingRun coarse = sim::ShrinkCoarsely(failing, options);
   if (options.Over()) return coarse;
   sim::ShrinkOptions sooner = options;
@@ -219,8 +220,7 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
   options.deadline = after(arguments.seconds * (can_be_lines ? kShareOfDraws : 1));
   const bool is_application = failing->scenario.application_stack;
   const sim::FailingRun smaller = failing->scenario.adapter_stack ? ShrinkBothWays(*failing, options)
-                                  : is_application                ? ShrinkApplication(*failing, options)
-                                  : HasProcesses(*failing)        ? sim::ShrinkStreams(*failing, options)
+                                  : HasProcesses(*failing)        ? ShrinkProcesses(*failing, options)
                                                                   : sim::ShrinkDraws(*failing, options);
   options.deadline = after(arguments.seconds);
   std::optional<sim::ShrunkLines> lines = LinesOf(smaller, options);
@@ -230,10 +230,11 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
   PrintRun("after", smaller);
   const std::string trace = arguments.output + ".trace", scenario = arguments.output + ".scenario";
   FaultStory story;
+  ProcessStory summary;
   const absl::StatusOr<sim::RunResult> recorded =
       sim::RecordRun(smaller.scenario, sim::Choices::Replay(smaller.draws), program.recorder, trace,
                      [&](const traces::proto::Record& record) {
-                       if (is_application) story.Take(record);
+                       if (HasProcesses(smaller)) is_application ? story.Take(record) : summary.Take(record);
                      });
   if (!recorded.ok()) return FailShrink(std::string(recorded.status().message()));
   if (program.recorder.adapter && !replayable->IsReproducedBy(*recorded)) {
@@ -247,6 +248,10 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
     for (const std::string& told : story.Tell(kStoryLinesMax)) std::printf("%s\n", told.c_str());
     std::printf("%s: %s\n\n", smaller.violation.property.c_str(), smaller.violation.evidence.c_str());
   } else if (!lines.has_value()) {
+    if (HasProcesses(smaller)) {
+      std::printf("\n%s: %s\n", smaller.violation.property.c_str(), smaller.violation.evidence.c_str());
+      for (const std::string& told : summary.Tell()) std::printf("%s\n", told.c_str());
+    }
     std::printf("%s\n", WhyNoScenario(program, *failing).c_str());
   } else if (const absl::Status status = WriteScenario(*lines, arguments.path, scenario); !status.ok()) {
     return FailShrink(std::string(status.message()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/sole_voter.h"
 
 namespace lockstep::sim::multi {
 
@@ -22,7 +23,7 @@ GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
   ReplicaRecord& record = group_.replicas[id_];
   const std::optional<Index> needed = std::exchange(record.needed_index, std::nullopt);
   // A removed replica does no harm on older files, unless they make it the only voter.
-  const bool is_outdated = needed == 0 ? IsSoleVoter(state) : state.log.last_index() < needed.value_or(0);
+  const bool is_outdated = needed == 0 ? runtime::IsSoleVoter(state) : state.log.last_index() < needed.value_or(0);
   // Only a forced restart raises the term of a replica that does not run.
   const bool is_forced = context_.forces_restarts && !is_first_start_ && state.current_term > record.term;
   record.term = state.current_term;

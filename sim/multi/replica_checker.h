@@ -11,11 +11,6 @@
 
 namespace lockstep::sim::multi {
 
-// Returns true if the replica with `state` needs no other one for a quorum.
-inline bool IsSoleVoter(const State& state) {
-  return state.configuration().voters == NodeSet{state.id} && !state.configuration().joint();
-}
-
 class ReplicaChecker final : public StepChecker {
  public:
   // These callbacks notify the Host when the replica starts, takes a step or stops.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/sole_voter.h"
 #include "sim/multi/recovery.h"
 #include "sim/multi/replica_checker.h"
 #include "sim/process/damage.h"
@@ -22,7 +23,7 @@ constexpr int64_t kStoreTimeouts = 7;
 
 bool RunsSoleVoter(Host& host, GroupId group) {
   const runtime::Group* const replica = host.FindWorking(group);
-  return replica != nullptr && IsSoleVoter(replica->state());
+  return replica != nullptr && runtime::IsSoleVoter(replica->state());
 }
 
 }  // namespace

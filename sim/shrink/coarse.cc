@@ -28,7 +28,7 @@ class CoarseShrinker {
     for (size_t before = SIZE_MAX; strikes_.size() < before && !IsOver();) {
       before = strikes_.size();
       for (const auto pass : {&CoarseShrinker::CutKinds, &CoarseShrinker::CutTime, &CoarseShrinker::CutServers,
-                              &CoarseShrinker::CutProcesses, &CoarseShrinker::CutStrikes}) {
+                              &CoarseShrinker::CutClients, &CoarseShrinker::CutStrikes}) {
         (this->*pass)();
         Confirm();
       }
@@ -141,12 +141,17 @@ class CoarseShrinker {
     }
   }
 
-  void CutProcesses() {
+  // An application's clients are processes. In the other stacks, a run's first draws choose its kinds of clients.
+  void CutClients() {
     std::vector<Cut> cuts;
+    const bool is_application = plan_.scenario.application_stack;
+    if (!is_application && plan_.scenario.clients > 1) cuts.emplace_back([](Plan& plan) { plan.scenario.clients = 1; });
     for (size_t i = 0; i < plan_.draws.size(); ++i) {
       const LabelledDraw& draw = plan_.draws[i];
-      if (draw.label.stream.kind == kPresenceStream && draw.value != 0)
-        cuts.emplace_back([i](Plan& plan) { plan.draws[i].value = 0; });
+      const bool adds_clients = is_application
+                                    ? draw.label.stream.kind == kPresenceStream
+                                    : draw.label.stream.kind == StreamKind::kRun && draw.label.time_micros == 0;
+      if (adds_clients && draw.value != 0) cuts.emplace_back([i](Plan& plan) { plan.draws[i].value = 0; });
     }
     TryHalves(cuts);
   }

@@ -1,5 +1,6 @@
-// This shrinker cuts whole kinds of faults, processes, servers, spans of time and single faults out of an application's
-// run, in a few dozen attempts. It keeps every cut after which the run still fails, even if it then has more events.
+// This shrinker cuts whole kinds of faults, clients, servers, spans of time and single faults out of a run of whole
+// processes, in a few dozen attempts. It keeps every cut after which the run still fails, even if it then has more
+// events.
 #ifndef LOCKSTEP_SIM_SHRINK_COARSE_H_
 #define LOCKSTEP_SIM_SHRINK_COARSE_H_
 

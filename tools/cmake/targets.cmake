@@ -280,8 +280,9 @@ lockstep_library(lockstep.kvsm.znodes.znodes
 lockstep_library(lockstep.kvsm.kvsm
   DIRECTORY kvsm
   SOURCES auth.cc cluster_version.cc command.cc deferred_ranges.cc encoded.cc errors.cc image.cc key_set.cc keys_of.cc
-    lease_terms.cc leases.cc machine.cc members.cc permission.cc persistence.cc query.cc range_request.cc
-    revocation.cc sorter.cc state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
+    lease_terms.cc leases.cc machine.cc members.cc page_counts.cc permission.cc persistence.cc query.cc
+    range_request.cc revocation.cc sorter.cc state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc
+    znode_reader.cc
   PARTS 2
   LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.znodes.znodes)
@@ -319,10 +320,14 @@ lockstep_library(lockstep.server.kv.kv
   LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm
     lockstep.runtime.driver.driver lockstep.runtime.protos.protos lockstep.runtime.runtime lockstep.server.http.http
     lockstep.server.rpc.rpc pkg:libcrypto)
+lockstep_library(lockstep.server.common.url
+  DIRECTORY server/common
+  SOURCES url.cc
+  LINKS absl::statusor absl::strings)
 lockstep_library(lockstep.server.member.settings
   DIRECTORY server/member
   SOURCES settings.cc
-  LINKS absl::statusor absl::strings lockstep.kvsm.kvsm)
+  LINKS absl::statusor absl::strings lockstep.kvsm.kvsm lockstep.server.common.url)
 lockstep_library(lockstep.server.embed.dispatcher
   DIRECTORY server/embed
   SOURCES call_labels.cc callback_gates.cc dispatcher.cc exit_hook.cc future.cc loop.cc this_process.cc
@@ -414,8 +419,8 @@ lockstep_library(lockstep.server.etcd.service.service
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
     lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
     lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
-    lockstep.server.etcd.files.files lockstep.server.etcd.service.keys lockstep.server.rpc.rpc pkg:libcrypt
-    pkg:libcrypto pkg:nlohmann_json)
+    lockstep.server.common.url lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
+    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -674,20 +679,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h
     kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
     kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
-    kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h
-    kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/revocation.cc
-    kvsm/revocation.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h
-    kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h
-    kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto
-    kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto
-    kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto
-    kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto
-    kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc
-    kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc
-    kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc
-    kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h
-    kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h
-    kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
+    kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/page_counts.cc kvsm/page_counts.h kvsm/parse.h
+    kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc
+    kvsm/range_request.h kvsm/revocation.cc kvsm/revocation.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc
+    kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h
+    kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc
+    kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto
+    kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto
+    kvsm/api/permission.proto kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto
+    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h
+    kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc
+    kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h
+    kvsm/disk/key_cache.cc kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc
+    kvsm/disk/loader.h kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc
+    kvsm/disk/rows.h kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
     kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
     kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
     kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
@@ -732,60 +737,60 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
     runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h runtime/group/read_only_files.h
     runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
-    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
-    runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
-    runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
-    runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
-    runtime/group/bootstrap/position_store.h runtime/group/bootstrap/rollback_detector.cc
-    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h
-    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc
-    runtime/group/clients/call_admission.h runtime/group/clients/client_addresses.cc
-    runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
-    runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
-    runtime/machine/epoch.h runtime/machine/exceptions.h runtime/machine/file_machine.cc
-    runtime/machine/file_machine.h runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc
-    runtime/machine/map_machine.h runtime/machine/position_row.h runtime/machine/rest_of_source.h
-    runtime/machine/retired.h runtime/machine/session_format.cc runtime/machine/session_format.h
-    runtime/machine/sessions.cc runtime/machine/sessions.h runtime/machine/state_machine.h
-    runtime/machine/text_source.h runtime/memory/memory_clock.cc runtime/memory/memory_clock.h
-    runtime/memory/memory_entropy.h runtime/memory/memory_files.cc runtime/memory/memory_files.h
-    runtime/memory/memory_log.cc runtime/memory/memory_log.h runtime/memory/memory_messages.h
-    runtime/memory/memory_network.cc runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc
-    runtime/memory/memory_snapshots.h runtime/multi/ancestry.cc runtime/multi/ancestry.h
-    runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h runtime/multi/data_disk.h runtime/multi/environment.h
-    runtime/multi/forwarding_transport.h runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h
-    runtime/multi/group_set_options.cc runtime/multi/group_set_options.h runtime/multi/kind_guard.cc
-    runtime/multi/kind_guard.h runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/majority.h
-    runtime/multi/process_directory.cc runtime/multi/process_directory.h runtime/multi/replica.cc
-    runtime/multi/replica.h runtime/multi/replica_files.cc runtime/multi/replica_files.h
-    runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
-    runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc runtime/multi/replica_table.cc
-    runtime/multi/replica_table.h runtime/multi/restart_fence.cc runtime/multi/restart_fence.h
-    runtime/multi/rival_watch.cc runtime/multi/rival_watch.h runtime/multi/tick_scheduler.cc
-    runtime/multi/tick_scheduler.h runtime/multi/transport_of.h runtime/multi/admin/admin_options.h
-    runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h runtime/multi/admin/admin_service.cc
-    runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h runtime/multi/placement/leader_balancer.cc
-    runtime/multi/placement/leader_balancer.h runtime/multi/placement/placement.cc runtime/multi/placement/placement.h
-    runtime/multi/placement/replica_mover.cc runtime/multi/placement/replica_mover.h
-    runtime/multi/placement/replica_rebuilder.cc runtime/multi/placement/replica_rebuilder.h
-    runtime/multi/transport/catch_up_limiter.cc runtime/multi/transport/catch_up_limiter.h
-    runtime/multi/transport/multi_transport.cc runtime/multi/transport/multi_transport.h
-    runtime/multi/transport/records.cc runtime/multi/transport/records.h runtime/multi/transport/replica_catch_up.cc
-    runtime/multi/transport/replica_id.h runtime/multi/transport/replica_transport.cc
-    runtime/multi/transport/replica_transport.h runtime/multi/transport/send_queues.cc
-    runtime/multi/transport/send_queues.h runtime/objects/bare_machine.h runtime/objects/chunk_exchange.cc
-    runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h
-    runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc
-    runtime/objects/chunk_store.h runtime/objects/disk_watch.h runtime/objects/fields.h runtime/objects/object.cc
-    runtime/objects/object.h runtime/objects/object_backup.cc runtime/objects/object_backup.h
-    runtime/objects/object_format.cc runtime/objects/object_format.h runtime/objects/object_machine.cc
-    runtime/objects/object_machine.h runtime/objects/object_options.h runtime/objects/object_reader.cc
-    runtime/objects/object_reader.h runtime/objects/object_replica.cc runtime/objects/object_replica.h
-    runtime/objects/object_report.cc runtime/objects/object_report.h runtime/objects/object_snapshots.cc
-    runtime/objects/object_snapshots.h runtime/objects/object_state.cc runtime/objects/object_state.h
-    runtime/objects/object_table.cc runtime/objects/object_table.h runtime/objects/pack_label.cc
-    runtime/objects/pack_label.h runtime/objects/reclaimer.cc runtime/objects/reclaimer.h
-    runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
+    runtime/group/shared_storage.h runtime/group/sole_voter.h runtime/group/state_comparison.cc
+    runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
+    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/founder.cc
+    runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h
+    runtime/group/bootstrap/founding_text.cc runtime/group/bootstrap/position_store.h
+    runtime/group/bootstrap/rollback_detector.cc runtime/group/bootstrap/rollback_detector.h
+    runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h runtime/group/bootstrap/testimony.h
+    runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc runtime/group/clients/call_admission.h
+    runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
+    runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
+    runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h runtime/machine/epoch.h
+    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
+    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
+    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
+    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
+    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
+    runtime/memory/memory_clock.cc runtime/memory/memory_clock.h runtime/memory/memory_entropy.h
+    runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
+    runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
+    runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
+    runtime/multi/ancestry.cc runtime/multi/ancestry.h runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h
+    runtime/multi/data_disk.h runtime/multi/environment.h runtime/multi/forwarding_transport.h
+    runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
+    runtime/multi/group_set_options.h runtime/multi/kind_guard.cc runtime/multi/kind_guard.h
+    runtime/multi/log_budget.cc runtime/multi/log_budget.h runtime/multi/majority.h runtime/multi/process_directory.cc
+    runtime/multi/process_directory.h runtime/multi/replica.cc runtime/multi/replica.h runtime/multi/replica_files.cc
+    runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
+    runtime/multi/replica_records.h runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc
+    runtime/multi/replica_table.cc runtime/multi/replica_table.h runtime/multi/restart_fence.cc
+    runtime/multi/restart_fence.h runtime/multi/rival_watch.cc runtime/multi/rival_watch.h
+    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/transport_of.h
+    runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h
+    runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h
+    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
+    runtime/multi/placement/replica_mover.h runtime/multi/placement/replica_rebuilder.cc
+    runtime/multi/placement/replica_rebuilder.h runtime/multi/transport/catch_up_limiter.cc
+    runtime/multi/transport/catch_up_limiter.h runtime/multi/transport/multi_transport.cc
+    runtime/multi/transport/multi_transport.h runtime/multi/transport/records.cc runtime/multi/transport/records.h
+    runtime/multi/transport/replica_catch_up.cc runtime/multi/transport/replica_id.h
+    runtime/multi/transport/replica_transport.cc runtime/multi/transport/replica_transport.h
+    runtime/multi/transport/send_queues.cc runtime/multi/transport/send_queues.h runtime/objects/bare_machine.h
+    runtime/objects/chunk_exchange.cc runtime/objects/chunk_exchange.h runtime/objects/chunk_fetcher.cc
+    runtime/objects/chunk_fetcher.h runtime/objects/chunk_pins.cc runtime/objects/chunk_pins.h
+    runtime/objects/chunk_store.cc runtime/objects/chunk_store.h runtime/objects/disk_watch.h runtime/objects/fields.h
+    runtime/objects/object.cc runtime/objects/object.h runtime/objects/object_backup.cc
+    runtime/objects/object_backup.h runtime/objects/object_format.cc runtime/objects/object_format.h
+    runtime/objects/object_machine.cc runtime/objects/object_machine.h runtime/objects/object_options.h
+    runtime/objects/object_reader.cc runtime/objects/object_reader.h runtime/objects/object_replica.cc
+    runtime/objects/object_replica.h runtime/objects/object_report.cc runtime/objects/object_report.h
+    runtime/objects/object_snapshots.cc runtime/objects/object_snapshots.h runtime/objects/object_state.cc
+    runtime/objects/object_state.h runtime/objects/object_table.cc runtime/objects/object_table.h
+    runtime/objects/pack_label.cc runtime/objects/pack_label.h runtime/objects/reclaimer.cc
+    runtime/objects/reclaimer.h runtime/objects/replica_host.h runtime/objects/scrubber.cc runtime/objects/scrubber.h
     runtime/objects/space_guard.cc runtime/objects/space_guard.h runtime/objects/state_encoding.cc
     runtime/objects/stored_objects.cc runtime/objects/stored_objects.h runtime/peers/group_transport.h
     runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
@@ -819,18 +824,19 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/snapshots/checkpoint_image.h runtime/storage/snapshots/file_snapshot_store.cc
     runtime/storage/snapshots/file_snapshot_store.h runtime/storage/snapshots/image.cc
     runtime/storage/snapshots/image.h runtime/storage/snapshots/incoming_image.cc
-    runtime/storage/snapshots/incoming_image.h runtime/storage/snapshots/read_ahead.cc
-    runtime/storage/snapshots/read_ahead.h runtime/storage/snapshots/stored_checkpoint.cc
-    runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
-    runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_open.cc
-    runtime/storage/wal/log_read.cc runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h
-    runtime/storage/wal/record.cc runtime/storage/wal/record.h runtime/storage/wal/replay.cc
-    runtime/storage/wal/replay.h runtime/timing/episode.h runtime/timing/service_summary.cc
-    runtime/timing/service_summary.h runtime/timing/step_times.cc runtime/timing/step_times.h
-    server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h
-    server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h server/common/peer_request.proto
-    server/common/pieces.cc server/common/pieces.h server/common/request_error.cc server/common/request_error.h
-    server/common/request_router.cc server/common/request_router.h server/common/sha256.h server/common/side_channel.h
+    runtime/storage/snapshots/incoming_image.h runtime/storage/snapshots/lazy_file.h
+    runtime/storage/snapshots/read_ahead.cc runtime/storage/snapshots/read_ahead.h
+    runtime/storage/snapshots/stored_checkpoint.cc runtime/storage/snapshots/stored_checkpoint.h
+    runtime/storage/wal/log.cc runtime/storage/wal/log.h runtime/storage/wal/log_index.cc
+    runtime/storage/wal/log_index.h runtime/storage/wal/log_open.cc runtime/storage/wal/log_read.cc
+    runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
+    runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h runtime/timing/episode.h
+    runtime/timing/service_summary.cc runtime/timing/service_summary.h runtime/timing/step_times.cc
+    runtime/timing/step_times.h server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h
+    server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h
+    server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h server/common/request_error.cc
+    server/common/request_error.h server/common/request_router.cc server/common/request_router.h
+    server/common/sha256.h server/common/side_channel.h server/common/url.cc server/common/url.h
     server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
     server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
     server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h
@@ -981,56 +987,63 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
     sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
     sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
-    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
-    sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
-    sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/careless_clients.cc sim/member/careless_clients.h
-    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h
-    sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/file_mistakes.cc sim/member/file_mistakes.h
-    sim/member/fleet.h sim/member/floods.cc sim/member/floods.h sim/member/goals.h sim/member/host.cc
-    sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc
-    sim/member/http_exchange.h sim/member/idle_checks.cc sim/member/idle_checks.h sim/member/lock_clients.cc
-    sim/member/lock_clients.h sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/older_log.cc sim/member/older_log.h sim/member/operator.cc sim/member/operator.h sim/member/outages.cc
-    sim/member/outages.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
-    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
-    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/member/site.cc sim/member/site.h sim/member/site_host.cc
-    sim/member/site_host.h sim/member/stalled_client.cc sim/member/stalled_client.h sim/member/steady_load.cc
-    sim/member/steady_load.h sim/member/typed_backlog.cc sim/member/typed_backlog.h sim/member/typed_clients.cc
-    sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h
-    sim/member/typed_generator.cc sim/member/typed_generator.h sim/member/typed_leases.cc sim/member/typed_leases.h
-    sim/member/typed_model.cc sim/member/typed_model.h sim/member/typed_registers.cc sim/member/typed_registers.h
-    sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc
-    sim/member/workload.h sim/member/wrong_files.cc sim/member/wrong_files.h sim/member/zookeeper_clients.cc
-    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
-    sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
-    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
-    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
-    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
-    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc
-    sim/multi/site_host.h sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc
-    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
-    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
-    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
-    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
-    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
-    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
-    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
-    sim/process/field_count.h sim/process/moments.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
-    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
-    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
-    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
-    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
-    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
-    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
-    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
-    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
-    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc
-    sim/service/call_audit.h sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/checks/floods.cc
+    sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
+    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
+    sim/member/checks/steady_load.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
+    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
+    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
+    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/careless_clients.cc
+    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
+    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
+    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
+    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
+    sim/member/clients/stalled_client.h sim/member/clients/typed_backlog.cc sim/member/clients/typed_backlog.h
+    sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h sim/member/clients/typed_context.h
+    sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc
+    sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h
+    sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h sim/member/clients/visitors.cc
+    sim/member/clients/visitors.h sim/member/clients/watcher.cc sim/member/clients/watcher.h
+    sim/member/clients/workload.cc sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc
+    sim/member/clients/zookeeper_clients.h sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc
+    sim/member/context.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
+    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h
+    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/operator.cc
+    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
+    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
+    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
+    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
+    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
+    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
+    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
+    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h
+    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
+    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
+    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
+    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
+    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
+    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
+    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
+    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
+    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
+    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
+    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
+    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
+    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
+    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
+    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
+    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
+    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
+    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
+    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
+    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
+    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
+    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
     sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
@@ -1074,8 +1087,8 @@ lockstep_library(lockstep.traces.readers
     lockstep.traces.trace_proto lockstep.traces.traces pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.cli.fuzz_verb
   DIRECTORY cli
-  SOURCES campaign/report.cc campaign/situations.cc coverage_table.cc cpus.cc failure.cc fault_story.cc interrupt.cc
-    program.cc progress.cc
+  SOURCES campaign/report.cc campaign/situations.cc coverage_table.cc cpus.cc failure.cc fault_story.cc
+    process_story.cc interrupt.cc program.cc progress.cc
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.cli.console lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime lockstep.sim.adapter.adapter lockstep.sim.campaign lockstep.sim.full.full
@@ -1445,12 +1458,15 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES administrator.cc api.cc auth_clients.cc bad_requests.cc careless_clients.cc etcd_wal.cc file_mistakes.cc
-    floods.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc idle_checks.cc lock_clients.cc monitor.cc
-    nemesis.cc older_log.cc operator.cc outages.cc procedure.cc restore_command.cc rpc_response.cc run.cc
-    simulation.cc site.cc site_host.cc stalled_client.cc steady_load.cc typed_backlog.cc typed_clients.cc
-    typed_errands.cc typed_generator.cc typed_leases.cc typed_model.cc typed_registers.cc visitors.cc watcher.cc
-    workload.cc wrong_files.cc zookeeper_clients.cc zookeeper_import.cc
+  SOURCES checks/floods.cc checks/idle_checks.cc checks/older_log.cc checks/steady_load.cc checks/typed_model.cc
+    clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
+    clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc
+    clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc
+    clients/typed_backlog.cc clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc
+    clients/typed_leases.cc clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc
+    clients/zookeeper_clients.cc host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc
+    operator/operator.cc operator/outages.cc operator/procedure.cc operator/restore_command.cc operator/site.cc
+    operator/site_host.cc operator/wrong_files.cc operator/zookeeper_import.cc run.cc simulation.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
