@@ -57,7 +57,10 @@ class DiskCounter final : public StateMachine {
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
     for (const Command& command : commands) {
-      if (command.bytes == "wait") const std::lock_guard lock(gate);
+      if (command.bytes == "wait") {
+        has_reached_gate = true;
+        const std::lock_guard lock(gate);
+      }
       replies.push_back(std::to_string(std::stoi(Count()) + 1));
       tables_->Put(0, "count", replies.back());
     }
@@ -71,6 +74,7 @@ class DiskCounter final : public StateMachine {
   DurableMachine* durable() override { return tables_.get(); }
 
   std::mutex gate;
+  std::atomic<bool> has_reached_gate = false;
   SessionMachine sessions{*this};
 
  private:
@@ -183,6 +187,8 @@ TEST_F(NodeApiTest, EachCallHasItsOwnTimeout) {
   ASSERT_TRUE(client.Propose("x").done());
   std::unique_lock blocked(members_[1].counter->gate);
   std::future<Answer> patient = node.ProposeAsync("wait", INT64_MAX);
+  // Reads need not wait for the command until it is committed.
+  ASSERT_TRUE(Eventually([this] { return members_[1].counter->has_reached_gate.load(); }));
   EXPECT_EQ(node.ProposeAsync("x", 50'000).get().outcome, Outcome::kMayHaveHappened);
   EXPECT_FALSE(node.ReadAsync("", ReadLevel::kLinearizable, 50'000).get().done());
   std::future<Answer> patient_client = client.ProposeAsync("x");
