@@ -78,7 +78,7 @@ void Outgoing::PeerIsThere() {
   if (!waits && !hangs) return;
   timer_.Stop();
   ended_.reset();
-  if (queued_bytes_ > 0) return Connect();
+  if (queued_bytes_ > 0 || !repeatable_.empty()) return Connect();
   stage_ = Stage::kIdle;
   connection_.reset();
 }
@@ -110,7 +110,8 @@ void Outgoing::OnBytes(size_t count) {
       TakeReply(**frame);
     } else if ((*frame)->kind == FrameKind::kPing && progress_.OnEcho()) {
       pinged_tokens_.clear();
-      ForgetConfirmed();
+      const uint64_t confirmed = sent_bytes() - progress_.unconfirmed_bytes();
+      while (!repeatable_.empty() && repeatable_.front().end_offset <= confirmed) ForgetOldest();
     } else if ((*frame)->kind == FrameKind::kProgress) {
       progress_.OnHeard();
     } else {
@@ -151,6 +152,8 @@ void Outgoing::TakeReply(const Frame& frame) {
   stage_ = Stage::kUp;
   reconnect_micros_ = options_.reconnect_min_micros;
   progress_.OnUp();
+  queued_bytes_ += std::exchange(repeatable_bytes_, 0);
+  for (; !repeatable_.empty(); repeatable_.pop_back()) others_.push_front(std::move(repeatable_.back()));
   // One of the first release says nothing more: its connections are TCP's to judge.
   if (reply->version < kProtocolVersionPings) timer_.Stop();
   callbacks_.connected();
@@ -174,35 +177,30 @@ void Outgoing::Pump() {
     progress_.OnSent(next.bytes);
     // A node of the first release confirms nothing.
     if (next.token != nullptr && timer_.is_set()) unpinged_tokens_.push_back(std::move(next.token));
-    if (next.is_repeatable && timer_.is_set()) {
-      repeatable_.push_back({.parts = next.parts, .bytes = next.bytes, .end_offset = sent_bytes()});
-      repeatable_bytes_ += next.bytes;
-      ForgetConfirmed();
-    }
+    if (next.is_repeatable && timer_.is_set()) Keep({.parts = next.parts, .bytes = next.bytes});
     connection_->Write(std::move(next.parts));
   }
 }
 
-void Outgoing::ForgetConfirmed() {
-  const uint64_t confirmed = sent_bytes() - progress_.unconfirmed_bytes();
-  while (!repeatable_.empty() &&
-         (repeatable_.front().end_offset <= confirmed || repeatable_bytes_ > kRepeatableBytesMax)) {
-    repeatable_bytes_ -= repeatable_.front().bytes;
-    repeatable_.pop_front();
-  }
+void Outgoing::Keep(Queued frame) {
+  repeatable_bytes_ += frame.bytes;
+  repeatable_.push_back({.parts = std::move(frame.parts), .bytes = frame.bytes, .end_offset = sent_bytes()});
+  while (repeatable_bytes_ > kRepeatableBytesMax) ForgetOldest();
 }
 
-void Outgoing::ResetQueues(bool was_up) {
-  queued_bytes_ = std::exchange(repeatable_bytes_, 0);
+void Outgoing::ForgetOldest() {
+  repeatable_bytes_ -= repeatable_.front().bytes;
+  repeatable_.pop_front();
+}
+
+void Outgoing::DropQueues() {
+  queued_bytes_ = 0;
   for (std::deque<Queued>* const queue : {&urgent_, &others_}) {
     for (Queued& frame : *queue) {
-      if (!was_up || !std::exchange(frame.is_repeatable, false)) continue;
-      queued_bytes_ += frame.bytes;
-      repeatable_.push_back(std::move(frame));
+      if (frame.is_repeatable) Keep(std::move(frame));
     }
     queue->clear();
   }
-  others_.swap(repeatable_);
 }
 
 void Outgoing::End(const absl::Status& why) {
@@ -215,15 +213,16 @@ void Outgoing::End(const absl::Status& why) {
   pinged_tokens_.clear();
   // What waits is old by the time of the next connection.
   const bool dropped = queued_bytes_ > 0;
-  ResetQueues(was_up);
+  DropQueues();
   // Attempts begin so far from each other; one that took its time has waited already.
   const int64_t tried = was_up ? 0 : progress_.silent_micros();
   const int64_t apart = entropy_.DrawBetween(reconnect_micros_ / 2, reconnect_micros_);
   const int64_t delay = std::max(apart - tried, std::min(apart, options_.reconnect_min_micros));
   reconnect_micros_ = std::min(2 * reconnect_micros_, options_.reconnect_max_micros);
-  timer_.Set(delay, [this] {
+  timer_.Set(delay, [this, was_up] {
     ended_.reset();
-    if (queued_bytes_ > 0) Connect();
+    // Kept frames cause one attempt. After that they wait for other traffic, so that a dead peer is left alone.
+    if (queued_bytes_ > 0 || (was_up && !repeatable_.empty())) Connect();
   });
   callbacks_.trouble(why, was_up);
   if (was_up || dropped) callbacks_.lost(why);

@@ -94,9 +94,11 @@ class Outgoing final : private ConnectionHandler {
 
   uint64_t unconfirmed_bytes() const;
   void Enqueue(Queued queued, bool urgent);
-  void ForgetConfirmed();
-  // Drops the queued frames. If `was_up`, it queues the repeatable ones instead, for one more attempt.
-  void ResetQueues(bool was_up);
+  // Keeps a frame until the peer confirms it, or the next connection is up. That connection does not keep it again.
+  void Keep(Queued frame);
+  void ForgetOldest();
+  // Drops the queued frames, but keeps the repeatable ones.
+  void DropQueues();
   void Connect();
   void TakeReply(const Frame& frame);
   void Test();
@@ -125,7 +127,7 @@ class Outgoing final : private ConnectionHandler {
   // These are the tokens of the unconfirmed frames that were sent after and before the last ping, respectively.
   std::vector<TransitToken> unpinged_tokens_;
   std::vector<TransitToken> pinged_tokens_;
-  std::deque<Queued> repeatable_;  // These frames have been sent, but not confirmed. The oldest comes first.
+  std::deque<Queued> repeatable_;  // These are the kept frames. The oldest comes first.
   uint64_t repeatable_bytes_ = 0;
 };
 

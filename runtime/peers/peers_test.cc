@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "runtime/codec/message_codec.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
@@ -320,6 +322,22 @@ TEST_F(PeersTest, ARepeatableNoteOutlastsItsConnectionUntilItIsConfirmed) {
   clock.Advance(10'000'000);
   EXPECT_EQ(one.connected, 2);
   EXPECT_EQ(notes, (std::vector<std::string>{"confirmed", "repeated"}));
+}
+
+TEST_F(PeersTest, ARepeatableNoteOutlastsFailedAttemptsToConnect) {
+  std::vector<std::string> notes;
+  two->peers->SetNoteReceiver(7, [&notes](NodeId, std::string_view note) { notes.emplace_back(note); });
+  Meet();
+  lines.cut = true;
+  for (const char* note : {"sent", "queued"}) {
+    one.peers->SendRepeatableNote(7, {2, 0}, note);
+    clock.Advance(10'000'000);
+  }
+  lines.cut = false;
+  one.peers->SendNote(7, {2, 0}, "new");
+  clock.Advance(10'000'000);
+  std::ranges::sort(notes);
+  EXPECT_EQ(notes, (std::vector<std::string>{"new", "queued", "sent"}));
 }
 
 // Without a peer that connects, attempts go on at least once a second.
