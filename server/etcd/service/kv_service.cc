@@ -28,11 +28,15 @@ bool IsSerializable(const TxnRequest& request) {
          std::all_of(request.failure().begin(), request.failure().end(), is);
 }
 
-bool ReadsSingleKeys(const RangeRequest& request) { return request.range_end().empty(); }
+// Returns true if the request names single keys, or asks for a page of at most `keys`.
+bool ReadsFewKeys(const RangeRequest& request, int64_t keys) {
+  return request.range_end().empty() || (request.limit() > 0 && request.limit() <= keys);
+}
 
-bool ReadsSingleKeys(const TxnRequest& request) {
-  const auto is = [](const RequestOp& operation) {
-    return operation.has_request_range() && ReadsSingleKeys(operation.request_range());
+bool ReadsFewKeys(const TxnRequest& request, int64_t keys) {
+  const int64_t share = keys / std::max({1, request.success_size(), request.failure_size()});
+  const auto is = [share](const RequestOp& operation) {
+    return operation.has_request_range() && ReadsFewKeys(operation.request_range(), share);
   };
   return std::ranges::all_of(request.success(), is) && std::ranges::all_of(request.failure(), is);
 }
@@ -133,10 +137,12 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
   const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
   ResponseBudget& budget = context_.responses;
   // Trying a read that may be long would only add to the load of a connection whose long reads wait already.
-  if (call->unsent_bytes() > 0 ||
-      (budget.admission().has_waiting(call->metadata().connection) && !ReadsSingleKeys(*request))) {
+  const bool is_congested = call->unsent_bytes() > 0;
+  if ((is_congested || budget.admission().has_waiting(call->metadata().connection)) &&
+      !ReadsFewKeys(*request, static_cast<int64_t>(budget.small_units()))) {
     return AnswerAtLength(request, asker, call);
   }
+  if (is_congested) return AnswerOnceDrained(request, asker, call);
   if (const kvsm::Slice& now = context_.turns.Now(); !now.is_over()) {
     keys->work().Spend(kUnitsOfAnswer);
     kvsm::Query query(keys, *request, asker, /*holds=*/false, budget.limit());
@@ -149,17 +155,27 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
   const auto query = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
   context_.turns.Later([=, this, &budget, keys = keys, units = budget.small_units()](const kvsm::Slice& slice) mutable {
     if (call->ended()) {
-      turn->Finish(/*is_delivered=*/false);
+      if (turn != nullptr) turn->Finish(/*is_delivered=*/false);
+      return false;
+    }
+    if (call->unsent_bytes() > 0) {
+      AnswerOnceDrained(request, asker, call);
       return false;
     }
     const uint64_t before = keys->work().done();
     const bool has_more = query->Step(slice.Part(units));
     units -= std::min(units, keys->work().done() - before);
     if (has_more && units > 0) return true;
-    const bool may_answer = !has_more && budget.MayAnswerAtOnce(query->bytes()) && call->unsent_bytes() == 0;
+    const bool may_answer = !has_more && budget.MayAnswerAtOnce(query->bytes());
     may_answer ? Reply(*query, budget.DraftStep(), call) : AnswerAtLength(request, asker, call);
     return false;
   });
+}
+
+template <typename Request>
+void KvService::AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
+                                  const Call& call) {
+  context_.responses.AwaitConnection(call, [=, this] { Answer(request, asker, call, /*turn=*/nullptr); });
 }
 
 template <typename Request>

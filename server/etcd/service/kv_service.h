@@ -45,6 +45,9 @@ class KvService {
   template <typename Request>
   void Answer(const std::shared_ptr<const Request>& request, const kvsm::Asker& asked, const Call& call,
               const AdmissionQueue::Turn& turn);
+  // Calls Answer when the client has read enough of its other responses. Meanwhile the read holds no turn.
+  template <typename Request>
+  void AnswerOnceDrained(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);
   // Begins a read again that has turned out to be long or large.
   template <typename Request>
   void AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker, const Call& call);

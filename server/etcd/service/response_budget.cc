@@ -84,6 +84,11 @@ void ResponseBudget::Build(Response response) {
             });
 }
 
+void ResponseBudget::AwaitConnection(std::shared_ptr<RpcControl> call, std::function<void()> retry) {
+  short_reads_.emplace_back(std::move(call), std::move(retry));
+  if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
+}
+
 void ResponseBudget::Begin(Response response, AdmissionQueue::Turn turn) {
   building_.emplace_hint(building_.end(), ++last_id_,
                          Building{std::move(response), DraftStep(), std::move(turn), clock_.ReadMonotonic().micros});
@@ -159,6 +164,10 @@ void ResponseBudget::End(uint64_t id, const RpcStatus& why) {
 }
 
 void ResponseBudget::Poll() {
+  for (auto& [call, retry] : std::exchange(short_reads_, {})) {
+    if (call->ended()) continue;
+    call->unsent_bytes() == 0 ? retry() : AwaitConnection(std::move(call), std::move(retry));
+  }
   const int64_t now = clock_.ReadMonotonic().micros;
   const size_t bytes = memory_->used(Account::kResponses);
   if (std::exchange(polled_bytes_, bytes) > bytes || !running_.empty()) polled_micros_ = now;

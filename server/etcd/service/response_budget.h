@@ -74,6 +74,9 @@ class ResponseBudget {
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
   void Build(Response response);
+  // Runs `retry` once the connection of a short read is no longer congested, ahead of the long reads that wait for the
+  // same. It drops `retry` if the call ends first.
+  void AwaitConnection(std::shared_ptr<RpcControl> call, std::function<void()> retry);
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
 
@@ -121,6 +124,7 @@ class ResponseBudget {
   std::set<uint64_t> queue_;
   std::set<uint64_t> running_;
   std::vector<uint64_t> paused_;
+  std::vector<std::pair<std::shared_ptr<RpcControl>, std::function<void()>>> short_reads_;
   MemoryCharge demand_;  // This waits in the budget for all paused responses.
   // The account has had this size since that time, as far as Poll has seen.
   size_t polled_bytes_ = 0;

@@ -238,6 +238,23 @@ TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   EXPECT_TRUE(cluster.Call(leader, kRange, all, &range_response).ok());
 }
 
+TEST_F(ResponseBudgetTest, AShortReadOnACongestedConnectionDoesNotQueueBehindLongOnes) {
+  Start();
+  const auto lists = BeginReads(40);
+  RangeRequest page = all;
+  page.set_limit(3);
+  const auto call = cluster.Begin(leader, kRange);
+  call->window_bytes = 0;
+  call->Send("This stands for the connection's other responses.");
+  call->Write(page.SerializeAsString());
+  cluster.clock().Advance(100'000);
+  EXPECT_FALSE(call->ended());
+  call->Take();
+  cluster.clock().Advance(100'000);
+  ASSERT_TRUE(range_response.ParseFromString(call->Take().value_or("")));
+  EXPECT_EQ(range_response.kvs_size(), 3);
+}
+
 TEST_F(ResponseBudgetTest, AFloodOfLongReadsIsAnsweredInTimeOrExpiresAndAQuietConnectionIsServed) {
   cluster.options.slice = 10;
   ExpectFloodServed(/*ranges=*/20, /*micros_per_task=*/2);
