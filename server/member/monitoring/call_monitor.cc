@@ -64,6 +64,8 @@ void CallMonitor::Poll(int64_t now_micros, const State& state) {
   }
   // A call that ends a little later than the limit is reported then, with all of its phases.
   if (oldest != nullptr && oldest->micros() > 2 * unit_micros_) ReportSlow(*oldest, nullptr);
+  // Without a leader, a quiet time shows only that the clients have stopped calling.
+  if (state.leader == kNoNode) return;
   slow_.Poll(now_micros);
   failing_.Poll(now_micros);
 }
