@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
+#include "kvsm/cluster_version.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/posix/worker.h"
 #include "runtime/remedy.h"
@@ -212,13 +212,16 @@ void ServerLoop::OnCaughtUp() {
   // A joining member skips EnableAuth: it starts as a learner, which serves no auth calls, and its cluster has
   // authentication enabled already.
   if (!options_.enable_auth || settings_.joins) return OnReady();
-  EnableAuth(core_->caller, options_.credentials.password, kNever, [this](const Result<Empty>& enabled) {
+  const bool lacks_version = member_->daemon()->machine().state()->cluster_version() < kvsm::kClusterVersionAuth;
+  EnableAuth(core_->caller, options_.credentials.password, kNever, [=, this](const Result<Empty>& enabled) {
     if (is_stopping_ || is_halted_) return;
     if (enabled.ok()) return OnReady();
     // The cluster version rises only once every founder is running. Each attempt waits for two election timeouts.
-    if (absl::StrContains(enabled.status().message(), "needs cluster version")) {
+    if (lacks_version && absl::IsFailedPrecondition(enabled.status())) {
       log_.Warn("authentication is not enabled yet", {{"why", std::string(enabled.status().message())}});
-      return core_->caller.RunLater(settings_.election_timeout_micros, [this] { OnCaughtUp(); });
+      return core_->caller.RunLater(settings_.election_timeout_micros, [this] {
+        if (!is_stopping_ && !is_halted_) OnCaughtUp();
+      });
     }
     OnFailure({enabled.status().code(), "cannot enable authentication: " + std::string(enabled.status().message())});
   });
