@@ -2,6 +2,6 @@
 #ifndef LOCKSTEP_RUNTIME_SERVICE_KV_MACHINE_H_
 #define LOCKSTEP_RUNTIME_SERVICE_KV_MACHINE_H_
 
-#include "server/etcd/service/kv_machine.h"  // IWYU pragma: export
+#include "server/store/kv_machine.h"  // IWYU pragma: export
 
 #endif  // LOCKSTEP_RUNTIME_SERVICE_KV_MACHINE_H_

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "runtime/clock.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/member/settings.h"
+#include "server/store/kv_machine.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {

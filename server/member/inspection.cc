@@ -12,11 +12,11 @@
 #include "runtime/group/read_only_files.h"
 #include "runtime/group/save_snapshot.h"
 #include "server/etcd/restore/staging.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/member/keys_on_disk.h"
 #include "server/member/member_data.h"
 #include "server/member/restore/etcd_advice.h"
 #include "server/member/restore/restored_member.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 namespace {

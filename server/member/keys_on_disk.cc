@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/group/save_snapshot.h"
 #include "runtime/storage/stamp/stamp.h"
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 namespace {

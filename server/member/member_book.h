@@ -17,13 +17,13 @@
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/members.h"
 #include "runtime/network.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/member_file_writer.h"
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

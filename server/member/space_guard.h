@@ -20,8 +20,8 @@
 #include "runtime/driver/consensus.h"
 #include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/member/environment.h"
+#include "server/store/kv_machine.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {

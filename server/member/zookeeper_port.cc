@@ -92,9 +92,9 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   };
   MemberEnvironment& env = member_.env;
   server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report,
-                                                member_.services.memory());
+                                                member_.store.memory());
   member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
-  member_.services.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
+  member_.store.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
   poll_timer_.Set(0, [this] { Poll(); });
 }
 
@@ -137,7 +137,7 @@ uint32_t ZooKeeperPort::needed_cluster_version() const {
 
 ZooKeeperPort::~ZooKeeperPort() {
   lifetime_.End();
-  member_.services.SetLeaderChanged(nullptr);
+  member_.store.SetLeaderChanged(nullptr);
   member_.machine.SetZnodeObserver(nullptr, nullptr);
   server_.reset();
 }
@@ -148,7 +148,7 @@ std::string ZooKeeperPort::WhyUnavailable() const {
     return "the CORRUPT alarm is active: replace the corrupt member, then run 'etcdctl alarm disarm'";
   }
   if (member_.node.state().leader == kNoNode) return "this member has no leader";
-  if (!member_.publication.is_done() || !member_.services.is_open()) return "this member is catching up";
+  if (!member_.publication.is_done() || !member_.store.is_open()) return "this member is catching up";
   if (machine.cluster_version() >= needed_cluster_version()) return "";
   return absl::StrCat("ZooKeeper's protocol", member_.settings.zookeeper.options.has_sasl() ? " with SASL" : "",
                       " needs cluster version ", needed_cluster_version(), ", but the cluster is at version ",
@@ -211,11 +211,11 @@ zookeeper::ReplicaHealth ZooKeeperPort::health() const {
 }
 
 void ZooKeeperPort::Submit(std::string batch, std::function<void(bool is_applied)> done) {
-  member_.services.SubmitZnodes(batch, lifetime_.Guard(std::move(done)));
+  member_.store.SubmitZnodes(batch, lifetime_.Guard(std::move(done)));
 }
 
 void ZooKeeperPort::AwaitFresh(std::function<void(bool is_fresh)> done) {
-  member_.services.AwaitFresh(lifetime_.Guard(std::move(done)));
+  member_.store.AwaitFresh(lifetime_.Guard(std::move(done)));
 }
 
 void ZooKeeperPort::RunAside(std::function<void()> work, std::function<void()> done) {

@@ -14,12 +14,12 @@
 #include "absl/status/statusor.h"
 #include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "server/etcd/service/kv_machine.h"
-#include "server/etcd/service/services.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
 #include "server/member/publication.h"
 #include "server/member/settings.h"
+#include "server/store/kv_machine.h"
+#include "server/store/replicated_store.h"
 #include "server/telemetry/log_lines.h"
 #include "server/zookeeper/replica.h"
 #include "server/zookeeper/server.h"
@@ -34,7 +34,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
     const Settings& settings;
     SeldomLines& seldom;
     KvMachine& machine;
-    Services& services;
+    ReplicatedStore& store;
     Group& node;
     const Publication& publication;
     std::function<bool()> has_disk_space;

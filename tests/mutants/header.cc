@@ -32,6 +32,7 @@ constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Laye
                                                                   {"kvsm/znodes/", Layer::kMember},
                                                                   {"server/", Layer::kMember},
                                                                   {"server/common/", Layer::kService},
+                                                                  {"server/store/", Layer::kService},
                                                                   {"server/etcd/service/", Layer::kService},
                                                                   {"runtime/multi/", Layer::kMulti},
                                                                   {"runtime/objects/", Layer::kMulti},

@@ -42,6 +42,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/rpc",
     "server/http",
     "server/common",
+    "server/store",
     "server/zookeeper",
     "server/telemetry",
     "server/etcd/restore",

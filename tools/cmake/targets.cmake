@@ -291,12 +291,18 @@ lockstep_library(lockstep.kvsm.memory.memory
   SOURCES key_index.cc memory_engine.cc versions.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.core)
+lockstep_library(lockstep.server.store.store
+  DIRECTORY server/store
+  SOURCES kv_machine.cc
+  PARTS 1
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm
+    lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_library(lockstep.server.etcd.service.keys
   DIRECTORY server/etcd/service
-  SOURCES keys.cc kv_machine.cc
+  SOURCES keys.cc
   PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.runtime.machine.machine lockstep.runtime.runtime)
+  LINKS absl::statusor lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm lockstep.runtime.machine.machine
+    lockstep.server.store.store)
 lockstep_component(kv
   LINKS Lockstep::node lockstep.server.etcd.service.keys)
 lockstep_library(lockstep.server.rpc.rpc
@@ -420,7 +426,7 @@ lockstep_library(lockstep.server.etcd.service.service
     lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
     lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
     lockstep.server.common.url lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
-    lockstep.server.rpc.rpc pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
+    lockstep.server.rpc.rpc lockstep.server.store.store pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -477,8 +483,8 @@ lockstep_library(lockstep.server.member.member
     lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp
     lockstep.runtime.timing.timing lockstep.server.etcd.files.files lockstep.server.etcd.files.imports
     lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
-    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
-    lockstep.server.http.http lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services
+    lockstep.server.etcd.restore.restore lockstep.server.etcd.service.service lockstep.server.http.http
+    lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.store.store
     lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
     lockstep.server.zookeeper.server pkg:libcrypto pkg:nlohmann_json pkg:protobuf)
 lockstep_library(lockstep.server.kv.local_client
@@ -858,12 +864,12 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/draft.cc server/etcd/service/draft.h server/etcd/service/errors.cc
     server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
     server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
-    server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
-    server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
-    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
-    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
-    server/etcd/service/line.h server/etcd/service/lock_service.cc server/etcd/service/lock_service.h
-    server/etcd/service/long_writes.cc server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
+    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
+    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
+    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
+    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
+    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/parsed_request.cc server/etcd/service/parsed_request.h server/etcd/service/passwords.cc
     server/etcd/service/passwords.h server/etcd/service/prefetcher.cc server/etcd/service/prefetcher.h
@@ -928,7 +934,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/rpc/health.proto server/rpc/local_channel.cc server/rpc/local_channel.h server/rpc/memory_rpc.cc
     server/rpc/memory_rpc.h server/rpc/reflection.cc server/rpc/reflection.h server/rpc/reflection.proto
     server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc server/rpc/rpc.h server/rpc/rpc_channel.h
-    server/rpc/rpc_client.h server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
+    server/rpc/rpc_client.h server/store/kv_machine.cc server/store/kv_machine.h server/store/replicated_store.h
+    server/telemetry/log_lines.cc server/telemetry/log_lines.h server/telemetry/log_rotation.h
     server/telemetry/metrics.h server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h
     server/telemetry/process_metrics.cc server/telemetry/process_metrics.h server/telemetry/snapshot_monitor.cc
     server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc server/telemetry/symptom.h

@@ -26,11 +26,11 @@
 #include "kvsm/auth.h"
 #include "runtime/clock.h"
 #include "server/common/fresh_reads.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/slice_scheduler.h"
 #include "server/etcd/service/submitter.h"
 #include "server/rpc/rpc.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

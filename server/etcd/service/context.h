@@ -19,7 +19,6 @@
 #include "server/etcd/service/access.h"
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/garbage_collector.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/leader_duties.h"
 #include "server/etcd/service/lease_ids.h"
 #include "server/etcd/service/member_id.h"
@@ -32,6 +31,7 @@
 #include "server/etcd/service/slice_scheduler.h"
 #include "server/etcd/service/submitter.h"
 #include "server/rpc/rpc.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

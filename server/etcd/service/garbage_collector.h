@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "runtime/clock.h"
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

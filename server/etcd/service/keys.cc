@@ -5,7 +5,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/command.h"
 #include "kvsm/parse.h"
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::kv {
 namespace {

@@ -14,8 +14,8 @@
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/submitter.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

@@ -12,8 +12,8 @@
 
 #include "kvsm/keys_of.h"
 #include "runtime/lifetime.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

@@ -19,9 +19,10 @@
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "server/common/side_channel.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
 #include "server/rpc/rpc.h"
+#include "server/store/kv_machine.h"
+#include "server/store/replicated_store.h"
 
 namespace lockstep::runtime {
 
@@ -46,10 +47,10 @@ struct ServiceFigures {
   uint64_t state_checks_passed = 0;
 };
 
-class Services {
+class Services final : public ReplicatedStore {
  public:
   Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options);
-  ~Services();
+  ~Services() override;
 
   // Adds every method of etcd's services, locks and elections included. Requires: this object outlives the calls.
   void Register(RpcMethods& methods);
@@ -67,22 +68,17 @@ class Services {
   // `changed` hears, later, that the table of members may have changed: where they are reached, who has left.
   void SetMembersChanged(std::function<void()> changed);
 
-  // ---- For the ZooKeeper port. No callback runs within the call that passes it.
-
-  // Brings a batch (kvsm/znodes/batch.h) into the log at most once. `done` receives true if it has taken effect.
-  void SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done);
-  // Calls `done` with true once the state includes all that was committed before this call, or with false on a timeout.
-  void AwaitFresh(std::function<void(bool is_fresh)> done);
-  // Returns true once this member has caught up after its start, and has passed the initial corruption check.
-  bool is_open() const;
-  // `changed`, which may be null, is called when this member learns of a leader with a new term.
-  void SetLeaderChanged(std::function<void()> changed);
+  // The following methods implement ReplicatedStore.
+  void SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done) override;
+  void AwaitFresh(std::function<void(bool is_fresh)> done) override;
+  bool is_open() const override;
+  void SetLeaderChanged(std::function<void()> changed) override;
+  const std::shared_ptr<MemoryBudget>& memory() const override;
 
   // By id, as this node knows them; see kvsm/members.h.
   const std::map<uint64_t, etcdserverpb::Member>& members() const;
 
   ServiceFigures figures() const;
-  const std::shared_ptr<MemoryBudget>& memory() const;
 
  private:
   struct Parts;

@@ -18,7 +18,7 @@
 #include "kvsm/machine.h"
 #include "kvsm/work.h"
 #include "runtime/clock.h"
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

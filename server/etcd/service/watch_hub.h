@@ -27,9 +27,9 @@
 #include "kvsm/engine.h"
 #include "kvsm/query.h"
 #include "runtime/clock.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
 #include "server/etcd/service/range_index.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

@@ -15,7 +15,7 @@
 #include "server/etcd/files/etcd_backup.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/restored_image.h"
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 namespace {

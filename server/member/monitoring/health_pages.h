@@ -15,11 +15,11 @@
 #include "runtime/clock.h"
 #include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_pages.h"
 #include "server/member/monitoring/vitals.h"
 #include "server/member/publication.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

@@ -6,7 +6,6 @@
 
 #include "kvsm/disk/database.h"
 #include "runtime/group/group.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
@@ -15,6 +14,7 @@
 #include "server/member/monitoring/node_monitor.h"
 #include "server/member/monitoring/vitals.h"
 #include "server/member/settings.h"
+#include "server/store/kv_machine.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/timed_machine.h"
 

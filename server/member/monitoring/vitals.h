@@ -9,10 +9,10 @@
 #include <string>
 
 #include "runtime/clock.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/member/environment.h"
 #include "server/member/monitoring/call_monitor.h"
 #include "server/member/monitoring/node_monitor.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

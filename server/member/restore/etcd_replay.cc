@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "server/etcd/files/etcd_entry.h"
 #include "server/etcd/files/etcd_log.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/passwords.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 namespace {

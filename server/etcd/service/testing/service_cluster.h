@@ -14,10 +14,10 @@
 #include "kvsm/parse.h"
 #include "runtime/driver/testing/memory_cluster.h"
 #include "runtime/memory/memory_entropy.h"
-#include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/rpc/memory_rpc.h"
 #include "server/rpc/rpc.h"
+#include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 

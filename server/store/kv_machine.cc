@@ -1,4 +1,4 @@
-#include "server/etcd/service/kv_machine.h"
+#include "server/store/kv_machine.h"
 
 #include <algorithm>
 #include <array>
