@@ -36,8 +36,8 @@ for number in 1 2 3 4; do
 done
 [[ -n $leader ]] || fail 'nobody leads'
 # Wait for the entry that raises the cluster version, so that it is not counted as an uncommitted entry below.
-await 'the cluster version is raised' "$("$lockstepd" --version | sed -n 's/^Cluster Version: //p')" \
-  metric "$leader" lockstep_cluster_version
+# These flags need no more than kClusterVersionDefault.
+await 'the cluster version is raised' 5 metric "$leader" lockstep_cluster_version
 await 'the log is committed' 'open: 0' open_entries "$leader"
 
 for number in "${others[@]:1}"; do kill -STOP "${member_pid[$number]}"; done
