@@ -162,10 +162,14 @@ std::string ZooKeeperPort::WhyStarting() {
   if (has_started_) return "";
   const kvsm::Machine& machine = *member_.machine.state();
   const uint32_t needed = needed_cluster_version();
-  const auto is_older = [&](NodeId peer) { return member_.node.ApplicationVersionOf(peer).value_or(needed) < needed; };
+  // The cluster version rises only once every member runs a release that supports it.
+  const auto holds_back = [&](NodeId peer) {
+    if (const auto version = member_.node.ApplicationVersionOf(peer)) return *version < needed;
+    return peer != member_.node.state().id && !member_.node.peers().trouble(peer).ok();
+  };
   const bool awaits_upgrade =
       machine.cluster_version() < needed &&
-      (machine.is_downgraded() || std::ranges::any_of(member_.node.state().configuration().Members(), is_older));
+      (machine.is_downgraded() || std::ranges::any_of(member_.node.state().configuration().Members(), holds_back));
   const bool awaits_operator = awaits_upgrade || machine.HasAlarm(etcdserverpb::CORRUPT);
   std::string why = member_.publication.is_done() && awaits_operator ? "" : WhyUnavailable();
   has_started_ = why.empty();

@@ -213,8 +213,13 @@ void Host::OnReady() {
   const runtime::ZooKeeperPort* const port = server()->daemon()->zookeeper();
   if (port == nullptr || state()->leader == kNoNode) return;
   const zookeeper::ReplicaStatus status = port->status();
+  const auto is_absent = [&group = server()->daemon()->group()](NodeId member) {
+    return member != group.state().id && !group.ApplicationVersionOf(member).has_value();
+  };
+  // The cluster version cannot rise without every member.
+  const bool awaits_member = !status.allows_sasl && std::ranges::any_of(state()->configuration().Members(), is_absent);
   const bool may_await_operator =
-      status.is_corrupt || context_.has_fault(Fault::kVersionChange) || store()->is_downgraded();
+      awaits_member || status.is_corrupt || context_.has_fault(Fault::kVersionChange) || store()->is_downgraded();
   if (!status.why_unavailable.empty() && !may_await_operator) {
     Fail("HealthTruthful", "the member is ready, but refuses ZooKeeper's clients: " + status.why_unavailable);
   }

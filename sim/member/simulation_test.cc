@@ -159,6 +159,13 @@ TEST(MemberSimulationTest, AStartMakesTheMemberFileDurable) {
   EXPECT_TRUE(survives());
 }
 
+// In this run, a member with a ZooKeeper port starts while the cluster version is too low and another member is down.
+TEST(MemberSimulationTest, ReadinessDoesNotWaitForAMemberThatIsDown) {
+  constexpr uint64_t kSeed = 21'057'079'529;
+  Choices choices = Choices::Seeded(kSeed);
+  EXPECT_EQ(Text(Simulate(DrawScenario(kSeed, {.stack = Stack::kMember}), choices)), "");
+}
+
 // A run must terminate even if every random choice is 0, because the shrinker replaces choices by zeros.
 TEST(MemberSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
