@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/maintenance.pb.h"
+#include "kvsm/machine.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/members_page.h"
 #include "sim/member/clients/administrator.h"
