@@ -509,6 +509,14 @@ TEST_F(AdminCallerTest, AProcessIsDrainedAndForgotten) {
   EXPECT_EQ(known(), 4);
 }
 
+TEST_F(AdminCallerTest, AProcessThatWasForgottenWhileItRanIsAnsweredAgain) {
+  Begin();
+  clock_.Advance(5 * kSecond);
+  At(4).transport().Forget({5, 0});
+  ASSERT_EQ(Follow(PlanCreate("map", {5}), 8), absl::OkStatus());
+  EXPECT_EQ(Follow(PlanMove(0, 4, 0), 8), absl::OkStatus());
+}
+
 TEST_F(AdminCallerTest, GroupsGetTheWantedNumberOfVoters) {
   Begin();
   ASSERT_EQ(Follow(PlanCreate("map", {1}), 8), absl::OkStatus());
