@@ -250,7 +250,7 @@ class MovePlan {
     const bool is_voter = IsVoter(leader, target.id);
     if (leaving != kNoNode || (from_ == 0 && !is_voter)) {
       left_ = leaving;
-      return Step(
+      Decision decision = Step(
           survey, leader.id.number,
           is_voter ? absl::StrCat("removing the old member on process ", leaving.number)
                    : absl::StrCat("copying to process ", to_, ", ", target.applied_index, " entries", Copied(&target)),
@@ -258,6 +258,12 @@ class MovePlan {
            .replica = leaving,
            .peers = {{target.id, survey.FindProcess(to_)->peer_address}},
            .voters = voters_});
+      // The copy cannot end without the lost objects, so the new objects that it receives are no progress.
+      if (!is_voter && !leader.lost_keys.empty()) {
+        decision.activity = absl::StrCat("copying to process ", to_, ", but ", leader.trouble);
+        decision.remedy = {Remedy::Action::kDeleteObjects, leader.id.number};
+      }
+      return decision;
     }
     // An empty replica has a member's id if its process has lost its disk but kept its incarnation.
     if (!IsMember(target, target.id) || target.last_index == 0) {
