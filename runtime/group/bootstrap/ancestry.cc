@@ -1,4 +1,4 @@
-#include "runtime/multi/ancestry.h"
+#include "runtime/group/bootstrap/ancestry.h"
 
 #include <algorithm>
 
