@@ -82,6 +82,11 @@ TEST(RosterTest, TheSurvivorOfAnEarlierReleaseKnowsTheFormerMembersByTheirGroup)
   EXPECT_EQ(greet(forced), std::pair(false, true));
   EXPECT_EQ(greet(kFormer + 1), std::pair(false, false));
   EXPECT_EQ(greet(forced_again), std::pair(true, false));
+  // Its other members know only the present identity.
+  EXPECT_TRUE(Supersedes({forced}, kFormer));
+  EXPECT_FALSE(Supersedes({forced}, forced_again));
+  EXPECT_FALSE(Supersedes({kFormer}, forced));
+  EXPECT_FALSE(Supersedes({kFormer | kChosenByLeader}, kFormer));
 }
 
 TEST(RosterTest, AnyMemberOfARestartedGroupStopsAFormerOneThatKnowsIt) {
