@@ -143,6 +143,23 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   EXPECT_EQ(Read(1, "told").reply, "yes");
 }
 
+TEST_F(BackupTest, NoNodeStartsEmptyAfterAnInterruptedRestore) {
+  struct FailingWrites final : DiskFaults {
+    absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return absl::AbortedError("killed"); }
+  } killed;
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  ++options_.cluster;
+  options_.id = Id(7);
+  MemoryFiles directory(disks_[7], clock_, killed);
+  ASSERT_FALSE(RestoreBackup(backup_, directory, entropy_, options_, MachineKind::kPlain).ok());
+  for (int start = 0; start < 2; ++start) EXPECT_THAT(TryStart(7).ToString(), HasSubstr("has not finished"));
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  Start(7);
+  ExpectNewCluster(7);
+}
+
 TEST_F(BackupTest, NoRecoveryIssuesATermAgain) {
   Bootstrap();
   ASSERT_EQ(Put(1), absl::OkStatus());

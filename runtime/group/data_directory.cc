@@ -94,6 +94,7 @@ absl::Status CheckUnused(Files& files, const WriteAheadLogOptions& options) {
 absl::StatusOr<FoundingRecord> Make(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
                                     const WriteAheadLogOptions& log_options) {
   if (absl::Status status = CheckUnused(files, log_options); !status.ok()) return status;
+  if (absl::Status status = CheckAwaitsNoRestore(files); !status.ok()) return status;
   ConfigurationEntry first;
   if (options.founding.has_value()) first.configuration = *options.founding;
   absl::Status status = WriteAheadLog::Create(files, entropy, log_options, first);

@@ -15,6 +15,7 @@
 #include "runtime/machine/durable_machine.h"
 #include "runtime/machine/epoch.h"
 #include "runtime/machine/state_machine.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -282,7 +283,7 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      const std::function<absl::Status(Files&)>& add_files) {
   absl::Status status = FinishNewCluster(files);
   if (status.ok()) status = CheckHasNoNode(files);
-  for (const char* directory : {kStagedSubdirectories[0], kStagedSubdirectories[1], kStagingDirectory}) {
+  for (const char* directory : {kStagingDirectory, kStagedSubdirectories[0], kStagedSubdirectories[1]}) {
     if (status.ok()) status = files.MakeDirectory(directory);
   }
   OfflineFiles staged(files, kStagingDirectory);
@@ -331,6 +332,14 @@ absl::Status FinishNewCluster(Files& files) {
     if (status = Empty(files, In(kStagingDirectory, directory)); !status.ok()) return status;
   }
   return Empty(files, kStagingDirectory);
+}
+
+absl::Status CheckAwaitsNoRestore(Files& files) {
+  const absl::Status staging = files.List(kStagingDirectory).status();
+  if (!staging.ok()) return absl::IsNotFound(staging) ? absl::OkStatus() : staging;
+  return WithRemedy(absl::FailedPreconditionError("a restore into this directory has not finished: repeat it, or "
+                                                  "delete new-cluster/ to start without any data"),
+                    {Remedy::Action::kRestore});
 }
 
 absl::StatusOr<ClusterId> FindCluster(Files& files) {

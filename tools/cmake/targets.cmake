@@ -119,7 +119,8 @@ lockstep_library(lockstep.runtime.group.group
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.peers.peers
-    lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal)
+    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots
+    lockstep.runtime.storage.wal.wal)
 set(lockstep_script [==[
 digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 {
