@@ -123,14 +123,12 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const 
     if (absl::Status status = PrepareTakeover(host, options, *former); !status.ok())
       return NamingDirectory(options, status);
   }
-  auto data = OpenDataDirectory(
-      host.files, host.entropy,
-      {.identity = group->identity(),
-       .segment_bytes = options.segment_bytes,
-       .founding = options.founding,
-       .former = std::move(former),
-       .machine = host.machine,
-       .epoch_wall_millis = options.former.has_value() ? std::optional(host.clock.ReadWallMillis()) : std::nullopt});
+  auto data = OpenDataDirectory(host.files, host.entropy,
+                                {.identity = group->identity(),
+                                 .segment_bytes = options.segment_bytes,
+                                 .founding = options.founding,
+                                 .former = std::move(former),
+                                 .machine = host.machine});
   if (!data.ok()) return NamingDirectory(options, data.status());
   group->data_ = *std::move(data);
   group->log_ = group->data_.log.get();
@@ -257,11 +255,9 @@ absl::Status Group::StartDriver() {
     if (absl::IsDataLoss(news) && comparison_ != nullptr) comparison_->RequestRound();
     relay_->OnFounding(news);
   };
-  RollbackDetector::Callbacks callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
-                                        .news = report,
-                                        .record_epochs = [&files = host_.files] { return RecordEpochs(files); }};
-  if (records_ != nullptr) callbacks.superseded = std::bind_front(&GroupRecords::SaveSuperseded, records_);
-  rollback_detector_ = std::make_unique<RollbackDetector>(detector, std::move(callbacks));
+  rollback_detector_ = std::make_unique<RollbackDetector>(
+      detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
+                                            .news = report});
   const absl::Status bound =
       snapshots_->Bind([this] { return rollback_detector_->Origin(options_.id, founder_->record()); });
   if (!bound.ok()) {
@@ -282,8 +278,8 @@ absl::Status Group::StartDriver() {
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
-  rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, options.election_timeout_micros,
-                             options_.unsafe_may_vote_twice, records_ != nullptr && records_->is_survivor()});
+  rollback_detector_->Guard(
+      {*driver_, founder_->record(), host_.entropy, options.election_timeout_micros, options_.unsafe_may_vote_twice});
 
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
     return ChangeConfiguration(wanted, std::move(done));

@@ -356,11 +356,7 @@ void Daemon::Shutdown(std::function<void()> done) {
 
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
   const bool has_zookeeper_clients = zookeeper_ != nullptr && zookeeper_->statistics().connections > 0;
-  const int64_t now = env_.clock().ReadMonotonic().micros;
-  if ((clients_.connections() == 0 && !has_zookeeper_clients) || now >= until_micros) {
-    parts_->vitals.EndPeriod(now);
-    return done();
-  }
+  if ((clients_.connections() == 0 && !has_zookeeper_clients) || env_.clock().ReadMonotonic().micros >= until_micros) return done();
   env_.scheduler().RunAfter(
       kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
 }
