@@ -50,6 +50,7 @@ struct ShrinkArguments {
   std::string path;
   std::string output;
   double seconds = kSecondsByDefault;
+  uint64_t runs = sim::ShrinkOptions().runs_max;
   uint32_t jobs = 0;
   AdapterArguments adapter;
 };
@@ -212,6 +213,7 @@ int Shrink(const Program& base, const ShrinkArguments& arguments) {
   };
   sim::ShrinkOptions options;
   options.jobs = arguments.jobs;
+  options.runs_max = arguments.runs;
   options.stop = &Interrupted();
   options.run = program.recorder.run;
   options.progress = [&line](const sim::ShrinkProgress& progress) { line.Show(progress); };
@@ -283,6 +285,8 @@ int RunShrink(const Program& program, int argc, char** argv) {
   app.add_option("file", arguments.path, "The trace of a failing run, from `fuzz`")->required();
   app.add_option("--output", arguments.output, "Write NAME.trace and NAME.scenario (default: FILE-small)");
   app.add_option("--seconds", arguments.seconds, absl::StrCat("Stop after this many seconds (default: ", kSecondsByDefault, ")"));
+  app.add_option("--runs", arguments.runs, "End each stage after this many runs; with --jobs=1, the result repeats")
+      ->check(CLI::PositiveNumber);
   app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per usable CPU)")
       ->check(CLI::Range(1, 1024));
   if (!program.is_own) arguments.adapter.AddOptions(app, /*can_waive=*/false);

@@ -14,9 +14,10 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kRemedyPayload = "lockstep/remedy";
-constexpr std::array kActionNames = {"repeat",          "change-request", "inspect",       "repair-files", "add-member",
-                                     "rebuild-replica", "remove-replica", "force-restart", "restore"};
-static_assert(kActionNames.size() == static_cast<size_t>(Remedy::Action::kRestore) + 1);
+constexpr std::array kActionNames = {"repeat",     "change-request",  "inspect",        "repair-files",
+                                     "add-member", "rebuild-replica", "remove-replica", "force-restart",
+                                     "restore",    "delete-objects"};
+static_assert(kActionNames.size() == static_cast<size_t>(Remedy::Action::kDeleteObjects) + 1);
 
 Remedy::Action UsualAction(absl::StatusCode code) {
   switch (code) {

@@ -159,6 +159,9 @@ void Simulation::CheckProgress() {
   }
   if (phase_ != Phase::kCalm && world_.now < deadline_) return ScheduleProgressCheck();
   phase_ = Phase::kOver;
+  // A change of the members can be accepted before the loss of a disk shows, and then leave no majority.
+  const bool changes_freely = world_.scenario.by_members || servers_.plans() != nullptr;
+  if (changes_freely && !HasQuorumInLogs(servers_, healthy_, world_.committed_configuration_index())) return;
   if (!world_.checks.liveness) return;
   std::string healthy;
   for (const Server& node : servers_) {

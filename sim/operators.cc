@@ -50,7 +50,8 @@ void Nemesis::ChangeMembership(Server& node) {
   const absl::StatusOr<Configuration> to = NextConfiguration(from, request.change);
   const ServerSet all = FirstServers(static_cast<uint32_t>(servers_.size()));
   if (to.ok()) {
-    if (!HasQuorum(servers_, all, *to)) return;
+    // The core has no refusal to test: it cannot know which servers are lost.
+    if (!world_.scenario.by_members && !HasQuorum(servers_, all, *to)) return;
   } else if (world_.choices.Below(4) != 0) {
     return;  // Few that are refused are enough.
   }

@@ -509,6 +509,44 @@ TEST_F(AdminCallerTest, AProcessIsDrainedAndForgotten) {
   EXPECT_EQ(known(), 4);
 }
 
+TEST_F(AdminCallerTest, AProcessThatWasForgottenWhileItRanIsAnsweredAgain) {
+  Begin();
+  clock_.Advance(5 * kSecond);
+  At(4).transport().Forget({5, 0});
+  ASSERT_EQ(Follow(PlanCreate("map", {5}), 8), absl::OkStatus());
+  EXPECT_EQ(Follow(PlanMove(0, 4, 0), 8), absl::OkStatus());
+}
+
+TEST_F(AdminCallerTest, OneRemovalDeletesAWholeCopyOfASplitBrain) {
+  Begin();
+  for (const uint32_t number : {2, 3}) Kill(number);
+  ASSERT_EQ(Follow(PlanForceRestart(1)), absl::OkStatus());
+  for (const uint32_t number : {4, 5}) ASSERT_EQ(Follow(PlanMove(0, number, 0)), absl::OkStatus());
+  for (const uint32_t number : {1, 4, 5}) Kill(number);
+  Serve(2);
+  ASSERT_EQ(Follow(PlanForceRestart(2)), absl::OkStatus());
+  for (const uint32_t number : {1, 4, 5}) Serve(number);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(Follow(PlanRemove(4, 1)), absl::OkStatus());
+  for (const uint32_t number : {1, 4, 5}) EXPECT_EQ(At(number).Find(7), nullptr);
+  EXPECT_EQ(Voters(), Numbers{2});
+}
+
+TEST(MovePlanTest, ACopyThatLacksLostObjectsShowsNoProgressAndNamesTheRemedy) {
+  ReplicaReport leader{
+      .id = {1, 0}, .is_working = true, .leads = true, .is_confirmed = true, .term = 1, .voters = {{1, 0}}};
+  const auto decide = [&leader](uint64_t copied_bytes) {
+    const ReplicaReport target{.id = {2, 0}, .is_working = true, .copied_bytes = copied_bytes};
+    client::Survey survey;
+    survey.processes = {{.id = {1, 0}, .replicas = {leader}}, {.id = {2, 0}, .replicas = {target}}};
+    return PlanMove(0, 2, 0)(survey);
+  };
+  EXPECT_NE(decide(1).activity, decide(2).activity);
+  leader.lost_keys = {"key"};
+  EXPECT_EQ(decide(1).activity, decide(2).activity);
+  EXPECT_EQ(decide(1).remedy.action, Remedy::Action::kDeleteObjects);
+}
+
 TEST_F(AdminCallerTest, GroupsGetTheWantedNumberOfVoters) {
   Begin();
   ASSERT_EQ(Follow(PlanCreate("map", {1}), 8), absl::OkStatus());

@@ -181,6 +181,33 @@ std::string DescribeLogs(const ReplicaReport& chosen, const ReplicaReport* newes
                       newest->last_index);
 }
 
+// DiscardedCopy tracks the side of a split brain that the operator has given up. All of its replicas must go, because
+// the others would rebuild a single one.
+class DiscardedCopy {
+ public:
+  // Chooses the copy of which `replica` is a member, if there is exactly one. Requires: `survey` shows a split brain.
+  void Choose(const Survey& survey, NodeId replica) {
+    const auto [one, other] = survey.FindRivals();
+    if (IsMember(*one, replica) == IsMember(*other, replica)) return;
+    view_ = IsMember(*one, replica) ? *one : *other;
+    kept_ = IsMember(*one, replica) ? *other : *one;
+  }
+
+  // Returns a replica that is left of the chosen copy, or null.
+  const ReplicaReport* FindNext(const Survey& survey) {
+    for (const ReplicaReport* replica : survey.ListReplicas()) {
+      if (!IsMember(view_, replica->id) || IsMember(kept_, replica->id)) continue;
+      if (replica->configuration_index > view_.configuration_index) view_ = *replica;
+      return replica;
+    }
+    return nullptr;
+  }
+
+ private:
+  ReplicaReport view_;  // This report has the copy's newest known members.
+  ReplicaReport kept_;
+};
+
 class MovePlan {
  public:
   MovePlan(uint32_t from, uint32_t to, uint32_t voters) : from_(from), to_(to), voters_(voters) {}
@@ -250,7 +277,7 @@ class MovePlan {
     const bool is_voter = IsVoter(leader, target.id);
     if (leaving != kNoNode || (from_ == 0 && !is_voter)) {
       left_ = leaving;
-      return Step(
+      Decision decision = Step(
           survey, leader.id.number,
           is_voter ? absl::StrCat("removing the old member on process ", leaving.number)
                    : absl::StrCat("copying to process ", to_, ", ", target.applied_index, " entries", Copied(&target)),
@@ -258,6 +285,12 @@ class MovePlan {
            .replica = leaving,
            .peers = {{target.id, survey.FindProcess(to_)->peer_address}},
            .voters = voters_});
+      // The copy cannot end without the lost objects, so the new objects that it receives are no progress.
+      if (!is_voter && !leader.lost_keys.empty()) {
+        decision.activity = absl::StrCat("copying to process ", to_, ", but ", leader.trouble);
+        decision.remedy = {Remedy::Action::kDeleteObjects, leader.id.number};
+      }
+      return decision;
     }
     // An empty replica has a member's id if its process has lost its disk but kept its incarnation.
     if (!IsMember(target, target.id) || target.last_index == 0) {
@@ -285,13 +318,17 @@ class MovePlan {
 Plan PlanMove(uint32_t from, uint32_t to, uint32_t voters) { return MovePlan(from, to, voters); }
 
 Plan PlanRemove(uint32_t process, uint32_t voters) {
-  return [process, voters, may_discard = voters == 1, was_split = false](const Survey& survey) mutable {
+  return [process, voters, may_discard = voters == 1, was_split = false,
+          copy = DiscardedCopy()](const Survey& survey) mutable {
+    if (const ReplicaReport* const next = copy.FindNext(survey)) return Delete(survey, *next);
     const std::optional<Decision> refusal = RefuseIfSplit(survey);
     const bool is_confirmed = std::exchange(was_split, refusal.has_value());
     if (refusal.has_value()) {
       const ReplicaReport* const discarded = survey.FindReplica(process);
       if (!may_discard || discarded == nullptr) return *refusal;
-      return is_confirmed ? Delete(survey, *discarded) : Wait("confirming the split brain");
+      if (!is_confirmed) return Wait("confirming the split brain");
+      copy.Choose(survey, discarded->id);
+      return Delete(survey, *discarded);
     }
     const ReplicaReport* const leader = survey.FindLeader();
     if (leader == nullptr) return AwaitLeader(survey);
@@ -397,7 +434,7 @@ Plan PlanForceRestart(uint32_t survivor) {
     if (chosen == nullptr && survivor != 0) return NoReplicaOn(survey, survivor);
     if (chosen == nullptr) {
       return Refuse(
-          "there is no working replica to restart it from; a former member must be named, or an older copy. "
+          "there is no working replica to restart it from; a former member must be named, or an older copy, with --on. "
           "Without either, restore a backup" +
               survey.DescribeSilence(),
           LastResort(survey, 0));

@@ -10,20 +10,17 @@
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
 #include "lockstep/node.h"
-#include "runtime/machine/epoch.h"
 #include "runtime/node/multi/multi_node.h"
 
 namespace lockstep {
 
 using runtime::AdminOptions;
-using runtime::EpochOf;
 using runtime::GroupId;
 using runtime::GroupSet;
 using runtime::MachineFactory;
 using runtime::MachineReport;
 using runtime::MultiNode;
 using runtime::MultiNodeOptions;
-using runtime::NameOfEntry;
 using runtime::NewReplica;
 using runtime::Removal;
 using runtime::ReplicaContext;

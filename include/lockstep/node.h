@@ -9,6 +9,7 @@
 static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
 
 #include "runtime/driver/answer.h"
+#include "runtime/machine/epoch.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/machine/text_source.h"
 #include "runtime/node/node_thread.h"
@@ -20,10 +21,12 @@ namespace lockstep {
 using runtime::Command;
 using runtime::CommandEncoding;
 using runtime::DurableMachine;
+using runtime::EpochOf;
 using runtime::EventLoop;
 using runtime::FormerCluster;
 using runtime::LogSeverity;
 using runtime::LogToStandardError;
+using runtime::NameOfEntry;
 using runtime::Node;
 using runtime::NodeObserver;
 using runtime::NodeStatus;

@@ -227,7 +227,7 @@ absl::StatusOr<ReadBackupEntries> OpenBackupEntries(Files& backup, MachineKind k
 }
 
 absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, const GroupOptions& options,
-                           MachineKind kind) {
+                           MachineKind kind, int64_t wall_millis) {
   if (absl::Status status = ValidateGroupOptions(options); !status.ok()) return status;
   auto opened = OpenBackup(backup, kind);
   if (!opened.ok()) return opened.status();
@@ -237,7 +237,8 @@ absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, co
         "`cluster` is that of the backup: choose a new id, so that surviving members cannot join the restored cluster");
   }
   const DataDirectoryOptions restored{.identity = {options.cluster, options.group, options.id},
-                                      .segment_bytes = options.segment_bytes};
+                                      .segment_bytes = options.segment_bytes,
+                                      .epoch_wall_millis = wall_millis};
   const auto add_files = [&](Files& staged) {
     const absl::Status status = RestoreEntries(backup, kind, staged, entropy, restored);
     return status.ok() ? RecordMachineKind(staged, kind) : status;

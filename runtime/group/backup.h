@@ -62,12 +62,13 @@ absl::StatusOr<OpenedBackup> OpenBackup(Files& backup, MachineKind kind);
 
 // Creates, in the root of `directory`, the data of a new cluster whose only member is `options.id` and whose state is
 // the backup's. A backup of a state machine without sessions may be restored into a SessionMachine that wraps it. An
-// interrupted restore can be repeated. No node may use the directory meanwhile.
+// interrupted restore can be repeated. No node may use the directory meanwhile. The cluster begins an epoch
+// (machine/epoch.h), which differs from that of another restore if `wall_millis` is the current time.
 //
 // Errors: FailedPrecondition if the directory holds a node's data, if `options.cluster` is the backup's cluster, or if
 // the backup has sessions and `kind` is plain; NotFound or DataLoss if the backup is missing or damaged; I/O errors.
 absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, const GroupOptions& options,
-                           MachineKind kind);
+                           MachineKind kind, int64_t wall_millis = 0);
 
 }  // namespace lockstep::runtime
 

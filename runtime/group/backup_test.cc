@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/group/testing/group_fixture.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -140,6 +141,66 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   ExpectNewCluster(1);
   EXPECT_EQ(Read(1, "after").reply, "compaction");
   EXPECT_EQ(Read(1, "told").reply, "yes");
+}
+
+TEST_F(BackupTest, NoNodeStartsEmptyAfterAnInterruptedRestore) {
+  struct FailingWrites final : DiskFaults {
+    absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return absl::AbortedError("killed"); }
+  } killed;
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  ++options_.cluster;
+  options_.id = Id(7);
+  MemoryFiles directory(disks_[7], clock_, killed);
+  ASSERT_FALSE(RestoreBackup(backup_, directory, entropy_, options_, MachineKind::kPlain).ok());
+  for (int start = 0; start < 2; ++start) EXPECT_THAT(TryStart(7).ToString(), HasSubstr("has not finished"));
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  Start(7);
+  ExpectNewCluster(7);
+}
+
+TEST_F(BackupTest, NoRecoveryIssuesATermAgain) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  clock_.Advance(kSecond);
+  processes_.erase(3);
+  for (const uint32_t leader : {2, 1, 2}) MakeLeader(leader);
+  const Term issued = At(2).state().current_term;
+  processes_.clear();
+  const ClusterId lost = options_.cluster++;
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  Start(7);
+  options_.former = {lost, {}};
+  ++options_.cluster;
+  Start(3);
+  clock_.Advance(2 * kSecond);
+  for (const uint32_t number : {3, 7}) {
+    EXPECT_EQ(At(number).state().role, Role::kLeader);
+    EXPECT_GT(At(number).state().current_term, issued);
+  }
+}
+
+TEST_F(BackupTest, EveryMemberOfARecoveredClusterRecordsItsEpochAndOutlastsItsRoster) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  EXPECT_THAT(disks_[1].Content("identity"), HasSubstr("format 2"));
+  processes_.clear();
+  options_.former = {options_.cluster++, {}};
+  Start(1);
+  options_.former.reset();
+  ExpectNewCluster(1);
+  for (const uint32_t number : {8, 1}) {
+    EXPECT_NE(EpochOf(At(number).state().current_term), 0);
+    EXPECT_THAT(disks_[number].Durable().Content("identity"), HasSubstr("format 3"));
+    processes_.erase(number);
+    disks_[number].Remove("testimonies");
+    Start(number);
+    clock_.Advance(3 * kSecond);
+    ASSERT_EQ(Propose(1, "k=" + AddressOf(number)).status, absl::OkStatus());
+    EXPECT_EQ(Read(8, "k").reply, AddressOf(number));
+  }
 }
 
 TEST_F(BackupTest, AStaleBackupOfARestartedSurvivorHasAllThatItStored) {

@@ -19,16 +19,18 @@ constexpr uint64_t kIdentityBytesMax = 64 << 10;
 constexpr const char* kRefusedName = "refused";  // Holds why.
 
 // The identity file, line by line: whose files these are, what the node has recorded of its cluster's founding, and the
-// checksum of all that. Format 1 had no such record: who has files of it takes part.
-constexpr const char* kFormats[] = {"lockstep node, format 1\n", "lockstep node, format 2\n"};
+// checksum of all that. Format 1 had no such record: who has files of it takes part. Format 3 is format 2 for a log
+// that may have epochs.
+constexpr const char* kFormats[] = {"lockstep node, format 1\n", "lockstep node, format 2\n",
+                                    "lockstep node, format 3\n"};
 
 std::string NameText(const LogIdentity& identity) {
   return absl::StrFormat("cluster %016x\ngroup %d\nnode %d\nincarnation %d\n", identity.cluster, identity.group,
                          identity.node.number, identity.node.incarnation);
 }
 
-std::string IdentityText(const LogIdentity& identity, const FoundingRecord& founding) {
-  std::string text = absl::StrCat(kFormats[1], NameText(identity), ToText(founding));
+std::string IdentityText(const char* format, const std::string& name, const FoundingRecord& founding) {
+  std::string text = absl::StrCat(format, name, ToText(founding));
   absl::StrAppendFormat(&text, "crc32c %08x\n", Crc32c(text));
   return text;
 }
@@ -56,7 +58,7 @@ absl::StatusOr<Identity> ParseIdentity(const std::string& found) {
   const bool is_intact =
       end != std::string::npos && found.substr(end) == absl::StrFormat("crc32c %08x\n", Crc32c(found.substr(0, end)));
   const bool is_first = found.starts_with(kFormats[0]);
-  if (!is_intact || (!is_first && !found.starts_with(kFormats[1]))) {
+  if (!is_intact || (!is_first && !found.starts_with(kFormats[1]) && !found.starts_with(kFormats[2]))) {
     return absl::DataLossError(
         "the file 'identity' is damaged, or of a later version: start that version, restore the file from a copy, or "
         "remove this node's data and let it join again under a new incarnation");
@@ -92,6 +94,7 @@ absl::Status CheckUnused(Files& files, const WriteAheadLogOptions& options) {
 absl::StatusOr<FoundingRecord> Make(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
                                     const WriteAheadLogOptions& log_options) {
   if (absl::Status status = CheckUnused(files, log_options); !status.ok()) return status;
+  if (absl::Status status = CheckAwaitsNoRestore(files); !status.ok()) return status;
   ConfigurationEntry first;
   if (options.founding.has_value()) first.configuration = *options.founding;
   absl::Status status = WriteAheadLog::Create(files, entropy, log_options, first);
@@ -166,8 +169,16 @@ absl::Status RefuseDirectory(Files& files, const absl::Status& why) {
   return ReplaceFile(files, "", kRefusedName, std::string(why.message()));
 }
 
+absl::Status RecordEpochs(Files& files) {
+  const auto text = ReadWholeFile(files, kIdentityName, kIdentityBytesMax);
+  if (!text.ok()) return text.status();
+  const auto identity = ParseIdentity(*text);
+  if (!identity.ok()) return identity.status();
+  return ReplaceFile(files, "", kIdentityName, IdentityText(kFormats[2], identity->name, identity->founding));
+}
+
 absl::Status SaveFounding(Files& files, const LogIdentity& identity, const FoundingRecord& founding) {
-  return ReplaceFile(files, "", kIdentityName, IdentityText(identity, founding));
+  return ReplaceFile(files, "", kIdentityName, IdentityText(kFormats[1], NameText(identity), founding));
 }
 
 absl::StatusOr<DataDirectory> OpenDataDirectory(Files& files, Entropy& entropy, const DataDirectoryOptions& options) {

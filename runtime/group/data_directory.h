@@ -49,6 +49,8 @@ struct DataDirectoryOptions {
   // This is the node's state machine, freshly constructed, or null. A takeover from `former` needs it if the machine
   // keeps its state on disk, because the log then reaches back only to that state.
   StateMachine* machine = nullptr;
+  // If this is set, a takeover or a restore begins an epoch (machine/epoch.h) at this time.
+  std::optional<int64_t> epoch_wall_millis{};
 };
 
 struct DataDirectory {
@@ -73,6 +75,10 @@ absl::StatusOr<FoundingRecord> ReadFounding(Files& files);
 absl::StatusOr<std::optional<LogIdentity>> FindUsedIdentity(Files& files);
 // From now on the directory is not opened, for this reason. Errors: those of the disk.
 absl::Status RefuseDirectory(Files& files, const absl::Status& why);
+// Durably records that the log may have epochs, so that releases which know none refuse the directory.
+// Errors: DataLoss; those of the disk.
+absl::Status RecordEpochs(Files& files);
+
 // Replaces what an open directory has recorded of the founding, durably. Errors: those of the disk.
 absl::Status SaveFounding(Files& files, const LogIdentity& identity, const FoundingRecord& founding);
 

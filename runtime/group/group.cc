@@ -123,12 +123,14 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const 
     if (absl::Status status = PrepareTakeover(host, options, *former); !status.ok())
       return NamingDirectory(options, status);
   }
-  auto data = OpenDataDirectory(host.files, host.entropy,
-                                {.identity = group->identity(),
-                                 .segment_bytes = options.segment_bytes,
-                                 .founding = options.founding,
-                                 .former = std::move(former),
-                                 .machine = host.machine});
+  auto data = OpenDataDirectory(
+      host.files, host.entropy,
+      {.identity = group->identity(),
+       .segment_bytes = options.segment_bytes,
+       .founding = options.founding,
+       .former = std::move(former),
+       .machine = host.machine,
+       .epoch_wall_millis = options.former.has_value() ? std::optional(host.clock.ReadWallMillis()) : std::nullopt});
   if (!data.ok()) return NamingDirectory(options, data.status());
   group->data_ = *std::move(data);
   group->log_ = group->data_.log.get();
@@ -255,9 +257,11 @@ absl::Status Group::StartDriver() {
     if (absl::IsDataLoss(news) && comparison_ != nullptr) comparison_->RequestRound();
     relay_->OnFounding(news);
   };
-  rollback_detector_ = std::make_unique<RollbackDetector>(
-      detector, RollbackDetector::Callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
-                                            .news = report});
+  RollbackDetector::Callbacks callbacks{.refused = [this](const absl::Status& why) { StopAsOlderCopy(why); },
+                                        .news = report,
+                                        .record_epochs = [&files = host_.files] { return RecordEpochs(files); }};
+  if (records_ != nullptr) callbacks.superseded = std::bind_front(&GroupRecords::SaveSuperseded, records_);
+  rollback_detector_ = std::make_unique<RollbackDetector>(detector, std::move(callbacks));
   const absl::Status bound =
       snapshots_->Bind([this] { return rollback_detector_->Origin(options_.id, founder_->record()); });
   if (!bound.ok()) {
@@ -278,8 +282,8 @@ absl::Status Group::StartDriver() {
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
-  rollback_detector_->Guard(
-      {*driver_, founder_->record(), host_.entropy, options.election_timeout_micros, options_.unsafe_may_vote_twice});
+  rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, options.election_timeout_micros,
+                             options_.unsafe_may_vote_twice, records_ != nullptr && records_->is_survivor()});
 
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
     return ChangeConfiguration(wanted, std::move(done));

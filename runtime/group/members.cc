@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/group/promotion.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -113,9 +114,10 @@ void Members::AbandonJoin(NodeId node) {
   if (const absl::Status objection = CheckAdmitted(node); absl::IsFailedPrecondition(objection)) {
     return Refuse(objection, std::move(joining.done));
   }
-  Refuse(absl::UnavailableError(absl::StrCat("no response from node ", ToString(node), " at ", joining.address,
-                                             ": start it, then add it",
-                                             trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
+  Refuse(absl::UnavailableError(
+             absl::StrCat("no response from node ", ToString(node), " at ", joining.address, ": start it, then add it",
+                          EpochOf(host_.state().current_term) != 0 ? ". It needs a release after 0.3.0" : "",
+                          trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
          std::move(joining.done));
 }
 

@@ -13,7 +13,9 @@
 #include "runtime/driver/state_at_start.h"
 #include "runtime/group/offline_files.h"
 #include "runtime/machine/durable_machine.h"
+#include "runtime/machine/epoch.h"
 #include "runtime/machine/state_machine.h"
+#include "runtime/remedy.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -79,7 +81,15 @@ absl::Status WriteImage(OfflineFiles& files, DataDirectory& data, LogPosition la
 absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy, DataDirectoryOptions options) {
   options.former.reset();
   options.founding.emplace().voters.insert(options.identity.node);
-  return OpenDataDirectory(staged, entropy, options);
+  auto data = OpenDataDirectory(staged, entropy, options);
+  if (!data.ok() || !options.epoch_wall_millis.has_value()) return data;
+  if (absl::Status status = RecordEpochs(staged); !status.ok()) return status;
+  return data;
+}
+
+// Returns the term at which the new cluster continues from `term`.
+Term FirstTerm(Term term, const DataDirectoryOptions& options) {
+  return options.epoch_wall_millis.has_value() ? FirstTermOfNextEpoch(term, *options.epoch_wall_millis) : term;
 }
 
 // A checkpoint (a snapshot made of copies of the state machine's files) contains its cluster's id, so it cannot be
@@ -125,15 +135,15 @@ class Copy {
   Copy(OfflineFiles& files, DataDirectory& from, DataDirectory& to, const State& state, Configuration alone)
       : files_(files), from_(from), to_(to), state_(state), alone_(std::move(alone)) {}
 
-  absl::Status Run(const std::vector<std::string>& commands) {
+  absl::Status Run(Term term, const std::vector<std::string>& commands) {
     if (absl::Status status = CopySnapshot(); !status.ok()) return status;
-    to_.log->SaveVote(state_.current_term, state_.voted_for);
+    to_.log->SaveVote(term, term == state_.current_term ? state_.voted_for : kNoNode);
     Index next = state_.snapshot.last_included.index + 1;
     while (next <= state_.log.last_index()) {
       if (absl::Status status = CopyBatch(next); !status.ok()) return status;
     }
     for (const std::string& command : commands) {
-      const EntryMeta entry{state_.current_term, static_cast<uint32_t>(command.size()), EntryKind::kCommand};
+      const EntryMeta entry{term, static_cast<uint32_t>(command.size()), EntryKind::kCommand};
       to_.log->Append({0, next++, {entry}, {}}, {MakePayload(SharedBytes(command))});
     }
     if (absl::Status status = Commit(); !status.ok()) return status;
@@ -222,7 +232,8 @@ absl::Status Fill(Files& files, Entropy& entropy, const DataDirectoryOptions& op
   OfflineFiles beside(files, kStagingDirectory);
   auto to = OpenStaged(beside, entropy, options);
   if (!to.ok()) return to.status();
-  return Copy(beside, *from, *to, *state, to->stored.log.configuration().configuration).Run(options.former->commands);
+  return Copy(beside, *from, *to, *state, to->stored.log.configuration().configuration)
+      .Run(FirstTerm(state->current_term, options), options.former->commands);
 }
 
 absl::Status CheckHasNoNode(Files& files) {
@@ -251,6 +262,13 @@ absl::Status StageSnapshot(OfflineFiles& staged, Entropy& entropy, const DataDir
   return CommitLog(staged, *data);
 }
 
+absl::Status StageFirstTerm(OfflineFiles& staged, Entropy& entropy, const DataDirectoryOptions& options) {
+  auto data = OpenDataDirectory(staged, entropy, options);
+  if (!data.ok()) return data.status();
+  data->log->SaveVote(FirstTerm(data->stored.term, options), kNoNode);
+  return CommitLog(staged, *data);
+}
+
 }  // namespace
 
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options) {
@@ -265,12 +283,13 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      const std::function<absl::Status(Files&)>& add_files) {
   absl::Status status = FinishNewCluster(files);
   if (status.ok()) status = CheckHasNoNode(files);
-  for (const char* directory : {kStagedSubdirectories[0], kStagedSubdirectories[1], kStagingDirectory}) {
+  for (const char* directory : {kStagingDirectory, kStagedSubdirectories[0], kStagedSubdirectories[1]}) {
     if (status.ok()) status = files.MakeDirectory(directory);
   }
   OfflineFiles staged(files, kStagingDirectory);
   if (status.ok()) status = StageSnapshot(staged, entropy, options, last, std::move(source));
   if (status.ok()) status = add_files(staged);
+  if (status.ok() && options.epoch_wall_millis.has_value()) status = StageFirstTerm(staged, entropy, options);
   if (status.ok()) status = ReplaceFile(files, kStagingDirectory, kCompleteMarker, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }
@@ -313,6 +332,14 @@ absl::Status FinishNewCluster(Files& files) {
     if (status = Empty(files, In(kStagingDirectory, directory)); !status.ok()) return status;
   }
   return Empty(files, kStagingDirectory);
+}
+
+absl::Status CheckAwaitsNoRestore(Files& files) {
+  const absl::Status staging = files.List(kStagingDirectory).status();
+  if (!staging.ok()) return absl::IsNotFound(staging) ? absl::OkStatus() : staging;
+  return WithRemedy(absl::FailedPreconditionError("a restore into this directory has not finished: repeat it, or "
+                                                  "delete new-cluster/ to start without any data"),
+                    {Remedy::Action::kRestore});
 }
 
 absl::StatusOr<ClusterId> FindCluster(Files& files) {

@@ -37,6 +37,10 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
 // staged files. Call it before opening the data directory.
 absl::Status FinishNewCluster(Files& files);
 
+// Returns FailedPrecondition if a directory without a node is the target of a restore that has not ended.
+// A new node there would serve an empty state in place of the expected one.
+absl::Status CheckAwaitsNoRestore(Files& files);
+
 // Returns the id of the cluster that the files belong to. If a conversion to a new cluster was interrupted, this is the
 // id that they will have once they are opened, also after a power loss. Changes nothing. Errors: NotFound if there are
 // no such files.

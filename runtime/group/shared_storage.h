@@ -22,6 +22,10 @@ class GroupRecords : public PositionStore {
   virtual void SaveRefusal(const absl::Status& why) = 0;
   // Returns ResourceExhausted if the disk is full and the log's preallocated space is nearly used up.
   virtual absl::Status log_space() const = 0;
+  // Returns true if a forced restart of the group began at this replica.
+  virtual bool is_survivor() const { return false; }
+  // Records that `member` goes on without this replica after a forced restart. The owner then stops the replica.
+  virtual void SaveSuperseded(NodeId /*member*/) {}
 };
 
 // SharedStorage refers to storage that the caller owns and that outlives the group. The caller has already checked that

@@ -8,7 +8,6 @@
 #include "runtime/machine/exceptions.h"
 #include "runtime/multi/kind_guard.h"
 #include "runtime/multi/process_directory.h"
-#include "runtime/multi/restart_fence.h"
 
 namespace lockstep::runtime {
 
@@ -55,8 +54,9 @@ Replica::Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string 
                {},
                &host.data_disk},
       options_(host.options.replica),
-      records_(std::make_unique<ReplicaRecords>(host.log, host.environment.scheduler, group,
-                                                host.options.replica.member_poll_micros)) {}
+      records_(std::make_unique<ReplicaRecords>(
+          host.log, host.environment.scheduler, group, host.options.replica.member_poll_micros,
+          [this](const absl::Status& why) { host_.superseded(group_id_, why); })) {}
 
 Replica::~Replica() {
   DestroyGroup();
@@ -137,14 +137,6 @@ absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage stor
   const uint32_t version = machine.session_machine() != nullptr ? machine.session_machine()->supported_version() : 0;
   transport_ = host_.transport.Attach(group_id_, id_, version != 0 ? kMachineVersionBase + version : 0);
   transport_ = std::make_unique<KindGuard>(std::move(transport_), context_.kind, machine);
-  RestartFence::Host fence{id_,
-                           context_.stored.identity,
-                           forced_identity_,
-                           [this] { return ReadGroupIdentity(host_.log, group_id_); },
-                           std::bind_front(&ReplicaRecords::SaveAncestry, records_.get()),
-                           std::bind_front(&Replica::OnSuperseded, this)};
-  transport_ =
-      std::make_unique<RestartFence>(std::move(transport_), std::move(fence), ReadAncestry(host_.log, group_id_));
   relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
   absl::Status status = (*group)->Start(
       {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});

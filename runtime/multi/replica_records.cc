@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/group/bootstrap/roster.h"
 
@@ -19,16 +20,20 @@ constexpr const char* kRefusedKey = "refused";
 constexpr const char* kForcedKey = "forced";
 constexpr const char* kForcedTermKey = "forced_term";
 constexpr const char* kSupersededKey = "superseded";
-constexpr const char* kAncestryKey = "ancestry";
 constexpr const char* kRecordsFormat = "1";
 // Earlier releases refuse this format. They know no epochs, and would apply the replica's log differently.
 constexpr const char* kRecordsFormatWithAncestry = "2";
 
+// Adds a roster that has only `ancestry` to `metadata`.
 SharedLog::Metadata WithAncestry(const Ancestry& ancestry, SharedLog::Metadata metadata) {
   LOCKSTEP_CHECK(!ancestry.empty() && ancestry.front() != 0);
   metadata[kFormatKey] = kRecordsFormatWithAncestry;
-  metadata[kAncestryKey] = EncodeAncestry(ancestry);
+  metadata[kPositionsKey] = roster::Encode({.group = ancestry.front(), .ancestry = ancestry});
   return metadata;
+}
+
+roster::Roster ReadRoster(const SharedLog& log, GroupId group) {
+  return roster::Decode(log.GetMetadata(group, kPositionsKey).value_or("")).value_or(roster::Roster());
 }
 
 }  // namespace
@@ -53,9 +58,9 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
   const auto parse = [&get](const char* key, auto* number) {
     return get(key).empty() || absl::SimpleAtoi(get(key), number);
   };
-  const char* const format = ReadAncestry(log, group).empty() ? kRecordsFormat : kRecordsFormatWithAncestry;
-  if (get(kFormatKey) != format || machine != ToString(kind) || bootstrap.empty() || !founding.ok() ||
-      !parse(kForcedKey, &forced) || !parse(kForcedTermKey, &forced_term)) {
+  const bool is_known = get(kFormatKey) == kRecordsFormat || get(kFormatKey) == kRecordsFormatWithAncestry;
+  if (!is_known || machine != ToString(kind) || bootstrap.empty() || !founding.ok() || !parse(kForcedKey, &forced) ||
+      !parse(kForcedTermKey, &forced_term)) {
     return absl::DataLossError(
         "the replica's records in the shared log are malformed, or of a later version: start that version, or remove "
         "the replica and add a new one");
@@ -64,13 +69,12 @@ absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId g
 }
 
 Ancestry ReadAncestry(const SharedLog& log, GroupId group) {
-  return DecodeAncestry(log.GetMetadata(group, kAncestryKey).value_or(""));
+  return log.GetMetadata(group, kFormatKey) == kRecordsFormatWithAncestry ? ReadRoster(log, group).ancestry
+                                                                          : Ancestry();
 }
 
 uint64_t ReadGroupIdentity(const SharedLog& log, GroupId group) {
-  if (const Ancestry ancestry = ReadAncestry(log, group); !ancestry.empty()) return ancestry.front();
-  const auto stored = roster::Decode(log.GetMetadata(group, kPositionsKey).value_or(""));
-  if (stored.ok() && stored->group != 0) return stored->group;
+  if (const uint64_t stored = ReadRoster(log, group).group; stored != 0) return stored;
   const auto descriptor = ReadDescriptor(log, group);
   return descriptor.ok() ? roster::GroupIdentityOf(descriptor->founding.disks) : 0;
 }
@@ -103,18 +107,19 @@ void ReplicaRecords::SaveForced(uint64_t random, Term term, Completion done) {
   Save(WithAncestry(ancestry, {{kSupersededKey, ""},
                                {kRefusedKey, ""},
                                {kForcedKey, std::to_string(ancestry.front())},
-                               {kForcedTermKey, std::to_string(term)},
-                               {kPositionsKey, roster::Encode({.group = ancestry.front()})}}),
+                               {kForcedTermKey, std::to_string(term)}}),
        std::move(done));
 }
 
-void ReplicaRecords::SaveAncestry(const Ancestry& ancestry, Completion done) {
-  Save(WithAncestry(ancestry, {}), std::move(done));
-}
+bool ReplicaRecords::is_survivor() const { return log_.GetMetadata(group_, kForcedKey).has_value(); }
 
 // If the write fails, the survivor stops this replica again after its next start.
-void ReplicaRecords::SaveSuperseded(const absl::Status& why) {
+void ReplicaRecords::SaveSuperseded(NodeId member) {
+  const absl::Status why = absl::FailedPreconditionError(
+      absl::StrCat("process ", member.number, " reports that the group was restarted by force, without this replica. ",
+                   "It may hold writes that the group has lost: save what you need, and then remove the replica"));
   Save({{kSupersededKey, std::string(why.message())}}, [](const absl::Status&) {});
+  superseded_(why);
 }
 
 void ReplicaRecords::SaveFounding(const FoundingRecord& record, Completion done) {
@@ -130,7 +135,11 @@ void ReplicaRecords::SaveRefusal(const absl::Status& why) {
 std::string ReplicaRecords::LoadPositions() const { return log_.GetMetadata(group_, kPositionsKey).value_or(""); }
 
 void ReplicaRecords::SavePositions(std::string text, Completion done) {
-  Save({{kPositionsKey, std::move(text)}}, std::move(done));
+  SharedLog::Metadata metadata;
+  if (!roster::Decode(text).value_or(roster::Roster()).ancestry.empty())
+    metadata[kFormatKey] = kRecordsFormatWithAncestry;
+  metadata[kPositionsKey] = std::move(text);
+  Save(metadata, std::move(done));
 }
 
 void ReplicaRecords::Save(const SharedLog::Metadata& metadata, Completion done) {

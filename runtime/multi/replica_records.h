@@ -5,14 +5,15 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/clock.h"
+#include "runtime/group/bootstrap/ancestry.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/shared_storage.h"
 #include "runtime/lifetime.h"
-#include "runtime/multi/ancestry.h"
 #include "runtime/multi/group_id.h"
 #include "runtime/storage/shared_log/shared_log.h"
 
@@ -50,9 +51,14 @@ bool HasUnfinishedRestart(SharedLog& log, GroupId group);
 class ReplicaRecords final : public GroupRecords {
  public:
   // `log` and `scheduler` outlive this object. If the record that marks the replica as rolled back cannot be saved, the
-  // write is retried after `retry_micros`.
-  ReplicaRecords(SharedLog& log, Scheduler& scheduler, GroupId group, int64_t retry_micros)
-      : log_(log), scheduler_(scheduler), group_(group), retry_micros_(retry_micros) {}
+  // write is retried after `retry_micros`. SaveSuperseded passes `superseded` the reason for which the replica must
+  // stop.
+  ReplicaRecords(SharedLog& log, Scheduler& scheduler, GroupId group, int64_t retry_micros, Completion superseded)
+      : log_(log),
+        scheduler_(scheduler),
+        group_(group),
+        retry_micros_(retry_micros),
+        superseded_(std::move(superseded)) {}
 
   // Returns DataLoss, with the recorded reason, if the replica's disk was found to have been rolled back to an
   // older copy.
@@ -63,14 +69,12 @@ class ReplicaRecords final : public GroupRecords {
   // Durably gives the group a new identity, which derives from `random`, and forgets all other members. `term` becomes
   // ReplicaDescriptor::forced_term.
   void SaveForced(uint64_t random, Term term, Completion done);
-  // Stores the ancestry of the group that this replica joins.
-  void SaveAncestry(const Ancestry& ancestry, Completion done);
-
   // Records that the group was restarted without this replica. CheckNotRefused then returns FailedPrecondition.
-  void SaveSuperseded(const absl::Status& why);
+  void SaveSuperseded(NodeId member) override;
 
   void SaveFounding(const FoundingRecord& record, Completion done) override;
   void SaveRefusal(const absl::Status& why) override;
+  bool is_survivor() const override;
   std::string LoadPositions() const override;
   void SavePositions(std::string text, Completion done) override;
   absl::Status log_space() const override { return log_.space(0); }
@@ -82,6 +86,7 @@ class ReplicaRecords final : public GroupRecords {
   Scheduler& scheduler_;
   const GroupId group_;
   const int64_t retry_micros_;
+  const Completion superseded_;
   Lifetime lifetime_;
 };
 

@@ -196,12 +196,6 @@ absl::Status Replica::AppendSoleVoter() {
   return absl::OkStatus();
 }
 
-void Replica::OnSuperseded(NodeId member) {
-  const absl::Status why = absl::FailedPreconditionError(
-      absl::StrCat("process ", member.number, " reports that the group was restarted by force, without this replica. ",
-                   "It may hold writes that the group has lost: save what you need, and then remove the replica"));
-  records_->SaveSuperseded(why);
-  host_.superseded(group_id_, why);
-}
+void Replica::OnSuperseded(NodeId member) { records_->SaveSuperseded(member); }
 
 }  // namespace lockstep::runtime

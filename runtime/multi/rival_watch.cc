@@ -6,6 +6,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "runtime/group/bootstrap/roster.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -58,8 +60,13 @@ void RivalWatch::Announce(const std::vector<NodeId>& processes) const {
     for (const NodeId process : processes) host_.transport.SendNote(Topic::kAcknowledgedPositions, process, note);
   };
   for (const GroupId group : replicas_.groups()) {
-    if (replicas_.Find(group) == nullptr) continue;
-    if (const Ancestry ancestry = ReadAncestry(host_.log, group); ancestry.size() > 1) {
+    Replica* const replica = replicas_.Find(group);
+    if (replica == nullptr) continue;
+    Ancestry ancestry = ReadAncestry(host_.log, group);
+    // A forced restart by release 0.3.0 has left only a large term and the new identity.
+    if (ancestry.empty() && replica->group()->state().current_term >= kTermsPerEpoch)
+      ancestry = {ReadGroupIdentity(host_.log, group)};
+    if (!ancestry.empty() && (ancestry.front() & roster::kChosenByLeader) != 0) {
       send(absl::StrCat(std::string(kAncestryNotePrefix), group, " ", EncodeAncestry(ancestry)));
     }
     if (IsSurvivor(group)) send(absl::StrCat(std::string(kForcedNotePrefix), group));

@@ -12,6 +12,8 @@
 #include "runtime/node/node_metrics.h"
 #include "runtime/posix/absolute_path.h"
 #include "runtime/posix/worker.h"
+#include "runtime/remedy.h"
+#include "runtime/storage/stamp/node_stamps.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -24,6 +26,16 @@ absl::StatusOr<std::unique_ptr<PosixFiles>> CreateBackupDirectory(EventLoop& loo
     return absl::AlreadyExistsError(absl::StrCat(directory, " is not an empty directory: choose a new one"));
   }
   return PosixFiles::Make(loop, directory, SyncMethod::kThread);
+}
+
+absl::Status CheckStamps(Files& files, const std::string& directory) {
+  const auto mix = FindMixedCopies(files, "", {});
+  if (!mix.ok() || !mix->has_value()) return mix.status();
+  const absl::Status refusal = absl::FailedPreconditionError(absl::StrCat(
+      directory, " has files of two copies, as ", (*mix)->stamps.front().path,
+      " shows. No file has been changed. Put one whole copy in its place, or replace this node as if it had lost its "
+      "disk. If you accept the loss of writes, delete the files tie-* in log/ and snapshots/ instead"));
+  return WithRemedy(refusal, {Remedy::Action::kRepairFiles});
 }
 
 }  // namespace
@@ -43,6 +55,8 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
   if (status.ok()) status = node->StartGroup(machine);
   if (status.ok()) status = node->ServeMetrics();
   if (!status.ok()) return status;
+  // A node must start on a full disk too, so it goes on with the previous stamps.
+  if (options.stamps_directories) RenewStamps(*node->files_, node->entropy_.Draw(), "", {}).IgnoreError();
   return node;
 }
 
@@ -70,6 +84,9 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   lock_ = *std::move(lock);
   GroupOptions named = options_;
   named.directory = WithDirectoryNames(named.directory);
+  if (options_.stamps_directories) {
+    if (absl::Status status = CheckStamps(*files_, named.directory); !status.ok()) return status;
+  }
   auto group = Group::Open({loop_, loop_, entropy_, *files_, &machine}, named);
   if (!group.ok()) return group.status();
   group_ = *std::move(group);
@@ -169,7 +186,8 @@ absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options
   const auto target = PosixFiles::Make(loop, options.directory, SyncMethod::kThread);
   if (!target.ok()) return target.status();
   PosixEntropy entropy(loop.calls());
-  const absl::Status status = RestoreBackup(**source, **target, entropy, options, MachineKindOf(machine));
+  const absl::Status status =
+      RestoreBackup(**source, **target, entropy, options, MachineKindOf(machine), loop.ReadWallMillis());
   if (status.ok()) return status;
   return {status.code(), absl::StrCat("restoring ", backup, " to ", options.directory, ": ", status.message())};
 }

@@ -37,6 +37,9 @@ struct NodeOptions : GroupOptions {
   LogFunction log;
   // If it is not empty, the node serves /metrics (Prometheus) and /health over plain HTTP at this "host:port".
   std::string metrics_address;
+  // If true, a start refuses a log and snapshots that come from different copies of `directory`. A program that stamps
+  // them together with directories of its own, as the key-value server does, sets it to false.
+  bool stamps_directories = true;
 };
 
 // Errors: InvalidArgument naming the field that no node can run with.

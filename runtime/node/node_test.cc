@@ -124,6 +124,28 @@ TEST_F(NodeTest, BackupStorageThatHangsDoesNotStopTheLoop) {
   EXPECT_EQ(unfinished.reason, effect::Reason::kHalted);
 }
 
+TEST_F(NodeTest, FilesOfTwoCopiesAreRefusedUnlessTheNewerIsOnTop) {
+  NodeOptions options = OptionsOf(1);
+  options.founding = Founders(1);
+  const auto copy = [this](const std::string& from, const std::string& to) {
+    using enum std::filesystem::copy_options;
+    std::filesystem::copy(root_ + "/" + from, root_ + "/" + to, recursive | overwrite_existing);
+  };
+  for (const std::string age : {"older", "newer"}) {
+    ASSERT_EQ(Start(1, options), absl::OkStatus());
+    ASSERT_EQ(ProposeSomewhere("a=" + age).status, absl::OkStatus());
+    nodes_[1].reset();
+    copy("1", age);
+  }
+  copy("older/log", "1/log");
+  EXPECT_EQ(Start(1, options).code(), absl::StatusCode::kFailedPrecondition);
+  copy("older", "1");
+  EXPECT_EQ(Start(1, options).code(), absl::StatusCode::kFailedPrecondition);
+  copy("newer", "1");
+  ASSERT_EQ(Start(1, options), absl::OkStatus());
+  EXPECT_EQ(ReadAt(1, "a").reply, "newer");
+}
+
 // A majority is lost for good: an embedding program says whose files these are, and the node goes on alone.
 TEST_F(NodeTest, TheLastOneGoesOnAsANewCluster) {
   StartAll();

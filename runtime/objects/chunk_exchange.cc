@@ -54,7 +54,8 @@ void ChunkExchange::AskNext(uint64_t id) {
     if (!pending.lacking.empty()) {
       const std::string chunk = absl::StrCat("the chunk of log entry ", ToString(pending.lacking.front().position));
       status = pending.is_certain
-                   ? absl::DataLossError(absl::StrCat("no replica has an intact copy of ", chunk))
+                   ? absl::DataLossError(absl::StrCat("no replica has an intact copy of ", chunk,
+                                                      ": `lockstep groups status` names its object"))
                    : absl::UnavailableError(absl::StrCat("no replica that responds has an intact copy of ", chunk));
     }
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([status, done = std::move(pending.done),

@@ -93,6 +93,25 @@ TEST_F(ObjectOperationsTest, AFailedBackupIsNotRestoredAndCanBeRepeated) {
   ExpectRestored();
 }
 
+TEST_F(ObjectOperationsTest, AnIdleGroupWithoutPacksDropsADeletedObjectFromItsSnapshot) {
+  Begin();
+  PutMany(1);
+  Settle();
+  processes_.clear();
+  for (auto& [number, disks] : disks_) {
+    for (const std::string& path : disks.data.Paths()) {
+      if (path.ends_with(".pack")) disks.data.Remove(path);
+    }
+  }
+  StartAll();
+  Settle();
+  ASSERT_EQ(StatusAt(1).lost_objects, 1);
+  ASSERT_EQ(Delete("key0"), absl::OkStatus());
+  const Index deleted = At(1).Find(kGroup)->state().log.last_index();
+  Settle();
+  EXPECT_GE(At(1).Find(kGroup)->state().snapshot.last_included.index, deleted);
+}
+
 TEST_F(ObjectOperationsTest, ALostObjectIsNamedUntilItIsReplaced) {
   Begin();
   PutMany(20);

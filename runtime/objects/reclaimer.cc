@@ -43,8 +43,10 @@ void Reclaimer::ProposeExpire() {
 
 void Reclaimer::MaybeSnapshot(int64_t now_micros) {
   const State& raft = group_.state();
+  // No new replica can install a snapshot that lists a lost chunk, even if its object has been deleted since.
+  const auto has_chunks = [](const PackStoreStats& stats) { return stats.packs != 0 || stats.missing_entries != 0; };
   // The Raft core ignores a snapshot that is taken before the replica knows its group's members.
-  if (raft.applied_index <= raft.snapshot.last_included.index || host_.packs.stats().packs == 0 ||
+  if (raft.applied_index <= raft.snapshot.last_included.index || !has_chunks(host_.packs.stats()) ||
       raft.log.ConfigurationAt(raft.applied_index).configuration.voters.empty()) {
     changed_micros_.reset();
     return;

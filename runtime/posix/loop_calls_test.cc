@@ -7,6 +7,7 @@
 #include <string>
 #include <thread>
 
+#include "runtime/machine/text_source.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/posix/faulty_calls.h"
 #include "runtime/posix/posix_files.h"
@@ -16,20 +17,13 @@
 namespace lockstep::runtime {
 namespace {
 
-class OnePiece final : public SnapshotSource {
- public:
-  absl::StatusOr<std::string> Read(size_t) override { return std::exchange(piece_, ""); }
-
- private:
-  std::string piece_ = "state";
-};
-
 class LoopCallsTest : public testing::TestWithParam<SyncMethod> {
  protected:
   void SetUp() override {
     std::filesystem::remove_all(root_);
     auto files = PosixFiles::Make(loop_, root_, GetParam());
-    if (!files.ok()) GTEST_SKIP() << "the kernel offers no io_uring";
+    if (!files.ok() && GetParam() == SyncMethod::kIoUring) GTEST_SKIP() << "no io_uring: " << files.status();
+    ASSERT_EQ(files.status(), absl::OkStatus());
     files_ = *std::move(files);
     members_.configuration.voters.insert({1, 0});
   }
@@ -80,7 +74,9 @@ TEST_P(LoopCallsTest, SnapshotsAreReplacedSentAndInstalledInTheBackground) {
   const auto receiver = FileSnapshotStore::Open(*files_, {.directory = "receiver"}).value();
   EXPECT_FALSE(std::exchange(on_loop_, {}).empty());
   const auto take = [&](Index index) {
-    const auto call = [&](auto done) { sender->Take({index, 1}, members_, std::make_unique<OnePiece>(), done); };
+    const auto call = [&](auto done) {
+      sender->Take({index, 1}, members_, std::make_unique<TextSource>("state"), done);
+    };
     return Await<absl::StatusOr<Snapshot>>(call).value();
   };
   const Snapshot older = take(5);

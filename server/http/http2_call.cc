@@ -138,8 +138,11 @@ void Http2Call::RefuseRequest() {
   }
   if (method_ != "HEAD") std::string().swap(method_);
   reader_.Clear();
-  if (kind_ == Kind::kPage) return Respond({.status = 503, .body = std::string(kRequestRefused) + "\n"});
-  End({RpcCode::kUnavailable, kRequestRefused});
+  if (kind_ != Kind::kPage) return End({RpcCode::kUnavailable, kRequestRefused});
+  // Headers alone need no window. A body would keep the call, for which there is no memory, until the client reads it.
+  UpdateCharge();
+  const bool may_wait = session_->holder()->held(Account::kRequests) <= MemoryBudget::kAllowanceBytes;
+  Respond({.status = 503, .body = may_wait ? std::string(kRequestRefused) + "\n" : ""});
 }
 
 void Http2Call::BeginCall() {

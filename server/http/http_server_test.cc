@@ -131,6 +131,30 @@ TEST_F(HttpServerTest, AServerIsNamedAsItsClientsLike) {
   EXPECT_EQ(metadata.authority, "http://localhost:2379");
 }
 
+TEST_F(HttpServerTest, RefusalsThatAClientDoesNotReadHoldNoMemory) {
+  constexpr size_t kBufferBytes = 256 << 10;
+  HttpService small{
+      .clock = clock,
+      .scheduler = clock,
+      .methods = methods,
+      .pages = service.pages,
+      .options = {.memory = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(kBufferBytes, 0))},
+      .counters = {}};
+  HttpServer flooded(small);
+  TestPipe pipe(flooded);
+  pipe.Write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+  // This SETTINGS frame gives streams no window, and each HEADERS frame after it is a whole "GET /".
+  pipe.Write(std::string{0, 0, 6, 4, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 0});
+  for (int id = 1; id < 2000; id += 2) {
+    pipe.Write(std::string{0, 0, 3, 1, 5, 0, 0, static_cast<char>(id >> 8), static_cast<char>(id)} + "\x82\x86\x84");
+    clock.Advance(1);
+    pipe.Read();
+  }
+  EXPECT_FALSE(pipe.closed());
+  EXPECT_GT(small.options.memory->refusals(), 0);
+  EXPECT_LT(small.options.memory->used(Account::kRequests), kBufferBytes / 2);
+}
+
 TEST_F(HttpServerTest, ASmallResponseOvertakesLargeOnes) {
   TestClient client(server);
   const int32_t large = client.Call("/test.Echo/Later", "");

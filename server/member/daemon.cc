@@ -356,7 +356,11 @@ void Daemon::Shutdown(std::function<void()> done) {
 
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
   const bool has_zookeeper_clients = zookeeper_ != nullptr && zookeeper_->statistics().connections > 0;
-  if ((clients_.connections() == 0 && !has_zookeeper_clients) || env_.clock().ReadMonotonic().micros >= until_micros) return done();
+  const int64_t now = env_.clock().ReadMonotonic().micros;
+  if ((clients_.connections() == 0 && !has_zookeeper_clients) || now >= until_micros) {
+    parts_->vitals.EndPeriod(now);
+    return done();
+  }
   env_.scheduler().RunAfter(
       kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
 }

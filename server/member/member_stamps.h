@@ -1,11 +1,5 @@
-// The log, the snapshots and `keys/` are used only with each other's copy from the same start. Two copies of a log can
-// write different entries with the same index and term, so a state that one has applied would pass for the other's.
-//
-// Each start is a new writer (runtime/storage/stamp). It stamps `member/` and then each of the three
-// directories. The data directory itself gets the stamp too, which reveals an older `member/` as a whole.
-//
-// If one copy has been written over another, the directories have the stamps of both. `member/former-ties` lists
-// those of earlier starts. It comes from the upper copy, so it has the other's stamp only if the upper one is newer.
+// A member stamps `keys/` together with its node's directories (runtime/storage/stamp/node_stamps.h). The data
+// directory itself gets the stamp too, which reveals an older `member/` as a whole.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_STAMPS_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_STAMPS_H_
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/command.h"
+#include "server/etcd/service/member_id.h"
 #include "server/zookeeper/admin_commands.h"
 
 namespace lockstep::runtime {
@@ -167,9 +168,10 @@ std::string ZooKeeperPort::WhyStarting() {
     if (const auto version = member_.node.ApplicationVersionOf(peer)) return *version < needed;
     return peer != member_.node.state().id && !member_.node.peers().trouble(peer).ok();
   };
+  NodeSet members = member_.node.state().configuration().Members();
+  for (const auto& [id, listed] : machine.members().all()) members.insert(NodeOf(id));
   const bool awaits_upgrade =
-      machine.cluster_version() < needed &&
-      (machine.is_downgraded() || std::ranges::any_of(member_.node.state().configuration().Members(), holds_back));
+      machine.cluster_version() < needed && (machine.is_downgraded() || std::ranges::any_of(members, holds_back));
   const bool awaits_operator = awaits_upgrade || machine.HasAlarm(etcdserverpb::CORRUPT);
   std::string why = member_.publication.is_done() && awaits_operator ? "" : WhyUnavailable();
   has_started_ = why.empty();

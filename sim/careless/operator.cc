@@ -14,7 +14,8 @@
 namespace lockstep::sim::careless {
 namespace {
 
-constexpr uint32_t kClients = 2;
+constexpr uint32_t kWriters = 2;
+constexpr uint32_t kClients = kWriters + 1;
 constexpr int kAdviceRounds = 8;
 constexpr int kCalmActions = 6;
 // These times are in election timeouts. The operator looks for advice, or starts a server, after the shorter one.
@@ -70,8 +71,24 @@ class Operator final : private ProcessNemesis {
   void Think(uint32_t client) {
     const auto stream = world_.DrawAs(StreamKind::kClient, client);
     const int64_t micros = (world_.faults_on ? 1 : 4) * context_.pace_micros();
-    context_.tasks.RunAfter(world_.choices.Between(1, micros),
-                            [this, client] { Write([this, client](const absl::Status&) { Think(client); }); });
+    context_.tasks.RunAfter(world_.choices.Between(1, micros), [this, client] {
+      const auto think = [this, client](const absl::Status&) { Think(client); };
+      client < kWriters ? static_cast<void>(Write(think)) : ReadNewest(think);
+    });
+  }
+
+  // Each key is written once, so a read is linearizable if it finds a write that was acknowledged before it began.
+  void ReadNewest(const runtime::Completion& done) {
+    const Writes owed = site_.ledger().Owed();
+    if (owed.empty() || !world_.checks.history) return done(absl::OkStatus());
+    const uint64_t write = *owed.rbegin();
+    site_.Read(KeyOf(write), [&world = world_, this, write, done](const absl::Status& status) {
+      if (world.over) return;
+      if (absl::IsNotFound(status) && site_.ledger().wanted().contains(write))
+        world.Fail("WritesKept", kNoNode,
+                   KeyOf(write) + " was acknowledged, and a read misses it: " + status.ToString());
+      done(status);
+    });
   }
 
   uint64_t Write(const runtime::Completion& done) {
@@ -225,6 +242,8 @@ class Operator final : private ProcessNemesis {
   bool Repair() {
     for (SiteHost* const host : site_.hosts()) StartServer(*host);
     site_.RunUntil([this] { return open_commands_ == 0; }, kLongWait);
+    // MemberAdd may return before its change takes effect (docs/limits.md).
+    site_.Sleep(2 * context_.pace_micros());
     for (int round = 0; !world_.failed(); ++round) {
       const std::string trouble = FindTrouble();
       if (trouble.empty()) return true;

@@ -162,9 +162,12 @@ void Atlas::CheckCopies(const StackNode& struck) {
 void Atlas::ReplaceRefused() {
   for (StackNode* node : nodes_) {
     if (!node->refused() || node->up() || world_.choices.Below(4) != 0) continue;
+    // Since the disk was damaged, an operator may have asked for members who have no majority without it.
+    const bool had_quorum = HasQuorumEverywhere(servers_, FirstServers(static_cast<uint32_t>(servers_.size())),
+                                                world_.monitor.committed_configuration_index());
     world_.Inject(Fault::kWipe, FaultPhase::kOnce, node->id());
     node->Wipe();
-    CheckCopies(*node);
+    if (had_quorum) CheckCopies(*node);
     RestartLater(*node);
   }
 }

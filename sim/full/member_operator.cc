@@ -25,21 +25,14 @@ void MemberOperator::Change(const ConfigurationChange& change) {
   const NodeId node = step.node;
   if (step.kind == ChangeKind::kRemove) {
     const bool is_replaced = change.members.size() > 1 && change.members[1].kind != ChangeKind::kRemove;
-    if (KeepsQuorum(step)) Remove(node, is_replaced ? std::optional(change.members[1].node) : std::nullopt);
+    Remove(node, is_replaced ? std::optional(change.members[1].node) : std::nullopt);
   } else if (step.kind == ChangeKind::kAddVoter && group_.state().configuration().learners.contains(node)) {
-    if (KeepsQuorum(step)) Promote(node);
+    Promote(node);
   } else {
     // A leader cannot detect that its own address is wrong, so the operator mistypes only other nodes' addresses.
     const bool mistypes = node != group_.state().id && world_.choices.Below(8) == 0;
     Add(node, mistypes ? kMistypedAddress : StackWires::Address(node.number));
   }
-}
-
-bool MemberOperator::KeepsQuorum(MemberChange step) const {
-  ConfigurationChange change;
-  change.members.push_back(step);
-  const auto next = NextConfiguration(group_.state().configuration(), change);
-  return !next.ok() || HasQuorum(servers_, FirstServers(static_cast<uint32_t>(servers_.size())), *next);
 }
 
 void MemberOperator::Add(NodeId node, const std::string& address) {

@@ -25,9 +25,8 @@ class MemberOperator {
   // group's callbacks.
   MemberOperator(World& world, const Servers& servers, runtime::Group& group, std::function<bool()> ended);
 
-  // `change` lists additions, promotions and removals of members. This requests only the first one, unless the
-  // resulting configuration would have no live majority. The rest are ignored, with one exception: if a removal is
-  // followed by an addition, as when a lost disk is replaced, the addition is requested when the removal is done.
+  // Requests the first of the additions, promotions and removals in `change`, whether or not that is wise. If a removal
+  // is followed by an addition, as when a lost disk is replaced, the addition is requested when the removal is done.
   void Change(const ConfigurationChange& change);
   // Calls AddMember for `node` with `address`, which may be a wrong address.
   void Add(NodeId node, const std::string& address);
@@ -42,7 +41,6 @@ class MemberOperator {
 
   void Promote(NodeId node);
   void Remove(NodeId node, std::optional<NodeId> replacement);
-  bool KeepsQuorum(MemberChange step) const;
   void CheckRemovalKeepsQuorum(const State& state, int64_t requested_micros);
   runtime::AnswerDone Expect(Check check);
   void Fail(const char* property, NodeId node, const std::string& evidence);

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "runtime/objects/object_format.h"
 #include "runtime/remedy.h"
 #include "sim/careless/operator.h"
 #include "sim/multi/admin_command.h"
@@ -18,6 +20,7 @@ namespace {
 
 using runtime::Completion;
 using runtime::Remedy;
+using CallKind = client::MultiCaller::CallKind;
 
 class GroupSite final : public careless::Site {
  public:
@@ -37,10 +40,20 @@ class GroupSite final : public careless::Site {
   }
 
   void Write(const std::string& key, Completion done) override {
-    Call(client::MultiCaller::CallKind::kPropose, key + "=1", std::move(done));
+    if (kind_ == kObjectsKind) {
+      return DrawClient().objects().Put(group_, key, ValueOf(key), nullptr,
+                                        [done](const ObjectWriteResult& result) { done(result.status); });
+    }
+    DrawClient().caller().Call(group_, CallKind::kPropose, key + "=" + ValueOf(key),
+                               [done](const lockstep::Answer& answer) { done(answer.why); });
   }
+
   void Read(const std::string& key, Completion done) override {
-    Call(client::MultiCaller::CallKind::kReadLinearizable, key, std::move(done));
+    std::string query = kind_ == kObjectsKind ? runtime::objects::EncodeRead(key, 0, 0, ValueOf(key).size()) : key;
+    DrawClient().caller().Call(
+        group_, CallKind::kReadLinearizable, std::move(query), [=, this](const lockstep::Answer& answer) {
+          done(answer.why.ok() ? CheckValue(key, answer.reply) : absl::UnavailableError(answer.why.ToString()));
+        });
   }
 
   void Administer(Completion done) override {
@@ -113,11 +126,23 @@ class GroupSite final : public careless::Site {
   uint32_t DrawServer() { return context_.Pick(hosts_)->number(); }
 
   // New clients open their sessions beside old ones, also right after a recovery.
-  void Call(client::MultiCaller::CallKind kind, std::string request, Completion done) {
+  ClientProcess& DrawClient() {
     if (clients_.size() < kClientsMax && world_.choices.Below(32) == 31)
       clients_.emplace_back(context_, context_.tuning.caller);
-    const auto answered = [done = std::move(done)](const lockstep::Answer& answer) { done(answer.why); };
-    clients_[world_.choices.Below(clients_.size())].caller().Call(group_, kind, std::move(request), answered);
+    return clients_[world_.choices.Below(clients_.size())];
+  }
+
+  // One object in ten needs an upload, whose name a recovery must not give out again.
+  const std::string& ValueOf(const std::string& key) {
+    const size_t padding = kind_ == kObjectsKind && key.ends_with('0') ? context_.tuning.object_client.chunk_bytes : 0;
+    return values_.try_emplace(key, key + std::string(padding, '.')).first->second;
+  }
+
+  absl::Status CheckValue(const std::string& key, const std::string& reply) {
+    const absl::Status missing = absl::NotFoundError("the key is missing, or has another value");
+    if (kind_ != kObjectsKind) return reply == ValueOf(key) ? absl::OkStatus() : missing;
+    const auto read = runtime::objects::DecodeReadReply(reply);
+    return !read.ok() || read->bytes == ValueOf(key) ? read.status() : missing;
   }
 
   void Run(const std::string& words, const AdminCommand::Call& call, const Completion& done) {
@@ -140,7 +165,7 @@ class GroupSite final : public careless::Site {
     // An operator who thinks that the group is gone chooses servers that respond.
     const auto is_down = [this](uint32_t number) { return servers_[number - 1].process() == nullptr; };
     if (!std::ranges::all_of(numbers, is_down) && world_.choices.Below(4) != 0) std::erase_if(numbers, is_down);
-    Run("create " + absl::StrJoin(numbers, ","), group, client::PlanCreate(kRegistersKind, numbers), done);
+    Run("create " + absl::StrJoin(numbers, ","), group, client::PlanCreate(kind_, numbers), done);
   }
 
   void BackUp(const Completion& done) {
@@ -160,8 +185,7 @@ class GroupSite final : public careless::Site {
       done(status);
     };
     Run(absl::StrCat("restore ", backup.name, " as ", group), group,
-        client::PlanRestore(kRegistersKind, backup.name, backup.group, DrawServer()),
-        SwitchAfter(group, backup.writes, check));
+        client::PlanRestore(kind_, backup.name, backup.group, DrawServer()), SwitchAfter(group, backup.writes, check));
   }
 
   // Returns a callback that lets the clients use `group` if it has been created, with the writes `kept`.
@@ -200,6 +224,15 @@ class GroupSite final : public careless::Site {
         status = Run(words, client::PlanForceRestart(remedy.process));
         ledger().ExpectRecovery(std::nullopt);
         return status;
+      case Remedy::Action::kDeleteObjects:
+        Say(words);
+        for (const std::string& key : servers_[remedy.process - 1].ListLostKeys()) {
+          Await([&](const Completion& done) {
+            DrawClient().objects().Delete(group_, key,
+                                          [done](const ObjectWriteResult& result) { done(result.status); });
+          }).IgnoreError();
+        }
+        break;
       case Remedy::Action::kRestore:
         ledger().CheckAllLost(Surviving());
         return Await([this, group = ++last_group_](const Completion& done) {
@@ -213,6 +246,8 @@ class GroupSite final : public careless::Site {
   }
 
   Context& context_;
+  const std::string kind_ = world_.choices.Chance(context_.tuning.object_group_ppm / 2) ? kObjectsKind : kRegistersKind;
+  std::map<std::string, std::string> values_;  // A put refers to its value until it ends.
   GroupId group_ = 1;
   GroupId last_group_ = 1;
   std::vector<SavedBackup> backups_;

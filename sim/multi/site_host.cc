@@ -1,5 +1,6 @@
 #include "sim/multi/site_host.h"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <set>
@@ -10,12 +11,29 @@
 #include "runtime/machine/map_machine.h"
 #include "runtime/multi/admin/admin_service.h"
 #include "runtime/multi/group_set.h"
+#include "runtime/objects/object_replica.h"
 #include "sim/multi/process.h"
 
 namespace lockstep::sim::multi {
 namespace {
 
-using MapReplica = runtime::ReplicaWithSessions<runtime::MapMachine>;
+// A missing key reads as an empty string, because a client also gets NotFound for a missing group.
+class SiteMap final : public runtime::StateMachine {
+ public:
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    map_.Apply(commands, replies);
+  }
+  absl::StatusOr<std::string> Lookup(std::string_view query) override { return map_.Lookup(query).value_or(""); }
+  std::unique_ptr<runtime::SnapshotSource> Freeze() override { return map_.Freeze(); }
+  absl::Status Restore(runtime::SnapshotSource& source) override { return map_.Restore(source); }
+
+  bool Has(const std::string& key) const { return map_.map().contains(key); }
+
+ private:
+  runtime::MapMachine map_;
+};
+
+using MapReplica = runtime::ReplicaWithSessions<SiteMap>;
 
 class SiteObserver final : public StepChecker {
  public:
@@ -65,7 +83,16 @@ uint64_t SiteHost::history() {
 }
 
 bool SiteHost::Has(const std::string& key) {
-  return static_cast<MapReplica*>(program_->groups->FindMachine(group_))->inner().map().contains(key);
+  runtime::ReplicaMachine* const machine = program_->groups->FindMachine(group_);
+  const auto* const objects = dynamic_cast<const runtime::objects::ObjectReplica*>(machine);
+  if (objects == nullptr) return static_cast<MapReplica*>(machine)->inner().Has(key);
+  const auto chunks = objects->EntriesOf(key);
+  return chunks.has_value() &&
+         std::ranges::all_of(*chunks, [objects](const auto& chunk) { return objects->packs()->Contains(chunk); });
+}
+
+std::vector<std::string> SiteHost::ListLostKeys() {
+  return state() != nullptr ? program_->groups->FindMachine(group_)->Report().lost_keys : std::vector<std::string>();
 }
 
 void SiteHost::ForceFollower(const runtime::Completion& done) {
@@ -109,8 +136,10 @@ absl::Status SiteHost::Open() {
   hooks.replica_removed = [this](GroupId group, NodeId) {
     if (group == group_ && !process_->is_dead() && state() == nullptr) note().held.clear();
   };
-  const auto make_machine = [](const runtime::ReplicaContext&) {
-    return absl::StatusOr<std::unique_ptr<runtime::ReplicaMachine>>(std::make_unique<MapReplica>());
+  const auto make_machine =
+      [this](const runtime::ReplicaContext& replica) -> absl::StatusOr<std::unique_ptr<runtime::ReplicaMachine>> {
+    if (replica.kind == kObjectsKind) return runtime::objects::MakeObjectReplica(replica, context_.tuning.objects);
+    return std::make_unique<MapReplica>();
   };
   auto opened = runtime::GroupSet::Open({process.tasks(), process.tasks(), process, process.sockets(), process.files(),
                                          process, make_machine, nullptr, std::move(hooks)},

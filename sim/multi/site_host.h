@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "sim/careless/site_host.h"
 #include "sim/multi/context.h"
@@ -20,6 +21,9 @@ class SiteHost final : public careless::SiteHost {
   // Calls GroupSet::ForceRestart as an embedding program would, without the checks of `lockstep groups`, if the replica
   // follows a leader. `done` gets FailedPrecondition otherwise. Requires: state() is not null.
   void ForceFollower(const runtime::Completion& done);
+
+  // Returns the lost objects that `lockstep groups status` prints for this host.
+  std::vector<std::string> ListLostKeys();
 
   const State* state() override;
   bool Has(const std::string& key) override;

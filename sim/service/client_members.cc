@@ -1,4 +1,4 @@
-// Members: added, promoted, removed, given other URLs, listed; as operators do, who ask only for what can be.
+// Members: added, promoted, removed, given other URLs, listed.
 #include "sim/service/client_members.h"
 
 #include <algorithm>
@@ -75,13 +75,6 @@ bool MemberClients::KeepQuorum(ServerSet members) const {
   const auto alive = std::count_if(always.begin(), always.end(), lives);
   const auto dead = static_cast<std::ptrdiff_t>(ever.size()) - std::count_if(ever.begin(), ever.end(), lives);
   return alive > dead;
-}
-
-bool MemberClients::Planned(Plan plan) {
-  plans_.push_back(std::move(plan));
-  if (KeepQuorum(FirstServers(static_cast<uint32_t>(servers_.size())))) return true;
-  plans_.pop_back();
-  return false;
 }
 
 // Not what has come, or can come no more since it has come by another's wish.
@@ -227,7 +220,8 @@ void MemberClients::AddMember(uint32_t number) {
   plan.action = ChangeMember::ADD;
   plan.member.set_islearner(world_.choices.Below(3) != 0);
   plan.member.add_peerurls(absl::StrCat("http://another", ++last_url_, ":2380"));
-  if (next > servers_.size() || !Planned(plan)) return ListMembers(number);
+  if (next > servers_.size()) return ListMembers(number);
+  plans_.push_back(plan);
   etcdserverpb::MemberAddRequest request;
   *request.mutable_peerurls() = plan.member.peerurls();
   request.set_islearner(plan.member.islearner());
@@ -247,7 +241,7 @@ void MemberClients::RemoveMember(uint32_t number) {
   plan.action = ChangeMember::REMOVE;
   plan.member.set_id(world_.choices.Below(16) == 15 ? kNobody : at->first);
   plan.leads = servers_[kvsm::NumberOf(at->first) - 1].leads();
-  if (!Planned(plan)) return ListMembers(number);
+  plans_.push_back(plan);
   etcdserverpb::MemberRemoveRequest request;
   request.set_id(plan.member.id());
   SendChange<etcdserverpb::MemberRemoveResponse>(number, "/etcdserverpb.Cluster/MemberRemove", request, plan, "");
@@ -261,7 +255,7 @@ void MemberClients::PromoteMember(uint32_t number) {
   Plan plan;
   plan.action = ChangeMember::PROMOTE;
   plan.member.set_id(at->first);
-  if (!Planned(plan)) return ListMembers(number);
+  plans_.push_back(plan);
   etcdserverpb::MemberPromoteRequest request;
   request.set_id(plan.member.id());
   SendChange<etcdserverpb::MemberPromoteResponse>(number, "/etcdserverpb.Cluster/MemberPromote", request, plan, "");

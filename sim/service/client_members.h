@@ -1,5 +1,5 @@
-// MemberClients adds, promotes, removes, updates and lists members. Like a careful operator, it requests only changes
-// that keep the cluster viable.
+// MemberClients adds, promotes, removes, updates and lists members. It leaves it to the service to refuse a change that
+// would cost the quorum.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_MEMBERS_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_MEMBERS_H_
 
@@ -47,9 +47,6 @@ class MemberClients final : public MemberPlans {
   void RemoveMember(uint32_t number);
   void PromoteMember(uint32_t number);
   void UpdateMember(uint32_t number);
-  // If the membership change `plan` cannot cost the cluster its quorum, adds it to `plans_` (the requested changes)
-  // and returns true. Otherwise, changes nothing and returns false.
-  bool Planned(Plan plan);
   bool MayCome(const Plan& plan) const;
   template <typename Response, typename Request>
   void SendChange(uint32_t number, const char* method, const Request& request, const Plan& plan,

@@ -145,10 +145,8 @@ TEST(ReportTest, AShrunkFailureOfProgressTellsItsCause) {
   const FuzzResult found = Fuzz(RegisterOnce, {.seeds = 200, .jobs = 1, .output = testing::TempDir()});
   ASSERT_THAT(found.failure, testing::AllOf(HasSubstr("FAILED: Registered"), HasSubstr("HEALED")));
   const std::string trace = testing::TempDir() + "/seed-" + std::to_string(found.seeds) + ".trace";
-  const std::string story = RunVerb(RegisterOnce, {"test", "shrink", trace, "--seconds=5", "--jobs=1"});
-  // Which run remains depends on this machine's speed. In some, the client gives its lock up before the lease expires.
-  const std::string cause = "(expires; it was used for service/|holds service with token [0-9]+: lost)";
-  EXPECT_THAT(story, ContainsRegex("The faults that remain.*" + cause + ".*Registered: after"));
+  const std::string story = RunVerb(RegisterOnce, {"test", "shrink", trace, "--runs=20", "--seconds=600", "--jobs=1"});
+  EXPECT_THAT(story, ContainsRegex("The faults that remain.*expires; it was used for service/.*Registered: after"));
 }
 
 }  // namespace

@@ -58,6 +58,18 @@ class SymptomsTest(unittest.TestCase):
         wait_for(lambda: member.fetch('/readyz')[0] == 200 and not errors(member), 'the member is healthy again')
         self.assertRegex(self.assert_replay_names(cluster, 'stalledDisk', member), r'^\d+ of \d+ requests failed')
 
+    def test_a_failure_just_before_a_clean_stop_is_reported(self):
+        cluster = FaultyCluster(self).start()
+        member = cluster.follower()
+        for other in cluster.members:
+            if other is not member:
+                other.stop()
+        call = cluster.begin(member, 'kv/range', {'key': 'aw=='})
+        await_line(member, 'slow request')
+        call.close()
+        member.stop()
+        await_line(member, 'failed calls')
+
     def test_a_paused_member_and_its_leader_both_report_it(self):
         cluster = FaultyCluster(self).start()
         member = cluster.follower()

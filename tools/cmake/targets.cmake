@@ -36,6 +36,10 @@ lockstep_library(lockstep.runtime.machine.machine
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
     lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.remedy
+  DIRECTORY runtime
+  SOURCES remedy.cc
+  LINKS absl::status absl::strings)
 lockstep_library(lockstep.runtime.protos.protos
   DIRECTORY runtime/protos
   SOURCES descriptors.cc
@@ -49,6 +53,11 @@ lockstep_library(lockstep.runtime.codec.codec
   PARTS 2
   LINKS absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec_proto
     lockstep.runtime.crc32c lockstep.runtime.runtime)
+lockstep_library(lockstep.runtime.descriptors.descriptors
+  DIRECTORY runtime/descriptors
+  SOURCES directory_handle.cc forks.cc standard_streams.cc
+  PARTS 1
+  LINKS -pthread absl::function_ref absl::status)
 lockstep_library(lockstep.runtime.storage.blobs.blobs
   DIRECTORY runtime/storage/blobs
   SOURCES data_log.cc file_data_store.cc
@@ -76,10 +85,10 @@ lockstep_library(lockstep.runtime.peers.peers
   LINKS absl::status absl::strings lockstep.runtime.codec.codec lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.group.bootstrap.bootstrap
   DIRECTORY runtime/group/bootstrap
-  SOURCES acknowledged_position.cc founder.cc founding.cc founding_text.cc rollback_detector.cc roster.cc
+  SOURCES acknowledged_position.cc ancestry.cc founder.cc founding.cc founding_text.cc rollback_detector.cc roster.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.crc32c
-    lockstep.runtime.peers.peers lockstep.runtime.runtime)
+    lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.limits.limits
   DIRECTORY runtime/limits
   SOURCES admission_queue.cc connection_turns.cc memory_budget.cc
@@ -110,7 +119,8 @@ lockstep_library(lockstep.runtime.group.group
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.peers.peers
-    lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal)
+    lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.snapshots.snapshots
+    lockstep.runtime.storage.wal.wal)
 set(lockstep_script [==[
 digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 {
@@ -155,11 +165,6 @@ lockstep_library(lockstep.runtime.recording.recording
   LINKS absl::status absl::strings lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.driver.driver
     lockstep.runtime.recording.make_core_build lockstep.runtime.runtime lockstep.traces.trace_proto
     lockstep.traces.traces pkg:protobuf)
-lockstep_library(lockstep.runtime.descriptors.descriptors
-  DIRECTORY runtime/descriptors
-  SOURCES directory_handle.cc forks.cc standard_streams.cc
-  PARTS 1
-  LINKS -pthread absl::function_ref absl::status)
 lockstep_library(lockstep.runtime.posix.threads
   DIRECTORY runtime/posix
   SOURCES thread_primitives.cc threads.cc
@@ -174,6 +179,11 @@ lockstep_library(lockstep.runtime.posix.posix
   PARTS 1
   LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.descriptors.descriptors
     lockstep.runtime.posix.threads lockstep.runtime.runtime pkg:libcrypto pkg:libssl pkg:liburing)
+lockstep_library(lockstep.runtime.storage.stamp.stamp
+  DIRECTORY runtime/storage/stamp
+  SOURCES node_stamps.cc stamp.cc
+  PARTS 1
+  LINKS absl::strings lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
   SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc node_thread.cc observer_thread.cc request_queue.cc
@@ -182,13 +192,10 @@ lockstep_library(lockstep.runtime.node.node
     lockstep.runtime.descriptors.descriptors lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.clients.clients lockstep.runtime.group.group lockstep.runtime.limits.limits
     lockstep.runtime.machine.machine lockstep.runtime.peers.peers lockstep.runtime.posix.posix
-    lockstep.runtime.posix.threads lockstep.runtime.recording.recording lockstep.runtime.runtime)
+    lockstep.runtime.posix.threads lockstep.runtime.recording.recording lockstep.runtime.remedy
+    lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp)
 lockstep_component(node
   LINKS Lockstep::core lockstep.runtime.machine.machine lockstep.runtime.node.node lockstep.runtime.posix.posix)
-lockstep_library(lockstep.runtime.remedy
-  DIRECTORY runtime
-  SOURCES remedy.cc
-  LINKS absl::status absl::strings)
 lockstep_library(lockstep.runtime.multi.transport.transport
   DIRECTORY runtime/multi/transport
   SOURCES catch_up_limiter.cc multi_transport.cc records.cc replica_catch_up.cc replica_transport.cc send_queues.cc
@@ -203,15 +210,11 @@ lockstep_library(lockstep.runtime.storage.shared_log.shared_log
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.runtime lockstep.runtime.storage.segments.segments
     lockstep.runtime.storage.wal.wal)
-lockstep_library(lockstep.runtime.storage.stamp.stamp
-  DIRECTORY runtime/storage/stamp
-  SOURCES stamp.cc
-  LINKS absl::strings lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.multi.multi
   DIRECTORY runtime/multi
-  SOURCES ancestry.cc bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc
-    process_directory.cc replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc
-    replica_table.cc restart_fence.cc rival_watch.cc tick_scheduler.cc
+  SOURCES bulk_identity.cc group_set.cc group_set_options.cc kind_guard.cc log_budget.cc process_directory.cc
+    replica.cc replica_files.cc replica_records.cc replica_recovery.cc replica_removal.cc replica_table.cc
+    rival_watch.cc tick_scheduler.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -745,25 +748,25 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
     runtime/group/shared_storage.h runtime/group/sole_voter.h runtime/group/state_comparison.cc
     runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
-    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/founder.cc
-    runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h
-    runtime/group/bootstrap/founding_text.cc runtime/group/bootstrap/position_store.h
-    runtime/group/bootstrap/rollback_detector.cc runtime/group/bootstrap/rollback_detector.h
-    runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h runtime/group/bootstrap/testimony.h
-    runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc runtime/group/clients/call_admission.h
-    runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
-    runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
-    runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h runtime/machine/epoch.h
-    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
-    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
-    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
-    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
-    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
-    runtime/memory/memory_clock.cc runtime/memory/memory_clock.h runtime/memory/memory_entropy.h
-    runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
-    runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
-    runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
-    runtime/multi/ancestry.cc runtime/multi/ancestry.h runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h
+    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/ancestry.cc
+    runtime/group/bootstrap/ancestry.h runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h
+    runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
+    runtime/group/bootstrap/position_store.h runtime/group/bootstrap/rollback_detector.cc
+    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/roster.cc runtime/group/bootstrap/roster.h
+    runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h runtime/group/clients/call_admission.cc
+    runtime/group/clients/call_admission.h runtime/group/clients/client_addresses.cc
+    runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
+    runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
+    runtime/machine/epoch.h runtime/machine/exceptions.h runtime/machine/file_machine.cc
+    runtime/machine/file_machine.h runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc
+    runtime/machine/map_machine.h runtime/machine/position_row.h runtime/machine/rest_of_source.h
+    runtime/machine/retired.h runtime/machine/session_format.cc runtime/machine/session_format.h
+    runtime/machine/sessions.cc runtime/machine/sessions.h runtime/machine/state_machine.h
+    runtime/machine/text_source.h runtime/memory/memory_clock.cc runtime/memory/memory_clock.h
+    runtime/memory/memory_entropy.h runtime/memory/memory_files.cc runtime/memory/memory_files.h
+    runtime/memory/memory_log.cc runtime/memory/memory_log.h runtime/memory/memory_messages.h
+    runtime/memory/memory_network.cc runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc
+    runtime/memory/memory_snapshots.h runtime/multi/bulk_identity.cc runtime/multi/bulk_identity.h
     runtime/multi/data_disk.h runtime/multi/environment.h runtime/multi/forwarding_transport.h
     runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
     runtime/multi/group_set_options.h runtime/multi/kind_guard.cc runtime/multi/kind_guard.h
@@ -771,12 +774,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/multi/process_directory.h runtime/multi/replica.cc runtime/multi/replica.h runtime/multi/replica_files.cc
     runtime/multi/replica_files.h runtime/multi/replica_machine.h runtime/multi/replica_records.cc
     runtime/multi/replica_records.h runtime/multi/replica_recovery.cc runtime/multi/replica_removal.cc
-    runtime/multi/replica_table.cc runtime/multi/replica_table.h runtime/multi/restart_fence.cc
-    runtime/multi/restart_fence.h runtime/multi/rival_watch.cc runtime/multi/rival_watch.h
-    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/transport_of.h
-    runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc runtime/multi/admin/admin_protocol.h
-    runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h runtime/multi/admin/reports.h
-    runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
+    runtime/multi/replica_table.cc runtime/multi/replica_table.h runtime/multi/rival_watch.cc
+    runtime/multi/rival_watch.h runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h
+    runtime/multi/transport_of.h runtime/multi/admin/admin_options.h runtime/multi/admin/admin_protocol.cc
+    runtime/multi/admin/admin_protocol.h runtime/multi/admin/admin_service.cc runtime/multi/admin/admin_service.h
+    runtime/multi/admin/reports.h runtime/multi/placement/leader_balancer.cc runtime/multi/placement/leader_balancer.h
     runtime/multi/placement/placement.cc runtime/multi/placement/placement.h runtime/multi/placement/replica_mover.cc
     runtime/multi/placement/replica_mover.h runtime/multi/placement/replica_rebuilder.cc
     runtime/multi/placement/replica_rebuilder.h runtime/multi/transport/catch_up_limiter.cc
@@ -997,15 +999,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/checks/floods.cc
     sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
     sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
-    sim/member/checks/steady_load.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
-    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
-    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
-    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/careless_clients.cc
-    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
-    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
-    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
-    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
-    sim/member/clients/stalled_client.h sim/member/clients/typed_backlog.cc sim/member/clients/typed_backlog.h
+    sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
+    sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
+    sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
+    sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
+    sim/member/clients/bad_requests.h sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h
+    sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc
+    sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h
+    sim/member/clients/monitor.cc sim/member/clients/monitor.h sim/member/clients/rpc_response.cc
+    sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h
     sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h sim/member/clients/typed_context.h
     sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc
     sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h
@@ -1015,20 +1017,21 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/clients/zookeeper_clients.h sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc
     sim/member/context.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
     sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h
-    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/operator.cc
-    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
-    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
-    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
-    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
-    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
-    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
-    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h
-    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
-    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
-    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
-    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc
+    sim/member/operator/operator.cc sim/member/operator/operator.h sim/member/operator/outages.cc
+    sim/member/operator/outages.h sim/member/operator/procedure.cc sim/member/operator/procedure.h
+    sim/member/operator/restore_command.cc sim/member/operator/restore_command.h sim/member/operator/site.cc
+    sim/member/operator/site.h sim/member/operator/site_host.cc sim/member/operator/site_host.h
+    sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc
+    sim/member/operator/zookeeper_import.h sim/member/process.cc sim/member/process.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc
+    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h
+    sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
+    sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc sim/multi/mishandled_files.h
+    sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
+    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
+    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
     sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
     sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
     sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
@@ -1465,15 +1468,15 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES checks/floods.cc checks/idle_checks.cc checks/older_log.cc checks/steady_load.cc checks/typed_model.cc
-    clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
+  SOURCES checks/floods.cc checks/idle_checks.cc checks/older_log.cc checks/steady_load.cc checks/typed_backlog.cc
+    checks/typed_model.cc clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
     clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc
     clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc
-    clients/typed_backlog.cc clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc
-    clients/typed_leases.cc clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc
-    clients/zookeeper_clients.cc host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc
-    operator/operator.cc operator/outages.cc operator/procedure.cc operator/restore_command.cc operator/site.cc
-    operator/site_host.cc operator/wrong_files.cc operator/zookeeper_import.cc run.cc simulation.cc
+    clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc
+    clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc clients/zookeeper_clients.cc
+    host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc operator/older_copies.cc operator/operator.cc
+    operator/outages.cc operator/procedure.cc operator/restore_command.cc operator/site.cc operator/site_host.cc
+    operator/wrong_files.cc operator/zookeeper_import.cc run.cc simulation.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -27,6 +29,8 @@ constexpr roster::Extent kCoversEveryPosition{UINT64_MAX, UINT64_MAX};
 constexpr char kRosterRequest = 'R';  // The payload is the sender's roster. The receiver answers with its own.
 constexpr char kRosterReport = 'r';   // The payload is the sender's roster.
 constexpr char kRefused = '-';        // The sender is stopping, because the receiver has proved that it has forgotten.
+// This note stops a former member after a forced restart, even if one of the two knows no ancestry.
+constexpr std::string_view kSuperseded = "\1superseded";
 // Earlier releases exchange only the receiver's position, in these two kinds.
 constexpr std::string_view kPositionRequest = "?";
 constexpr std::string_view kPositionResponse = "!";
@@ -119,6 +123,10 @@ void RollbackDetector::Guard(const Guarded& guarded) {
     if (known.value == 0) known = {disk, false};
   }
   if (roster_.group == 0) roster_.group = roster::GroupIdentityOf(founding.disks);
+  // The recovery of a data directory leaves no roster, but begins an epoch.
+  if (roster_.ancestry.empty() && roster_.group != 0 && EpochOf(state.current_term) != 0)
+    roster_.ancestry = {roster_.group};
+  roster_.is_survivor = guarded.is_survivor;
   const bool has_skipped_bootstrap = founding.disks.empty() && founding.founders.IsMember(state.id);
   roster_.replaces = guarded.may_vote_twice || has_skipped_bootstrap;
   may_vote_twice_ = guarded.may_vote_twice;
@@ -141,7 +149,7 @@ bool RollbackDetector::Admits(NodeId peer) {
   Contact& contact = contacts_[peer];
   if (contact.needs_answer || !contact.is_admitted) {
     // The first release has no handshake.
-    if (contact.objection.ok() && host_.peers.ApplicationVersionOf(peer) == 1U) {
+    if (contact.objection.ok() && roster_.ancestry.empty() && host_.peers.ApplicationVersionOf(peer) == 1U) {
       contact.is_admitted = contact.was_admitted = true;
     }
     if (!contact.was_asked) Greet(peer, /*asks=*/true);
@@ -251,22 +259,51 @@ void RollbackDetector::Prune() {
 void RollbackDetector::Save() {
   if (!unsaved_ || saving_) return;
   unsaved_ = false;
-  saving_ = true;
   polls_until_save_ = kPollsPerSave;
   const bool has_run = !roster_.runs.empty() && roster_.runs.back().id.nonce != 0;
-  const auto saved = lifetime_.Guard([this, has_run](const absl::Status& status) {
-    saving_ = false;
+  Store(roster_, nullptr, [this, has_run](const absl::Status& status) {
     unsaved_ = unsaved_ || !status.ok();
     // The next poll reports the position again, now with its run.
     if (status.ok() && has_run && !std::exchange(has_stored_run_, true)) reported_ = {};
   });
-  if (host_.store != nullptr) return host_.store->SavePositions(roster::Encode(roster_), saved);
-  host_.files.RunInBackground(
-      [&files = host_.files, text = roster::Encode(roster_)] { return ReplaceFile(files, "", kName, text); }, saved);
+}
+
+void RollbackDetector::Store(const roster::Roster& roster, std::function<absl::Status()> prepare,
+                             const Completion& done) {
+  LOCKSTEP_CHECK(!saving_);
+  saving_ = true;
+  const auto saved = lifetime_.Guard([this, done](const absl::Status& status) {
+    saving_ = false;
+    done(status);
+  });
+  if (host_.store != nullptr) return host_.store->SavePositions(roster::Encode(roster), saved);
+  const auto write = [&files = host_.files, prepare = std::move(prepare), text = roster::Encode(roster)] {
+    const absl::Status status = prepare != nullptr ? prepare() : absl::OkStatus();
+    return status.ok() ? ReplaceFile(files, "", kName, text) : status;
+  };
+  host_.files.RunInBackground(write, saved);
+}
+
+// If this node cannot store the ancestry now, `source` repeats its handshake.
+void RollbackDetector::Inherit(NodeId source, const roster::Roster& theirs) {
+  if (saving_) return;
+  // Those whom this node has admitted so far may be former members.
+  for (auto& [peer, contact] : contacts_) contact.is_admitted = false;
+  is_inheriting_ = true;
+  roster::Roster heir = roster_;
+  heir.group = theirs.group;
+  heir.ancestry = theirs.ancestry;
+  Store(heir, callbacks_.record_epochs, [this, source, theirs](const absl::Status& status) {
+    is_inheriting_ = false;
+    if (!status.ok() || refused_) return;
+    roster_.group = theirs.group;
+    roster_.ancestry = theirs.ancestry;
+    Greet(source, /*asks=*/true);
+  });
 }
 
 void RollbackDetector::Flush() {
-  if (refused_) return;
+  if (refused_ || is_inheriting_) return;
   LearnAsLeader();
   if (driver_ != nullptr && host_.store == nullptr) unsaved_ = RecordOwnLog(roster_, host_.state()) || unsaved_;
   if (!unsaved_ && !saving_) return;
@@ -284,7 +321,7 @@ void RollbackDetector::Greet(NodeId dest, bool asks) {
   const State& state = host_.state();
   Contact& contact = contacts_[dest];
   contact.was_asked = contact.was_asked || asks;
-  roster::Roster told{roster_.group, roster_.replaces, {}};
+  roster::Roster told{.group = roster_.group, .replaces = roster_.replaces, .ancestry = roster_.ancestry};
   for (const auto& [node, entry] : roster_.members) {
     if (node == dest || node == state.id || state.configuration().IsMember(node)) told.members.emplace(node, entry);
   }
@@ -306,7 +343,8 @@ void RollbackDetector::SendPosition(NodeId dest, std::string_view prefix) {
 }
 
 void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
-  if (bytes.empty() || refused_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
+  if (bytes.empty() || refused_ || is_inheriting_ || bytes.starts_with(kPositionRequestToEarlierRelease)) return;
+  if (bytes == kSuperseded && callbacks_.superseded != nullptr) return callbacks_.superseded(source);
   if (bytes[0] == kRefused) {
     return callbacks_.news(absl::DataLossError(absl::StrCat(
         "node ", ToString(source), " was started with an older copy of its files or without them, and has stopped")));
@@ -320,6 +358,11 @@ void RollbackDetector::ReceiveNote(NodeId source, std::string_view bytes) {
   const bool was_admitted = contacts_[source].is_admitted;
   Hear(source, *theirs);
   if (refused_) return;
+  if (absl::IsAborted(contacts_[source].objection) && callbacks_.superseded != nullptr)
+    return callbacks_.superseded(source);
+  if (roster::IsFormerMember(host_.state().id, roster_, *theirs)) {
+    return host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, kSuperseded);
+  }
   if (bytes.starts_with(kPositionRequest)) return SendPosition(source, kPositionResponse);
   const bool is_admitted_now = !was_admitted && contacts_[source].is_admitted;
   if (bytes[0] == kRosterRequest || is_admitted_now) Greet(source, /*asks=*/false);
@@ -337,15 +380,16 @@ void RollbackDetector::Hear(NodeId source, const roster::Roster& theirs) {
   const roster::Extent before = contact.was_admitted ? now : at_start_.value_or(now);
   absl::Status verdict = roster::Compare(state.id, roster_, before, now, source, theirs);
   if (absl::IsDataLoss(verdict) && may_vote_twice_) verdict = absl::OkStatus();
-  contact.needs_answer = false;
+  contact.needs_answer = absl::IsUnavailable(verdict);
   contact.is_admitted = verdict.ok();
   const bool is_news = std::exchange(contact.objection, verdict) != verdict;
   if (absl::IsDataLoss(verdict)) {
     host_.peers.SendNote(host_.group, Topic::kAcknowledgedPositions, source, std::string(1, kRefused));
     return Refuse(verdict);
   }
+  if (absl::IsUnavailable(verdict) && roster::MayInherit(roster_, now, theirs)) return Inherit(source, theirs);
   if (!verdict.ok()) {
-    if (is_news) callbacks_.news(verdict);
+    if (is_news && absl::IsFailedPrecondition(verdict)) callbacks_.news(verdict);
     return;
   }
   contact.was_admitted = true;

@@ -48,6 +48,10 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   struct Callbacks {
     std::function<void(const absl::Status&)> refused;
     std::function<void(const absl::Status&)> news;
+    // If this is set, it is called when `member` shows that a forced restart has left this node out.
+    std::function<void(NodeId member)> superseded{};
+    // If this is set, it runs in the background of Host::files before the node joins a group that has been recovered.
+    std::function<absl::Status()> record_epochs{};
   };
   struct Guarded {
     MessageReceiver& driver;
@@ -56,6 +60,7 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
     // For this long, a node that knows no leader waits for every member's roster before it takes part in an election.
     int64_t patience_micros = 0;
     bool may_vote_twice = false;  // See GroupOptions::unsafe_may_vote_twice.
+    bool is_survivor = false;     // See Roster::is_survivor.
   };
   RollbackDetector(const Host& host, Callbacks callbacks);
   ~RollbackDetector() override;
@@ -102,6 +107,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   void LearnAsLeader();
   void Prune();
   void Save();
+  void Store(const roster::Roster& roster, std::function<absl::Status()> prepare, const Completion& done);
+  void Inherit(NodeId source, const roster::Roster& theirs);
   void Greet(NodeId dest, bool asks);
   void SendPosition(NodeId dest, std::string_view prefix);
   void ReceiveNote(NodeId source, std::string_view bytes);
@@ -122,7 +129,8 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
   int polls_until_save_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;
-  uint64_t nonce_ = 0;  // The current run gets this nonce when it admits a peer.
+  bool is_inheriting_ = false;  // The node admits nobody while it stores an ancestry.
+  uint64_t nonce_ = 0;          // The current run gets this nonce when it admits a peer.
   bool has_stored_run_ = false;
   Timer poll_timer_;
   Timer refuse_timer_;

@@ -9,11 +9,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
+#include "runtime/group/bootstrap/ancestry.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime::roster {
 namespace {
 
 constexpr std::string_view kFormatLine = "lockstep roster, format 2\n";
+// Earlier releases cannot read this format. They know no epochs, and would apply the group's log differently.
+constexpr std::string_view kFormatLineWithAncestry = "lockstep roster, format 3\n";
 constexpr const char* kReplaceAdvice = " from the cluster and add it again, as after the loss of a disk";
 constexpr size_t kRunsMax = 1024;
 
@@ -75,6 +79,13 @@ bool TakeLine(std::string_view& text, std::string_view label, std::array<uint64_
   return true;
 }
 
+absl::Status OtherGroupError(NodeId source) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("node ", ToString(source),
+                   " belongs to another group or cluster that was created with the same id. Delete the data of the "
+                   "one that is no longer in use"));
+}
+
 absl::StatusOr<Roster> DecodePositions(std::string_view text) {
   const auto positions = ParseAcknowledgedPositions(text);
   if (!positions.ok()) return positions.status();
@@ -121,12 +132,33 @@ void BeginRun(Roster& roster, uint64_t series, Extent at_start) {
   runs.push_back({{last.series, last.number + 1, 0}, at_start});
 }
 
+// The survivor also recognizes those whom no ancestry lists, because release 0.3.0 recorded none.
+bool IsFormerMember(NodeId self, const Roster& mine, const Roster& theirs) {
+  if (theirs.group == 0 || theirs.group == mine.group) return false;
+  const bool is_known =
+      AreRelated(theirs.group, mine.group) || AreSame(theirs.Find(self).identity, mine.Find(self).identity);
+  return Supersedes(mine.ancestry, theirs.group) || (mine.is_survivor && is_known);
+}
+
+// A node that has entries, but has never been in an epoch, may be a former member that lacks its group's identity.
+bool MayInherit(const Roster& mine, Extent now, const Roster& theirs) {
+  return mine.ancestry.empty() && !theirs.ancestry.empty() && (now.last_index == 0 || EpochOf(now.term) != 0);
+}
+
 absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs) {
   const Identity own = mine.Find(self).identity;
   const Identity shown = theirs.Find(source).identity;
   const Identity expected = mine.Find(source).identity;
   const Entry known = theirs.Find(self);
-  // This check comes first, because a node that has lost its disk must not be able to stop one that has not.
+  const bool is_other_group = mine.group != 0 && theirs.group != 0 && mine.group != theirs.group;
+  if (Supersedes(theirs.ancestry, mine.group)) return absl::AbortedError("the group was restarted without this node");
+  if (IsFormerMember(self, mine, theirs)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("node ", ToString(source), " is a member from before the forced restart. Remove that replica"));
+  }
+  // The survivor has forgotten the other members on purpose, so it cannot tell whose word counts.
+  if (is_other_group && mine.is_survivor) return OtherGroupError(source);
+  // This check precedes the next, because a node that has lost its disk must not be able to stop one that has not.
   if (Contradict(expected, shown) && !theirs.replaces) {
     return absl::FailedPreconditionError(absl::StrCat(
         "node ", ToString(source), " has lost its disk, or has another one. Remove that member", kReplaceAdvice));
@@ -139,11 +171,13 @@ absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now,
                                             kReplaceAdvice));
   }
   const bool are_strangers = !AreSame(expected, shown) && !AreSame(known.identity, own);
-  if (are_strangers && mine.group != 0 && theirs.group != 0 && mine.group != theirs.group) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("node ", ToString(source),
-                     " belongs to another group or cluster that was created with the same id. Delete the data of the "
-                     "one that is no longer in use"));
+  const bool is_recovered = !mine.ancestry.empty() || !theirs.ancestry.empty();
+  if (is_other_group && (are_strangers || (is_recovered && !mine.replaces))) return OtherGroupError(source);
+  // The handshake of release 0.2.0 names no identity, so its sender may be a former member.
+  if (mine.ancestry != theirs.ancestry || (mine.is_survivor && shown.value == 0)) {
+    return absl::UnavailableError(
+        absl::StrCat("the group has been recovered, and this node or node ", ToString(source),
+                     " has not recorded that. A new member needs an empty directory, and a release after 0.3.0"));
   }
   if (is_other_disk) return absl::OkStatus();
   absl::Status status = ExamineExtent(before.term, before.last_index, source, known.seen);
@@ -189,8 +223,9 @@ bool Absorb(NodeId self, Roster& mine, NodeId source, const Roster& theirs) {
 }
 
 std::string Encode(const Roster& roster) {
-  std::string text(kFormatLine);
+  std::string text(roster.ancestry.empty() ? kFormatLine : kFormatLineWithAncestry);
   absl::StrAppend(&text, "group ", roster.group, roster.replaces ? " 1\n" : " 0\n");
+  for (const uint64_t identity : roster.ancestry) absl::StrAppend(&text, "ancestry ", identity, "\n");
   for (const auto& [node, entry] : roster.members) {
     absl::StrAppend(&text, "member ", node.number, " ", node.incarnation, " ", entry.identity.value,
                     entry.identity.is_migrated ? " 1" : " 0");
@@ -214,11 +249,12 @@ std::string Encode(const Roster& roster) {
 }
 
 absl::StatusOr<Roster> Decode(std::string_view text) {
-  if (!text.starts_with(kFormatLine)) return DecodePositions(text);
+  if (!text.starts_with(kFormatLine) && !text.starts_with(kFormatLineWithAncestry)) return DecodePositions(text);
   std::string_view rest = text.substr(kFormatLine.size());
   std::array<uint64_t, 2> group{};
   bool is_intact = TakeLine(rest, "group", group);
   Roster roster{group[0], group[1] != 0, {}};
+  for (std::array<uint64_t, 1> n{}; TakeLine(rest, "ancestry", n);) roster.ancestry.push_back(n[0]);
   for (std::array<uint64_t, 10> n{}; is_intact && TakeLine(rest, "member", n);) {
     const NodeId node{static_cast<uint32_t>(n[0]), static_cast<uint32_t>(n[1])};
     Entry entry{{n[2], n[3] != 0}, {n[4], n[5], n[6]}, {n[7], n[8], n[9]}};

@@ -3,10 +3,12 @@
 // Every replica and every group has a random identity. Each member keeps a roster: the group's identity, and every
 // member's identity and latest known position. Two members send each other their rosters before any Raft message:
 //
+//     your group has replaced mine by force               I stop, and you refuse me
 //     I know you with another identity                    I refuse you
 //     you know me with another identity, or further on    I stop
 //     you have seen a run of mine that I do not continue  I stop
 //     we are strangers, and our groups differ             we refuse each other
+//     one of us has not stored the group's ancestry       we wait until it has
 //
 // These functions perform no I/O. rollback_detector.h drives them, and /spec/Identity.tla specifies the rule.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROSTER_H_
@@ -87,6 +89,9 @@ struct Roster {
   std::map<NodeId, Entry> members;
   std::vector<Run> runs;  // Holds the owner's latest runs, oldest first. A handshake omits them.
   NodeId owner;           // A handshake omits the owner too.
+  // This is set once the group has been restored or restarted by force (ancestry.h), and begins with `group`.
+  std::vector<uint64_t> ancestry{};
+  bool is_survivor = false;  // A forced restart began at the owner. Encode omits this.
 
   // Returns the entry of `node`, or an empty one.
   Entry Find(NodeId node) const;
@@ -109,8 +114,16 @@ void BeginRun(Roster& roster, uint64_t series, Extent at_start);
 
 // Compares the roster of `self` with that of `source`. `before` is the extent of `self` before it first admitted
 // `source` in this run, so that nothing written since hides a loss. If it has admitted `source`, `before` equals `now`.
-// Errors: FailedPrecondition if `self` must refuse `source`; DataLoss if `self` has forgotten and must stop.
+// Errors: FailedPrecondition if `self` must refuse `source`; DataLoss if `self` has forgotten and must stop; Aborted if
+// a forced restart has left `self` out, which must stop too; Unavailable while one of the two lacks the ancestry.
 absl::Status Compare(NodeId self, const Roster& mine, Extent before, Extent now, NodeId source, const Roster& theirs);
+
+// Returns true if a forced restart of the group of `self` has left the owner of `theirs` out.
+bool IsFormerMember(NodeId self, const Roster& mine, const Roster& theirs);
+
+// Returns true if the owner of `mine`, which has the extent `now`, may take over the group and the ancestry of
+// `theirs`. Requires: Compare has returned Unavailable.
+bool MayInherit(const Roster& mine, Extent now, const Roster& theirs);
 
 // Records that `node` has shown `position`. Returns true if `roster` changed.
 bool Record(Roster& roster, NodeId node, Identity identity, const AcknowledgedPosition& position);

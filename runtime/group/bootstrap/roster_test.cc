@@ -10,6 +10,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/bootstrap/ancestry.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::runtime::roster {
 namespace {
@@ -19,7 +21,8 @@ TEST(RosterTest, EveryDamagedByteIsNoticed) {
                       true,
                       {{{1, 2}, {{UINT64_MAX, true}, {3, 4, 5}, {6, 7, 8}, {{9, 1, 2}, {3, 4, 5}}}}, {{2, 0}, {}}},
                       {{{1, 2, 3}, {4, 5}}},
-                      {1, 2}};
+                      {1, 2},
+                      {7, 6}};
   const std::string text = Encode(roster);
   EXPECT_EQ(Decode(text).value_or(Roster()), roster);
   for (size_t at = 1; at < text.size(); ++at) {
@@ -66,6 +69,48 @@ TEST(RosterTest, ANewSeriesOfRunsMustBeginWithAllThatAnotherHasShown) {
   EXPECT_TRUE(absl::IsDataLoss(verdict_after_start_with(8)));
 }
 
+TEST(RosterTest, TheSurvivorOfAnEarlierReleaseKnowsTheFormerMembersByTheirGroup) {
+  constexpr uint64_t kFormer = 0x1234'5678'9abc'def0;
+  const uint64_t forced = ForcedIdentityOf(kFormer, /*random=*/0);
+  const uint64_t forced_again = ForcedIdentityOf(forced, /*random=*/0x77'0000'0077);
+  const Roster mine{.group = forced_again, .members = {{{1, 0}, {{11}}}}, .is_survivor = true};
+  const auto greet = [&mine](uint64_t group) {
+    const Roster theirs{.group = group, .members = {{{2, 0}, {{22}}}}};
+    return std::pair(Compare({1, 0}, mine, {}, {}, {2, 0}, theirs).ok(), IsFormerMember({1, 0}, mine, theirs));
+  };
+  EXPECT_EQ(greet(kFormer), std::pair(false, true));
+  EXPECT_EQ(greet(forced), std::pair(false, true));
+  EXPECT_EQ(greet(kFormer + 1), std::pair(false, false));
+  EXPECT_EQ(greet(forced_again), std::pair(true, false));
+  // Its other members know only the present identity.
+  EXPECT_TRUE(Supersedes({forced}, kFormer));
+  EXPECT_FALSE(Supersedes({forced}, forced_again));
+  EXPECT_FALSE(Supersedes({kFormer}, forced));
+  EXPECT_FALSE(Supersedes({kFormer | kChosenByLeader}, kFormer));
+}
+
+TEST(RosterTest, AnyMemberOfARestartedGroupStopsAFormerOneThatKnowsIt) {
+  const Roster former{.group = 7, .members = {{{1, 0}, {{11}}}, {{2, 0}, {{22}}}}};
+  const Roster member{.group = 9, .members = {{{1, 0}, {{11}}}}, .ancestry = {9, 8, 7}};
+  EXPECT_TRUE(absl::IsAborted(Compare({2, 0}, former, {}, {}, {1, 0}, member)));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Compare({1, 0}, member, {}, {}, {2, 0}, former)));
+  EXPECT_TRUE(IsFormerMember({1, 0}, member, former));
+}
+
+TEST(RosterTest, AMemberJoinsOnlyWithTheAncestryAndWithoutEarlierEntries) {
+  const Roster member{.group = 8, .members = {{{1, 0}, {{11}}}}, .ancestry = {8, 7}};
+  Roster joiner{.members = {{{2, 0}, {{22}}}}};
+  EXPECT_TRUE(absl::IsUnavailable(Compare({1, 0}, member, {}, {}, {2, 0}, joiner)));
+  EXPECT_TRUE(absl::IsUnavailable(Compare({2, 0}, joiner, {}, {}, {1, 0}, member)));
+  EXPECT_TRUE(MayInherit(joiner, {}, member));
+  EXPECT_TRUE(MayInherit(joiner, {FirstTermOfNextEpoch(3, 0), 5}, member));
+  EXPECT_FALSE(MayInherit(joiner, {3, 5}, member));
+  joiner.group = member.group;
+  joiner.ancestry = member.ancestry;
+  EXPECT_EQ(Compare({1, 0}, member, {}, {}, {2, 0}, joiner), absl::OkStatus());
+  EXPECT_EQ(Compare({2, 0}, joiner, {}, {}, {1, 0}, member), absl::OkStatus());
+}
+
 constexpr uint64_t kModelRunsMax = 4;
 constexpr uint32_t kServers = 3;
 constexpr Index kPositionMax = 2;
@@ -77,7 +122,8 @@ struct ModelServer {
   uint32_t admitted = 0;  // Holds one bit for each server.
 };
 
-// Server 0 is the one that writes, restarts and forgets. The others hold the first position throughout.
+// Server 0 is the one that writes, restarts and forgets. The others hold the first position throughout, and
+// server 1 may restart the group by force.
 struct ModelState {
   std::array<ModelServer, kServers> servers;
   std::optional<ModelServer> copy;
@@ -120,6 +166,13 @@ class RosterSearch : public testing::Test {
     Restart(state);
   }
 
+  void Force(ModelState state) {
+    state.servers[1] = {
+        {.group = 8, .members = {{ModelId(1), {{2}}}}, .ancestry = {8, 7}, .is_survivor = true}, 1, 1, 0};
+    state.knowing.erase(1);
+    Visit(state);
+  }
+
   void Greet(ModelState state, uint32_t from, uint32_t to) {
     const ModelServer& sender = state.servers[from];
     ModelServer& receiver = state.servers[to];
@@ -139,7 +192,17 @@ class RosterSearch : public testing::Test {
     if (absl::IsDataLoss(verdict)) {
       EXPECT_TRUE(to == 0 && state.lost != 0) << "OnlyTheForgetfulStop";
     }
+    EXPECT_EQ(absl::IsAborted(verdict), receiver.roster.group == 7 && told.group == 8) << "FormerMembersStop";
+    if (absl::IsUnavailable(verdict) && MayInherit(receiver.roster, {0, receiver.position}, told)) {
+      ++heirs_;
+      receiver.roster.group = told.group;
+      receiver.roster.ancestry = told.ancestry;
+      receiver.admitted = 0;
+      state.knowing.clear();
+      return Visit(state);
+    }
     if (!verdict.ok()) return;
+    EXPECT_EQ(receiver.roster.ancestry, told.ancestry) << "FormerMembersStop";
     if (to == 0) receiver.roster.runs.back().id.nonce = state.runs;
     receiver.admitted |= 1U << from;
     Absorb(ModelId(to), receiver.roster, ModelId(from), told);
@@ -153,6 +216,7 @@ class RosterSearch : public testing::Test {
       }
     }
     Restart(state);
+    if (state.servers[1].roster.ancestry.empty()) Force(state);
     if (ModelState next = state; state.runs == 1 && !state.copy.has_value()) {
       next.servers[0].roster.runs.clear();  // Server 0 loses only its roster.
       Restart(next);
@@ -166,6 +230,7 @@ class RosterSearch : public testing::Test {
   std::set<size_t> seen_;
   std::deque<ModelState> waiting_;
   int refusals_ = 0;
+  int heirs_ = 0;
 };
 
 TEST_F(RosterSearch, AKnownLossStopsItsServerAndNoOtherServerStops) {
@@ -181,6 +246,7 @@ TEST_F(RosterSearch, AKnownLossStopsItsServerAndNoOtherServerStops) {
   Visit(first);
   for (; !waiting_.empty() && !HasFailure(); waiting_.pop_front()) Expand(waiting_.front());
   EXPECT_GT(refusals_, 0);
+  EXPECT_GT(heirs_, 0);
   RecordProperty("states", static_cast<int>(seen_.size()));
 }
 

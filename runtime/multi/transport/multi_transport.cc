@@ -63,6 +63,7 @@ std::unique_ptr<GroupTransport> MultiTransport::Attach(uint64_t group, NodeId re
 
 void MultiTransport::Forget(NodeId process) {
   peers_.Forget(process);
+  if (accepted_.contains(process)) accepted_[process] = 0;
   for (const Channel channel : {Channel::kMessages, Channel::kSnapshots}) queues_->OnLost(process, channel);
   const auto at = client_addresses_.find(process.number);
   if (at == client_addresses_.end() || at->second.incarnation != process.incarnation) return;
@@ -111,6 +112,10 @@ absl::Status MultiTransport::OnFrame(NodeId process, const Frame& frame) {
   }
   if (process.incarnation > kProcessIncarnationMax) {
     return absl::InvalidArgumentError("the incarnation of the process is out of range");
+  }
+  // A process tells its addresses only on a new connection, and nothing could be answered without them.
+  if (const auto accepted = accepted_.find(process); accepted != accepted_.end() && accepted->second == 0) {
+    return absl::UnavailableError("the process was forgotten, and must connect again");
   }
   // Records are read in batches, so that the state of their groups is prefetched into the CPU cache in parallel.
   constexpr size_t kBatchRecords = 8;

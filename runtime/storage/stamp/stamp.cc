@@ -14,10 +14,6 @@ namespace {
 constexpr const char* kStampPrefix = "tie-";
 constexpr uint64_t kStoreFileBytesMax = 4096;
 
-std::string PathIn(const std::string& directory, const std::string& name) {
-  return directory.empty() ? name : absl::StrCat(directory, "/", name);
-}
-
 // Parses "WRITER" or "WRITER-POSITION".
 Stamp ParseStamp(const std::string& text, std::string path) {
   const std::pair<std::string, std::string> fields = absl::StrSplit(text, absl::MaxSplits('-', 1));
@@ -69,6 +65,10 @@ const Stamp* FindForeignStamp(const Stamps& found, const Stamps& known) {
         known, [&stamp](const Stamp& own) { return own.writer == stamp.writer && own.position >= stamp.position; });
   });
   return foreign == found.end() ? nullptr : &*foreign;
+}
+
+std::string PathIn(const std::string& directory, const std::string& name) {
+  return directory.empty() ? name : absl::StrCat(directory, "/", name);
 }
 
 std::string StampPath(const std::string& directory, const Stamp& stamp) {

@@ -29,6 +29,9 @@ absl::StatusOr<Stamps> ReadStamps(Files& files, const std::string& directory);
 // Returns a stamp among `found` that breaks the rule, or null. `known` is what the log knows.
 const Stamp* FindForeignStamp(const Stamps& found, const Stamps& known);
 
+// Returns the path of `name` in `directory`, which is empty for the root.
+std::string PathIn(const std::string& directory, const std::string& name);
+
 // Returns the path of the file for `stamp` in `directory`.
 std::string StampPath(const std::string& directory, const Stamp& stamp);
 // Makes `stamp` the only one in `directory`.

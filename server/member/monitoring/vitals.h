@@ -34,10 +34,11 @@ class Vitals {
   // Maps the name of each readiness check to the reason for its failure, which is empty if it passes.
   std::map<std::string, std::string> Checks() const;
   void AddMetrics(MetricsText& metrics) const;
+  // Logs and records how the calls since the last period have fared. Call it once more before a clean exit.
+  void EndPeriod(int64_t now_micros);
 
  private:
   void Poll();
-  void EndPeriod(int64_t now_micros);
 
   const Sources from_;
   const int64_t unit_micros_;

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "server/kv/local_client.h"
-#include "sim/member/clients/typed_backlog.h"
+#include "sim/member/checks/typed_backlog.h"
 #include "sim/member/clients/typed_errands.h"
 #include "sim/member/clients/typed_leases.h"
 #include "sim/member/clients/typed_registers.h"

@@ -176,6 +176,7 @@ class WrongFiles {
   // The others write and restart on their older copies, so that their terms and logs no longer show the loss.
   void RollBackOthers() {
     const std::vector<SiteHost*> others = Others();
+    site_.ledger().Diverge({}, "a majority is rolled back");
     for (SiteHost* const other : others) other->disk() = older_.at(other->number()).Clone();
     if (!Serve(others) || !Serve(others)) return;
     StopAll();

@@ -1,4 +1,4 @@
-#include "sim/member/clients/typed_backlog.h"
+#include "sim/member/checks/typed_backlog.h"
 
 #include <memory>
 

@@ -1,9 +1,9 @@
-// An Ancestry lists the identities (group/bootstrap/roster.h) of a group that has been restored or restarted by force:
+// An Ancestry lists the identities (roster.h) of a group that has been restored or restarted by force:
 // first its present one, and then those that forced restarts have replaced. It is empty for any other group.
 //
 // Every member stores the ancestry before it takes part, so any of them can stop the former members.
-#ifndef LOCKSTEP_RUNTIME_MULTI_ANCESTRY_H_
-#define LOCKSTEP_RUNTIME_MULTI_ANCESTRY_H_
+#ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ANCESTRY_H_
+#define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ANCESTRY_H_
 
 #include <cstdint>
 #include <string>
@@ -32,4 +32,4 @@ Ancestry DecodeAncestry(std::string_view text);
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_RUNTIME_MULTI_ANCESTRY_H_
+#endif  // LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ANCESTRY_H_

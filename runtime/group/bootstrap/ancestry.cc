@@ -1,4 +1,4 @@
-#include "runtime/multi/ancestry.h"
+#include "runtime/group/bootstrap/ancestry.h"
 
 #include <algorithm>
 
@@ -31,7 +31,13 @@ Ancestry ForcedAncestryOf(Ancestry ancestry, uint64_t identity, uint64_t random)
 }
 
 bool Supersedes(const Ancestry& ancestry, uint64_t identity) {
-  return std::ranges::count(ancestry, identity) != 0 && identity != ancestry.front();
+  if (ancestry.empty() || identity == 0 ||
+      (identity | roster::kChosenByLeader) == (ancestry.front() | roster::kChosenByLeader))
+    return false;
+  // Release 0.3.0 recorded no ancestors, but every forced identity shows the founders' one from which it derives.
+  const bool is_origin =
+      (ancestry.front() & ~identity & roster::kChosenByLeader) != 0 && AreRelated(ancestry.front(), identity);
+  return is_origin || std::ranges::count(ancestry, identity) != 0;
 }
 
 std::string EncodeAncestry(const Ancestry& ancestry) { return absl::StrJoin(ancestry, " "); }

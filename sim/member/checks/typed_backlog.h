@@ -1,6 +1,6 @@
 // This check requires a typed watch to deliver, also to a consumer that has fallen behind.
-#ifndef LOCKSTEP_SIM_MEMBER_CLIENTS_TYPED_BACKLOG_H_
-#define LOCKSTEP_SIM_MEMBER_CLIENTS_TYPED_BACKLOG_H_
+#ifndef LOCKSTEP_SIM_MEMBER_CHECKS_TYPED_BACKLOG_H_
+#define LOCKSTEP_SIM_MEMBER_CHECKS_TYPED_BACKLOG_H_
 
 #include <functional>
 
@@ -13,4 +13,4 @@ void ReadBacklog(const TypedContext& client, const std::function<void()>& done);
 
 }  // namespace lockstep::sim::member
 
-#endif  // LOCKSTEP_SIM_MEMBER_CLIENTS_TYPED_BACKLOG_H_
+#endif  // LOCKSTEP_SIM_MEMBER_CHECKS_TYPED_BACKLOG_H_
