@@ -7,12 +7,12 @@ namespace {
 
 // Any simulated process (sim/process) has these faults.
 constexpr std::array kOfProcesses = {
-    Fault::kLoss,         Fault::kDelay,       Fault::kHalfOpen,      Fault::kSplitRead,      Fault::kPartition,
-    Fault::kOneWay,       Fault::kPartial,     Fault::kIsolateLeader, Fault::kCrash,          Fault::kCrashLeader,
-    Fault::kCrashAll,     Fault::kCrashAtFile, Fault::kShutdown,      Fault::kCrashAtStartup, Fault::kLoseUnsynced,
-    Fault::kTornWrite,    Fault::kSlowDisk,    Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
-    Fault::kWriteFailure, Fault::kSyncFailure, Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
-    Fault::kClockJump};
+    Fault::kLoss,         Fault::kDelay,          Fault::kHalfOpen,      Fault::kSplitRead,      Fault::kPartition,
+    Fault::kOneWay,       Fault::kPartial,        Fault::kIsolateLeader, Fault::kCrash,          Fault::kCrashLeader,
+    Fault::kCrashAll,     Fault::kCrashAtFile,    Fault::kShutdown,      Fault::kCrashAtStartup, Fault::kLoseUnsynced,
+    Fault::kTornWrite,    Fault::kSlowDisk,       Fault::kDiskStall,     Fault::kDiskFull,       Fault::kDamagedRead,
+    Fault::kWriteFailure, Fault::kSyncFailure,    Fault::kPause,         Fault::kSuspend,        Fault::kClockDrift,
+    Fault::kClockJump,    Fault::kSnapshotFailure};
 // The member and multi stacks have these faults of operators, files and clients.
 constexpr std::array kOfOperators = {Fault::kWipe,          Fault::kMembership,    Fault::kLostFile,
                                      Fault::kTruncatedFile, Fault::kForeignCopy,   Fault::kOlderCopy,

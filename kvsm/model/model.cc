@@ -44,8 +44,8 @@ std::map<std::string, Change> Model::StateAt(int64_t at) const {
 }
 
 const Change* Model::Find(const std::string& key, int64_t at) const {
-  const std::reverse_iterator newest(std::ranges::upper_bound(changes_, at, {}, &Change::mod));
-  const auto found = std::ranges::find(newest, changes_.rend(), key, &Change::key);
+  const auto found = std::find_if(changes_.rbegin(), changes_.rend(),
+                                  [&](const Change& change) { return change.mod <= at && change.key == key; });
   return found == changes_.rend() || found->version == 0 ? nullptr : &*found;
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "core/step.h"
+#include "runtime/driver/catch_up_throttle.h"
 #include "runtime/driver/cluster_note.h"
 #include "runtime/driver/limits.h"
 #include "runtime/driver/pace.h"
@@ -129,6 +130,12 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       checkpoint_form_(CheckpointFormOf(host_)),
       peer_activity_(host.clock, std::max(options.election_timeout_micros / 2, 2 * options.heartbeat_micros)),
       pace_(std::make_unique<Pace>(options.election_timeout_micros)),
+      throttle_(std::make_unique<CatchUpThrottle>(host.scheduler, peer_activity_,
+                                                  CatchUpThrottle::Callbacks{[this] { ScheduleTurn(); },
+                                                                             [this](NodeId member) {
+                                                                               if (observer_ != nullptr)
+                                                                                 observer_->OnSlowingFor(member);
+                                                                             }})),
       leadership_(host.clock, host.scheduler,
                   {[this](Term term) {
                      if (observer_ != nullptr) observer_->OnLeading(term);
@@ -273,9 +280,14 @@ void Driver::Turn() {
   }
   TakeTimeouts();
   if (!stopped_.ok()) return;
+  // A read that the core has released must find every entry that the core takes for applied.
+  LOCKSTEP_CHECK(applier_.applied() >= state_.applied_index);
+  // A proposal whose entry has been applied has its answer.
+  LOCKSTEP_CHECK(committed_.empty() || committed_.begin()->first > state_.applied_index);
   AnswerLookups();
   // What waits long to be applied is read again.
   const Index durable = state_.storage.durable_index;
+  LOCKSTEP_CHECK(durable <= state_.log.last_index());
   ShrinkCache(Lags() ? durable : std::min(durable, applier_.applied()));
   writes_.MaybeCommit();
   if (ReadClock().micros - committed_micros_ >= kRestMicros) host_.log.RestInBackground();
@@ -303,8 +315,7 @@ void Driver::TimeOut(effect::Timer timer) {
 // gives up on it so soon.
 void Driver::TakeTimeouts() {
   const auto take = [this](effect::Timer timer, auto event) {
-    if (stopped_.ok() && std::exchange(timed_out_[static_cast<size_t>(timer)], false))
-      TakeInput({event, {}});
+    if (stopped_.ok() && std::exchange(timed_out_[static_cast<size_t>(timer)], false)) TakeInput({event, {}});
   };
   if (stopped_.ok()) PostponeTimeouts();
   take(effect::Timer::kElection, input::ElectionTimeout{Lags()});
@@ -316,11 +327,13 @@ void Driver::TakeTimeouts() {
 void Driver::PostponeTimeouts() {
   if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kElection)]; is_due) {
     const int64_t delay = pace_->ElectionDelay(ReadClock().micros, drawn_election_micros_, state_);
+    LOCKSTEP_CHECK(delay >= 0);
     is_due = delay == 0;
     if (!is_due) election_timer_.Set(delay, [this] { TimeOut(effect::Timer::kElection); });
   }
   if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kHeartbeat)]; is_due) {
     const int64_t delay = pace_->HeartbeatDelay(ReadClock().micros, state_, peer_activity_);
+    LOCKSTEP_CHECK(delay >= 0);
     is_due = delay == 0;
     if (!is_due) heartbeat_timer_.Set(delay, [this] { TimeOut(effect::Timer::kHeartbeat); });
   }
@@ -347,7 +360,7 @@ bool Driver::Lags() const {
 }
 
 void Driver::QueueProposals() {
-  if (proposed_.empty()) return;
+  if (proposed_.empty() || !throttle_->Admits(proposed_.size())) return;
   input::Propose propose;
   std::vector<Payload> payloads;
   propose.proposals.reserve(proposed_.size());
@@ -362,6 +375,8 @@ void Driver::QueueProposals() {
 }
 
 void Driver::TakeInput(Queued&& queued) {
+  // No effect of a step takes another input, which would overwrite the payloads of the first.
+  LOCKSTEP_CHECK(input_payloads_.empty());
   if (pace_->Forgoes(queued.event)) return;
   input_.now = ReadClock();
   input_.event = std::move(queued.event);
@@ -373,7 +388,10 @@ void Driver::TakeInput(Queued&& queued) {
   effects_.clear();
   const bool was_failing = state_.storage.failing;
   Step(state_, input_, effects_);
-  if (!IsIdleStep(input_.event, effects_)) pace_->OnStep(input_, state_, effects_);
+  if (!IsIdleStep(input_.event, effects_)) {
+    pace_->OnStep(input_, state_, effects_);
+    throttle_->OnStep(input_.now.micros, options_.election_timeout_micros + 2 * pace_->latency_micros(), state_);
+  }
   // Of a write that fails the log itself has told why.
   if (!was_failing && state_.storage.failing && !std::holds_alternative<input::WriteFailed>(input_.event)) {
     OnStorage(absl::DeadlineExceededError("the disk stalls: for an election timeout it has done no write of the log"));
@@ -399,7 +417,8 @@ void Driver::TakeInput(Queued&& queued) {
   }
   // An idle node writes no log, so only a snapshot that succeeds can end the error of one that has failed.
   const auto* const taken = std::get_if<input::SnapshotTaken>(&input_.event);
-  if (taken != nullptr && !storage_.ok() && !state_.storage.failing && !applier_.is_full() && !snapshotter_.restoring()) {
+  if (taken != nullptr && !storage_.ok() && !state_.storage.failing && !applier_.is_full() &&
+      !snapshotter_.restoring()) {
     if (taken->ok) {
       OnStorage(absl::OkStatus());
     } else {

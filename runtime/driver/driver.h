@@ -44,6 +44,7 @@
 
 namespace lockstep::runtime {
 
+class CatchUpThrottle;
 class Pace;
 
 class Driver final : public Consensus, public MessageReceiver {
@@ -245,8 +246,9 @@ class Driver final : public Consensus, public MessageReceiver {
   PeerActivity peer_activity_;
   Deliveries deliveries_;
   const std::unique_ptr<Pace> pace_;
+  const std::unique_ptr<CatchUpThrottle> throttle_;
   std::vector<HeldTransfer> held_transfers_;
-  NodeId avoided_successor_;  // This node was the last leader before this one, or the last target of a handover.
+  NodeId avoided_successor_;         // This node was the last leader before this one, or the last target of a handover.
   std::optional<Index> blocked_at_;  // Holds the applied index if nothing could be applied at the last HandOverIfUnfit.
   int64_t next_handover_micros_ = INT64_MIN;
 

@@ -95,6 +95,8 @@ class DriverObserver {
   virtual void OnStorage(const absl::Status&) {}
   // A call of the state machine has exceeded `apply_timeout_micros` (an error), or has returned after that (OK).
   virtual void OnMachineStalled(const absl::Status&) {}
+  // This leader has begun to slow proposals down, so that `member` can catch up. kNoNode means that this has ended.
+  virtual void OnSlowingFor(NodeId /*member*/) {}
   // The node has stopped for good: what it found and what an operator can do.
   virtual void OnStopped(const absl::Status&) {}
 };

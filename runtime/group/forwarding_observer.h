@@ -29,6 +29,7 @@ class ForwardingObserver : public NodeObserver {
   void OnSteppingDown(Term term) override { next_.OnSteppingDown(term); }
   void OnStorage(const absl::Status& status) override { next_.OnStorage(status); }
   void OnMachineStalled(const absl::Status& status) override { next_.OnMachineStalled(status); }
+  void OnSlowingFor(NodeId member) override { next_.OnSlowingFor(member); }
   void OnStopped(const absl::Status& why) override { next_.OnStopped(why); }
   void OnConnected(NodeId peer, Channel channel) override { next_.OnConnected(peer, channel); }
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override {

@@ -161,6 +161,23 @@ uint64_t MemoryDisk::used_bytes() const {
   return used;
 }
 
+std::set<std::string> MemoryDisk::SyncedFilesWithUnsyncedNames() const {
+  std::set<std::string> paths;
+  const auto examine = [&](const auto& name) {
+    if (name.second->synced_size != 0 && DurableInode(name.first) != name.second) paths.insert(name.first);
+  };
+  for (const NameChange& change : unsynced_names_) {
+    for (const auto& [path, before] : change.before) {
+      if (const auto at = names_.find(path); at != names_.end()) examine(*at);
+    }
+    for (const auto& [directory, existed] : change.directories_before) {
+      auto at = existed ? names_.end() : names_.lower_bound(directory + "/");
+      for (; at != names_.end() && IsBelow(at->first, directory); ++at) examine(*at);
+    }
+  }
+  return paths;
+}
+
 std::shared_ptr<MemoryDisk::Inode> MemoryDisk::DurableInode(const std::string& path) const {
   const uint64_t bit = DirectoryBit(path);
   for (const NameChange& change : unsynced_names_) {

@@ -74,6 +74,8 @@ class MemoryDisk {
   std::optional<std::string> DurableContent(const std::string& path) const;
   // The same without a copy, if it can be; until the file is next written.
   std::optional<SharedBytes> DurableBytes(const std::string& path) const;
+  // Returns the paths that have synced content, but would not lead to it if the power were lost now.
+  std::set<std::string> SyncedFilesWithUnsyncedNames() const;
   // Grows whenever what the disk holds for good may have changed.
   uint64_t durable_changes() const { return durable_changes_; }
   // The whole disk as it would be then.

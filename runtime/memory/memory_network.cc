@@ -38,9 +38,10 @@ struct MemoryLink {
     size_t unsent = 0;                     // Bytes written here that have not arrived.
     size_t held = 0;                       // Counts the deliveries that wait until this side reads.
     bool is_paused = false;
-    bool input_ends = false;  // The other side has half-closed, which this one learns after the last byte.
+    bool input_ends = false;     // The other side has half-closed, which this one learns after the last byte.
     absl::Status unheard_close;  // The connection ended for this reason while this side had no handler.
-    bool lingers = false;  // This side has closed, which the other learns after the last byte.
+    bool lingers = false;        // This side has closed, which the other learns after the last byte.
+    int64_t busy_until = 0;      // See LinkFaults::QueueMicros.
   };
   const uint64_t number = 0;
   std::array<Side, 2> sides;
@@ -82,6 +83,7 @@ class MemoryConnection final : public Connection, public HalfClosable {
     const auto delay = faults.DelayMicros(mine.host->name_, theirs.host->name_);
     if (!delay.has_value()) return mine.host->Cut(link_, absl::UnavailableError("the network is cut"));
     const int64_t transfer = faults.TransferMicros(mine.host->name_, theirs.host->name_, bytes.size());
+    const int64_t start = *delay + faults.QueueMicros(transfer, mine.busy_until);
     mine.unsent += bytes.size();
     // A long transfer arrives in parts, as it does on a real link.
     const size_t part_bytes = transfer < kTrickleMicros ? bytes.size() : kTrickleBytes;
@@ -89,7 +91,7 @@ class MemoryConnection final : public Connection, public HalfClosable {
       const size_t count = std::min(part_bytes, bytes.size() - sent);
       theirs.arriving.push_back(bytes.Part(sent, count));
       sent += count;
-      theirs.host->RunAfter(*delay + transfer * static_cast<int64_t>(sent) / static_cast<int64_t>(bytes.size()),
+      theirs.host->RunAfter(start + transfer * static_cast<int64_t>(sent) / static_cast<int64_t>(bytes.size()),
                             [link = link_, to = 1 - side_] { MemoryHost::Deliver(link, to); });
     }
   }

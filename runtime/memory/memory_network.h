@@ -30,6 +30,9 @@ class LinkFaults {
   virtual bool Carries(const std::string& /*from*/, const std::string& /*to*/) { return true; }
   // Returns how much longer a write of `bytes` takes because of the link's bandwidth.
   virtual int64_t TransferMicros(const std::string& /*from*/, const std::string& /*to*/, size_t /*bytes*/) { return 0; }
+  // Returns how long a transfer waits for the earlier ones of its connection, and moves `busy_until` to its end. Each
+  // direction of a connection keeps one such value for this function, initially 0.
+  virtual int64_t QueueMicros(int64_t /*transfer_micros*/, int64_t& /*busy_until*/) { return 0; }
   // Returns how many undelivered bytes count as sent. They still arrive after the sender has closed the connection.
   virtual size_t SocketBufferBytes() { return 0; }
   // After how long the other side learns that a process has ended.

@@ -76,6 +76,16 @@ void EventLogger::OnMachineStalled(const absl::Status& status) {
   ForwardingObserver::OnMachineStalled(status);
 }
 
+void EventLogger::OnSlowingFor(NodeId member) {
+  if (member == kNoNode) {
+    Log(LogSeverity::kInfo, "writes are no longer slowed down");
+  } else {
+    Log(LogSeverity::kWarning, absl::StrCat("slowing writes down until node ", ToString(member),
+                                            " has caught up; check its disk and its link"));
+  }
+  ForwardingObserver::OnSlowingFor(member);
+}
+
 void EventLogger::OnStopped(const absl::Status& why) {
   Log(LogSeverity::kError, absl::StrCat("stopped: ", why.message()));
   ForwardingObserver::OnStopped(why);

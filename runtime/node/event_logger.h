@@ -33,6 +33,7 @@ class EventLogger final : public ForwardingObserver {
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
   void OnStorage(const absl::Status& status) override;
   void OnMachineStalled(const absl::Status& status) override;
+  void OnSlowingFor(NodeId member) override;
   void OnStopped(const absl::Status& why) override;
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;

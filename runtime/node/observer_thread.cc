@@ -109,6 +109,10 @@ void ObserverThread::OnStorage(const absl::Status& status) {
   Deliver([this, status] { ForwardingObserver::OnStorage(status); });
 }
 
+void ObserverThread::OnSlowingFor(NodeId member) {
+  Deliver([this, member] { ForwardingObserver::OnSlowingFor(member); });
+}
+
 void ObserverThread::OnMachineStalled(const absl::Status& status) {
   Deliver([this, status] { ForwardingObserver::OnMachineStalled(status); });
 }

@@ -41,6 +41,7 @@ class ObserverThread final : public ForwardingObserver {
   void OnSteppingDown(Term term) override;
   void OnStorage(const absl::Status& status) override;
   void OnMachineStalled(const absl::Status& status) override;
+  void OnSlowingFor(NodeId member) override;
   void OnStopped(const absl::Status& why) override;
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "runtime/codec/message_codec.h"
 #include "runtime/peers/peers_parts.h"
 
@@ -151,8 +152,11 @@ bool Peers::SendFrame(NodeId dest, Channel channel, std::vector<SharedBytes> fra
 }
 
 Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
+  LOCKSTEP_CHECK(static_cast<size_t>(channel) < std::size(peer.channels));
   std::unique_ptr<Outgoing>& outgoing = peer.channels[static_cast<size_t>(channel)];
   if (outgoing == nullptr) {
+    // The callbacks below refer to `peer`, so it must be the entry that owns them.
+    LOCKSTEP_CHECK(peers_.at(dest).get() == &peer);
     Hello hello{.cluster = options_.cluster, .source = options_.self, .dest = dest, .channel = channel};
     hello.address = options_.announced_address.empty() ? address() : options_.announced_address;
     hello.application_version = options_.application_version;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "runtime/codec/message_codec.h"
 #include "runtime/peers/peers_parts.h"
 
@@ -33,6 +34,9 @@ Peers::Peer* Peers::Incoming::FindPeer() const {
 }
 
 void Peers::Incoming::Welcome(const Hello& hello) {
+  // A connection is welcomed once, and never if it has been refused or is meant for another cluster.
+  LOCKSTEP_CHECK(!hello_.has_value() && !retired_);
+  LOCKSTEP_CHECK(hello.cluster == peers_.options_.cluster);
   hello_ = hello;
   is_stranger_ = peers_.IsStranger(hello.source);
   reader_.set_limits(peers_.options_.frames);
@@ -72,6 +76,8 @@ void Peers::Incoming::ReportProgress() {
 }
 
 void Peers::Incoming::Answer(FrameKind kind) {
+  // In any other state, the timer is the one that closes this connection.
+  LOCKSTEP_CHECK(is_established());
   timer_.Stop();
   // A peer that has not read the earlier answers learns nothing from another one.
   if (connection_->unsent_bytes() < kUnsentEchoBytesMax) Write(EncodeFrameHead(kind, "", 0));

@@ -59,6 +59,7 @@ absl::Status Ring::BeginFile() {
   auto file = files_.Open(PathOf(number), OpenMode::kCreate);
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
+  is_name_synced_ = false;
   entries_.push_back({number, 0});
   return absl::OkStatus();
 }
@@ -81,6 +82,7 @@ absl::Status Ring::Append(std::string_view bytes) {
 absl::Status Ring::Sync() {
   if (file_ == nullptr) return absl::OkStatus();
   absl::Status status = file_->Sync();
+  if (status.ok() && !std::exchange(is_name_synced_, true)) status = files_.SyncDirectory(directory_);
   if (!status.ok()) file_ = nullptr;
   return status;
 }

@@ -50,9 +50,10 @@ class Ring {
   const std::string directory_;
   const uint64_t bytes_max_;
   bool found_ = false;
-  std::deque<Entry> entries_;   // The oldest file comes first.
-  uint64_t bytes_ = 0;          // Holds the total size of all files.
-  std::unique_ptr<File> file_;  // The file is null if BeginFile must be called next.
+  bool is_name_synced_ = false;  // The directory has been synced since the current file was begun.
+  std::deque<Entry> entries_;    // The oldest file comes first.
+  uint64_t bytes_ = 0;           // Holds the total size of all files.
+  std::unique_ptr<File> file_;   // The file is null if BeginFile must be called next.
 };
 
 }  // namespace lockstep::runtime

@@ -214,6 +214,13 @@ constexpr std::array<Command, 18> kCommands = {{
 
 }  // namespace
 
+std::vector<std::string> FourLetterWords() {
+  std::vector<std::string> words;
+  words.reserve(kCommands.size());
+  for (const Command& command : kCommands) words.emplace_back(command.word);
+  return words;
+}
+
 bool IsFourLetterWord(std::string_view word) {
   return std::ranges::find(kCommands, word, &Command::word) != kCommands.end();
 }

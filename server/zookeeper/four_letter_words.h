@@ -5,11 +5,14 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/zookeeper/overview.h"
 
 namespace lockstep::zookeeper {
 
+// Returns the names of all commands.
+std::vector<std::string> FourLetterWords();
 // Returns true if ZooKeeper has a command of this name.
 bool IsFourLetterWord(std::string_view word);
 

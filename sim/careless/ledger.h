@@ -42,6 +42,8 @@ class Ledger {
   Writes Owed() const;
   // Returns true if the first cluster, or the repaired one, still has all its files and no rival.
   bool is_intact() const { return !has_changed_files_ && !has_diverged_; }
+  // Returns true if a fault that can lose data has let a second history begin since the last repair.
+  bool has_diverged() const { return has_diverged_; }
 
   // Declares a history, such as the first cluster's, with which nothing is lost.
   void AddHistory(uint64_t history) { histories_.insert(history); }

@@ -16,7 +16,7 @@ int64_t Atlas::Duration() {
 }
 
 void Atlas::Strike() {
-  if (world_.Strikes(Fault::kSyncFailure)) AnyNode().faults().FailSyncs(world_.now + Duration());
+  if (world_.Strikes(Fault::kSyncFailure)) AnyNode().faults().FailSyncsUntil(world_.now + Duration());
   StrikeLeader();
   if (world_.Strikes(Fault::kDamagedBlock)) Damage(AnyNode());
   if (world_.Strikes(Fault::kMisdirectedBlock)) Misdirect(AnyNode());

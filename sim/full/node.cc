@@ -206,7 +206,7 @@ void StackNode::RefusedByWitness(const absl::Status& why) {
 }
 
 void StackNode::Refuse(const absl::Status& why) {
-  const bool fault = faults_.struck() || absl::IsResourceExhausted(why) || IsExpectedStop(why);
+  const bool fault = faults_.has_had_io_error() || absl::IsResourceExhausted(why) || IsExpectedStop(why);
   EndProcess();
   if (!intact_) {
     must_refuse_ = false;
@@ -320,7 +320,7 @@ void StackNode::CorrectAddress() {
 
 void StackNode::Repair() {
   CorrectAddress();
-  faults_.Repair();
+  faults_.RepairDisk();
   stall_.Repair();
   machine_stall_.Repair();
   slow_apply_until_ = 0;

@@ -94,7 +94,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
 
   sim::Clock& clock() override { return clock_; }
   void StallDisk(int64_t until) override;
-  void SlowDisk(int64_t until) override { faults_.Slow(until); }
+  void SlowDisk(int64_t until) override { faults_.SlowDiskUntil(until); }
   void FillDisk(int64_t until) override;
   void SlowApply(int64_t until) override { slow_apply_until_ = until; }
 
@@ -239,9 +239,9 @@ class StackNode final : public Server, private runtime::NodeObserver {
   bool paused_ = false;
   bool stands_still_ = false;  // Until its driver has gone on after a pause.
   bool in_task_ = false;
-  bool ended_ = true;     // The process is no more, or about to be taken apart.
-  bool begun_ = false;    // The driver has begun, in this life.
-  bool stopped_ = false;  // The driver has stopped: the process ends.
+  bool ended_ = true;      // The process is no more, or about to be taken apart.
+  bool begun_ = false;     // The driver has begun, in this life.
+  bool stopped_ = false;   // The driver has stopped: the process ends.
   bool attached_ = false;  // The replica has the driver.
   bool refused_ = false;
   NodeId misled_about_;      // Whose address it has been told wrongly.

@@ -253,7 +253,7 @@ void StackNode::OnStopped(const absl::Status& why) {
   stopped_ = true;
   if (!open_.empty())
     return world_.Fail("StopEndsRequestsProp", id_, "has stopped, and leaves requests without an outcome");
-  if (IsExpectedStop(why) || faults_.struck() || !intact_) return;
+  if (IsExpectedStop(why) || faults_.has_had_io_error() || !intact_) return;
   world_.Fail("StopsOnlyOnDamage", id_, std::string(why.message()));
 }
 

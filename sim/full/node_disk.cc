@@ -13,16 +13,7 @@ void StackNode::LosePower() {
   if (!world_.Strikes(Fault::kLoseUnsynced)) return;
   const bool torn = world_.Strikes(Fault::kTornWrite);
   if (torn) TearBesideVote();
-  // Each unsynced disk sector survives the power loss with probability `odds` / 8.
-  const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;
-  uint64_t lost = 0, kept = 0;
-  disk_.Crash([&] {
-    const bool keep = odds != 0 && world_.choices.Below(8) < odds;
-    ++(keep ? kept : lost);
-    return keep;
-  });
-  if (lost != 0) world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, id_, kNoNode, static_cast<int64_t>(lost));
-  if (lost != 0 && kept != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
+  LoseUnsynced(world_, id_, disk_, torn);
 }
 
 // A node must not lose its stored term while keeping log entries of that term. Writes that contain both the term
@@ -89,12 +80,12 @@ void StackNode::StallDisk(int64_t until) {
   // The last phase of a run, which checks that the cluster makes progress, may disable a server by stalling its
   // disk permanently. In runs that inject state machine stalls, that server's state machine is stalled instead.
   if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
-  faults_.Stall(until);
+  faults_.StallDiskUntil(until);
   stall_.Begin(until);
 }
 
 void StackNode::FillDisk(int64_t until) {
-  faults_.Fill(until);
+  faults_.FillDiskUntil(until);
   world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, id_, kNoNode, until - world_.now);
 }
 

@@ -94,7 +94,7 @@ bool StackNode::IsExpectedStop(const absl::Status& why) {
   if (thrown_at_ == 0) return false;
   if (absl::StrContains(why.message(), absl::StrCat("index ", thrown_at_, " "))) {
     Reach(world_, NodeGoal::kStoppedByException);
-  } else if (!faults_.struck() && intact_) {
+  } else if (!faults_.has_had_io_error() && intact_) {
     world_.Fail("ExceptionStopsNodeProp", id_,
                 absl::StrCat("Apply threw at index ", thrown_at_, ", but the node stopped with: ", why.message()));
   }

@@ -24,16 +24,20 @@ void StackWires::Break(runtime::Connection& connection) {
 }
 
 void StackWires::DrawCapacities() {
-  constexpr std::array<size_t, 3> kBytesPerMicro = {SIZE_MAX, 1, 12};
+  constexpr std::array<uint64_t, 3> kBytesPerSecond = {UINT64_MAX, 1'000'000, 12'000'000};
   constexpr std::array<size_t, 3> kBufferBytes = {0, 4 << 10, 256 << 10};
-  bytes_per_micro_ = kBytesPerMicro[world_.choices.Below(kBytesPerMicro.size())];
+  SetBandwidth(kBytesPerSecond[world_.choices.Below(kBytesPerSecond.size())]);
   socket_buffer_bytes_ = kBufferBytes[world_.choices.Below(kBufferBytes.size())];
 }
 
-int64_t StackWires::TransferMicros(const std::string& from, const std::string& to, size_t bytes) {
-  const auto micros = static_cast<int64_t>(bytes / bytes_per_micro_);
-  last_arrival_[ServerOf(from)][ServerOf(to)] += micros;
-  return micros;
+int64_t StackWires::TransferMicros(const std::string& /*from*/, const std::string& /*to*/, size_t bytes) {
+  return static_cast<int64_t>(uint64_t{bytes} * 1'000'000 / bytes_per_second_);
+}
+
+int64_t StackWires::QueueMicros(int64_t transfer_micros, int64_t& busy_until) {
+  const int64_t start = std::max(world_.now, busy_until);
+  busy_until = start + transfer_micros;
+  return start - world_.now;
 }
 
 int64_t StackWires::InOrder(uint32_t from, uint32_t to, int64_t delay) {

@@ -41,11 +41,9 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   void Note(const Message& message) { sent_.insert(FingerprintOf(message).high); }
   bool WasSent(const Message& message) const { return sent_.contains(FingerprintOf(message).high); }
 
-  // Gives each direction between two hosts a random bandwidth, and each connection a socket buffer.
+  // Gives the connections a random bandwidth and socket buffer. Each direction of each has that bandwidth to itself.
   void DrawCapacities();
-  // Removes the limit on bandwidth, for a run that imposes its own on each connection. A second, narrower one would
-  // delay all connections of a link without bound, which TCP's congestion control prevents.
-  void LeaveBandwidthToSenders() { bytes_per_micro_ = SIZE_MAX; }
+  void SetBandwidth(uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
 
   // Breaks `connection` as a fault of the network does.
   void Break(runtime::Connection& connection);
@@ -63,6 +61,7 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   int64_t BreakMicros(const std::string& host) override;
   bool Carries(const std::string& from, const std::string& to) override;
   int64_t TransferMicros(const std::string& from, const std::string& to, size_t bytes) override;
+  int64_t QueueMicros(int64_t transfer_micros, int64_t& busy_until) override;
   size_t SocketBufferBytes() override { return socket_buffer_bytes_; }
   int64_t EndMicros() override;
   size_t PieceBytes(size_t available) override;
@@ -76,7 +75,7 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   World& world_;
   runtime::MemoryNetwork network_;
   absl::flat_hash_set<uint64_t> sent_;
-  size_t bytes_per_micro_ = SIZE_MAX;
+  uint64_t bytes_per_second_ = UINT64_MAX;
   size_t socket_buffer_bytes_ = 0;
   LinkSet cut_;
   uint32_t hold_ppm_ = 0;

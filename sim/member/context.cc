@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "core/check.h"
 #include "kvsm/cluster_version.h"
 #include "sim/zookeeper/context.h"
 
@@ -54,12 +55,19 @@ Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices,
   world.counters.service.resize(kGoalNames.size());
 }
 
+void Context::ReachTypedCall(std::string_view name) {
+  const auto from_end = static_cast<size_t>(kTypedCalls.end() - std::ranges::find(kTypedCalls, name));
+  LOCKSTEP_CHECK(from_end != 0);
+  ++world.counters.service[kGoalNames.size() - from_end];
+}
+
 bool Context::IsInjectedIoError(std::string_view message) const {
   const auto& faults = world.counters.faults;
   const auto mentions = [message](const char* text) { return message.find(text) != std::string::npos; };
+  const uint64_t failures =
+      faults[Fault::kWriteFailure] + faults[Fault::kSyncFailure] + faults[Fault::kSnapshotFailure];
   return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
-         (faults[Fault::kWriteFailure] != 0 && mentions("cannot write: Input/output error")) ||
-         (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
+         (failures != 0 && mentions("Input/output error"));
 }
 
 }  // namespace lockstep::sim::member

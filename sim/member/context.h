@@ -80,6 +80,8 @@ struct Context : StackContext {
   explicit Context(World& run);
 
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
+  // Requires: `name` is in kTypedCalls.
+  void ReachTypedCall(std::string_view name);
   // Returns true if `message` reports an I/O error of a kind that the run has injected.
   bool IsInjectedIoError(std::string_view message) const;
 

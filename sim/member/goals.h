@@ -180,10 +180,58 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
 });
 static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kFloodHeldBack) + 1);
 
-// This lists the names of all coverage goals: those above, followed by those of the ZooKeeper clients.
+// Each call of the typed API is a goal too.
+inline constexpr auto kTypedCalls = std::to_array<const char*>({"AddLearner",
+                                                                "AddRole",
+                                                                "AddUser",
+                                                                "AwaitMajority",
+                                                                "ChangePassword",
+                                                                "Compact",
+                                                                "Defragment",
+                                                                "Delete",
+                                                                "DeleteRole",
+                                                                "DeleteUser",
+                                                                "DisarmAlarm",
+                                                                "EnableAuth",
+                                                                "Get",
+                                                                "GrantLease",
+                                                                "GrantPermission",
+                                                                "GrantRole",
+                                                                "InspectLease",
+                                                                "KeepAlive",
+                                                                "ListAlarms",
+                                                                "ListMembers",
+                                                                "ListRoles",
+                                                                "ListUsers",
+                                                                "Lock",
+                                                                "Next",
+                                                                "PermissionsOf",
+                                                                "Proclaim",
+                                                                "PromoteMember",
+                                                                "Put",
+                                                                "Range",
+                                                                "ReadStatus",
+                                                                "RemoveMember",
+                                                                "RevokeLease",
+                                                                "RevokePermission",
+                                                                "RevokeRole",
+                                                                "RolesOf",
+                                                                "SaveBackup",
+                                                                "SetAuthEnabled",
+                                                                "TransferLeadership",
+                                                                "Txn",
+                                                                "Unlock",
+                                                                "UpdateMember",
+                                                                "WaitForLeader",
+                                                                "WaitUntilReady",
+                                                                "Watch"});
+
+// This lists the names of all coverage goals: those of the enumeration, of ZooKeeper's clients, and of the typed calls.
 inline constexpr auto kGoalNames = [] {
-  std::array<const char*, kOwnGoalNames.size() + zk::kGoalNames.size()> names{};
-  std::ranges::copy(zk::kGoalNames, std::ranges::copy(kOwnGoalNames, names.begin()).out);
+  std::array<const char*, kOwnGoalNames.size() + zk::kGoalNames.size() + zk::kRequestGoals.size() + kTypedCalls.size()>
+      names{};
+  auto* end = std::ranges::copy(zk::kGoalNames, std::ranges::copy(kOwnGoalNames, names.data()).out).out;
+  std::ranges::copy(kTypedCalls, std::ranges::transform(zk::kRequestGoals, end, &zk::RequestGoal::name).out);
   return names;
 }();
 

@@ -2,10 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <vector>
 
+#include "kvsm/znodes/request.h"
 #include "server/member/join.h"
 #include "server/member/member_data.h"
 #include "server/member/member_file.h"
@@ -218,6 +221,29 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
     }
     for (const Goal goal : missing) ADD_FAILURE() << "never reached: " << kGoalNames[static_cast<size_t>(goal)];
   }
+}
+
+TEST(MemberSimulationTest, EachOpcodeOfTheServerIsAGoal) {
+  for (int32_t opcode = -256; opcode < 256; ++opcode) {
+    znodes::Request request;
+    const auto error = znodes::DecodeRequest(static_cast<znodes::OpCode>(opcode), "", request);
+    EXPECT_EQ(std::ranges::count(zk::kRequestGoals, opcode, &zk::RequestGoal::opcode) == 0,
+              error == znodes::Error::kUnimplemented)
+        << opcode;
+  }
+}
+
+TEST(MemberSimulationTest, ClientsMakeEveryKindOfCall) {
+  std::vector<size_t> missing(zk::kRequestGoals.size() + kTypedCalls.size());
+  std::iota(missing.begin(), missing.end(), kGoalNames.size() - missing.size());
+  const std::vector<Fault> faults = {Fault::kAuthChange, Fault::kCrash};
+  for (uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed) {
+    Choices choices = Choices::Seeded(seed);
+    const RunResult result = Simulate(DrawScenario(seed, {.stack = Stack::kMember, .faults = faults}), choices);
+    ASSERT_EQ(Text(result), "") << seed;
+    std::erase_if(missing, [&result](size_t goal) { return result.counters.service[goal] > 0; });
+  }
+  for (const size_t goal : missing) ADD_FAILURE() << "never reached: " << kGoalNames[goal];
 }
 
 TEST(MemberSimulationTest, ZooKeeperClientsReachTheirGoals) {

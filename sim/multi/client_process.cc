@@ -51,11 +51,11 @@ void Operation::End(Answer answer, uint64_t result, const absl::Status& status) 
 
 ClientProcess::ClientProcess(Context& context, const client::MultiCallerOptions& options)
     : random_(Choices::Seeded(context.world.choices.Bits() + ++context.processes_started)),
-      computer_(context, /*drift_ppm_max=*/50'000),
-      network_(context, computer_.tasks(), computer_.network()) {
+      computer_(context, /*drift_ppm_max=*/50'000) {
   std::vector<std::string> addresses;
   for (const NodeId process : context.processes) addresses.push_back(StackWires::ClientAddress(process.number));
-  caller_.emplace(client::MultiCaller::Host{computer_.tasks(), computer_.tasks(), *this, network_}, addresses, options);
+  caller_.emplace(client::MultiCaller::Host{computer_.tasks(), computer_.tasks(), *this, computer_.network()},
+                  addresses, options);
   objects_.emplace(*caller_, context.tuning.object_client);
 }
 

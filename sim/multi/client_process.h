@@ -13,7 +13,6 @@
 #include "runtime/entropy.h"
 #include "sim/command.h"
 #include "sim/multi/context.h"
-#include "sim/multi/slow_network.h"
 #include "sim/process/client_computer.h"
 
 namespace lockstep::sim::multi {
@@ -63,7 +62,6 @@ class ClientProcess final : private runtime::Entropy {
   Choices random_;
   std::map<uint32_t, std::shared_ptr<Operation>> operations_;  // Maps each client to its latest operation.
   ClientComputer computer_;
-  SlowNetwork network_;
   std::optional<client::MultiCaller> caller_;
   std::optional<client::ObjectCaller> objects_;
 };

@@ -7,7 +7,9 @@
 namespace lockstep::sim::multi {
 
 Context::Context(World& run, Tuning given) : StackContext(run), tuning(std::move(given)) {
-  if (tuning.link_bytes != 0) wires.LeaveBandwidthToSenders();
+  if (tuning.link_bytes != 0) {
+    wires.SetBandwidth(tuning.link_bytes * 1'000'000 / world.scenario.election_timeout_micros);
+  }
   world.counters.service.resize(kGoalNames.size());
   for (uint32_t server = 1; server <= world.scenario.servers; ++server) processes.push_back({server, 0});
 }

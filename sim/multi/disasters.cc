@@ -18,8 +18,6 @@ namespace {
 
 // The faults return for up to this many election timeouts.
 constexpr int64_t kRelapseTimeouts = 12;
-// The clients go on for at most this many more. They can write faster than a lagging replica receives entries.
-constexpr int64_t kLoadedRepairTimeouts = 100;
 // This many clients open their sessions while the survivor lags, and as many after its forced restart.
 constexpr size_t kLastingClients = 4;
 
@@ -46,7 +44,6 @@ int64_t Recovery::Relapse(bool has_users) {
   nemesis_.Relapse(micros);
   nemesis_.BeginRepair(has_users);
   if (has_users) workload_.Start();
-  context_.tasks.RunAfter(micros + kLoadedRepairTimeouts * context_.pace_micros(), [this] { workload_.Stop(); });
   AwaitEndOfRelapse();
   return micros;
 }

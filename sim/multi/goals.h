@@ -82,6 +82,12 @@ enum class Goal : uint8_t {
   kAdvisedRestartForced,
   kAdvisedReplicaRemoved,
   kAdvisedProcessReplaced,
+  kPutFromBytes,
+  kPutFromSource,
+  kGetCalled,
+  kStatCalled,
+  kListCalled,
+  kDeleteCalled,
   kOverloadRefused,
 };
 
@@ -158,6 +164,12 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "restart forced as advised",
     "replica removed as advised",
     "process replaced as advised",
+    "objects: Put of bytes",
+    "objects: Put of a source",
+    "objects: Get",
+    "objects: Stat",
+    "objects: List",
+    "objects: Delete",
     "call refused as overload",
 });
 static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kOverloadRefused) + 1);

@@ -53,8 +53,7 @@ std::optional<Damage> DrawDamage(Context& context, Fault fault, Host& host, cons
   // A copy may rot, which must not cost the replica a chunk of its own.
   for (const std::string& file : damage.misplaced()) {
     if (!file.ends_with(".pack") || disk.Content(file).empty() || context.world.choices.Below(2) == 0) continue;
-    for (size_t at = context.world.choices.Below(kCopyRotStride); at < disk.Content(file).size(); at += kCopyRotStride)
-      disk.Damage(file, at, 1);
+    Rot(disk, file, context.world.choices.Below(kCopyRotStride), kCopyRotStride);
     context.Log(host.number(), "bits flip in the copy " + file);
   }
   return damage;

@@ -76,10 +76,15 @@ void ObjectRequests::Write(ClientProcess& process, const std::shared_ptr<Operati
   const GroupId group = operation->group().id;
   const std::string key = KeyName(operation->command().key);
   const auto done = [this, operation](const ObjectWriteResult& result) { OnWritten(*operation, result); };
-  if (operation->command().argument == 0) return process.objects().Delete(group, key, done);
+  if (operation->command().argument == 0) {
+    context_.Reach(Goal::kDeleteCalled);
+    return process.objects().Delete(group, key, done);
+  }
   const std::string& bytes = MakeContent(*operation).bytes;
   const ObjectProgress progress = DrawProgress(operation->group(), bytes.size());
-  if (world_.choices.Below(2) == 0) return process.objects().Put(group, key, bytes, progress, done);
+  const bool is_whole = world_.choices.Below(2) == 0;
+  context_.Reach(is_whole ? Goal::kPutFromBytes : Goal::kPutFromSource);
+  if (is_whole) return process.objects().Put(group, key, bytes, progress, done);
   process.objects().Put(group, key, MakeSource(operation, bytes), progress, done);
 }
 
@@ -144,6 +149,7 @@ void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation
                   absl::StrCat("a get of ", info->key, " from offset ", range.offset, " has returned ",
                                received->size(), " bytes that differ from the object's"));
   };
+  context_.Reach(Goal::kGetCalled);
   process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink,
                         DrawProgress(operation->group(), range.length), done);
 }
@@ -156,6 +162,7 @@ void ObjectRequests::List(ClientProcess& process, const std::shared_ptr<Operatio
   const std::string other = KeyName(static_cast<uint32_t>(world_.choices.Below(number + 1)));
   const std::string after = other < key ? other : "";
   const size_t limit = 1 + world_.choices.Below(3);
+  context_.Reach(Goal::kListCalled);
   process.objects().List(
       operation->group().id, prefix, after, limit, [=, this](const absl::StatusOr<ObjectPage>& page) {
         if (!page.ok()) return operation->End(Answer::kFailed, 0, page.status());
@@ -179,7 +186,10 @@ void ObjectRequests::Read(ClientProcess& process, const std::shared_ptr<Operatio
   const GroupId group = operation->group().id;
   const std::string key = KeyName(operation->command().key);
   const uint64_t way = world_.faults_on ? world_.choices.Below(8) : 0;
-  if (way == 7) return process.objects().Stat(group, key, [=, this](const auto& info) { EndRead(*operation, info); });
+  if (way == 7) {
+    context_.Reach(Goal::kStatCalled);
+    return process.objects().Stat(group, key, [=, this](const auto& info) { EndRead(*operation, info); });
+  }
   if (way == 6) return List(process, operation);
   ObjectRange range;
   if (way >= 4) {

@@ -68,8 +68,7 @@ class Process::ViewFaults final : public runtime::DiskFaults {
 Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk)
     : SimulatedProcess(context, server, std::move(disk), DriftPpmMax(context.world.scenario)),
       context_(context),
-      handle_(network().Open()),
-      sockets_(context, tasks_, *handle_),
+      sockets_(network().Open()),
       files_(OpenView(DiskRole::kLog, "")) {
   runtime::DiskFaults no_faults;
   runtime::MemoryFiles mounts(*disk_, tasks_, no_faults);
@@ -95,12 +94,12 @@ std::optional<Goal> Process::FindCleanup(const std::string& path) const {
   return std::nullopt;
 }
 
-std::optional<Fault> Process::DrawDeath(const std::string& path, uint32_t weight) {
-  std::optional<Fault> fault = SimulatedProcess::DrawDeath(path, weight);
+std::optional<Fault> Process::DrawDeath(Operation operation, const std::string& path) {
+  std::optional<Fault> fault = SimulatedProcess::DrawDeath(operation, path);
   const std::optional<Goal> cleanup = FindCleanup(path);
   if (!cleanup.has_value()) return fault;
   uint32_t ppm = world_.scenario.fault_ppm[Fault::kCrashAtCleanup];
-  if (context_.tuning.aims_at_packs) ppm = weight > 1 && path.ends_with(".pack") ? 2 * ppm : 0;
+  if (context_.tuning.aims_at_packs) ppm = operation != Operation::kWrite && path.ends_with(".pack") ? 2 * ppm : 0;
   if (!fault.has_value() && world_.Strikes(Fault::kCrashAtCleanup, ppm)) fault = Fault::kCrashAtCleanup;
   if (fault.has_value()) context_.Reach(*cleanup);
   return fault;

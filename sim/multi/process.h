@@ -12,7 +12,6 @@
 #include "runtime/memory/memory_files.h"
 #include "runtime/multi/environment.h"
 #include "sim/multi/context.h"
-#include "sim/multi/slow_network.h"
 #include "sim/process/simulated_process.h"
 
 namespace lockstep::sim::multi {
@@ -38,7 +37,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
   Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
   ~Process() override;
 
-  runtime::Network& sockets() { return sockets_; }
+  runtime::Network& sockets() { return *sockets_; }
   runtime::Files& files() { return *files_; }
   Cleanups& cleanups() { return cleanups_; }
 
@@ -61,7 +60,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
 
   runtime::DiskFaults& FaultsOfView(runtime::DiskRole disk, GroupId group);
   std::optional<Goal> FindCleanup(const std::string& path) const;
-  std::optional<Fault> DrawDeath(const std::string& path, uint32_t weight) override;
+  std::optional<Fault> DrawDeath(Operation operation, const std::string& path) override;
   bool IsInRareProcedure(const std::string& path) const override { return FindCleanup(path).has_value(); }
 
   Context& context_;
@@ -70,8 +69,7 @@ class Process final : public SimulatedProcess, public runtime::ReplicaDisks {
   // While a disk is full, this says which one, and nullopt means both.
   std::optional<runtime::DiskRole> full_disk_;
   std::map<std::pair<runtime::DiskRole, GroupId>, std::unique_ptr<ViewFaults>> view_faults_;
-  const std::unique_ptr<runtime::Network> handle_;
-  SlowNetwork sockets_;
+  const std::unique_ptr<runtime::Network> sockets_;
   const std::unique_ptr<runtime::Files> files_;
 };
 

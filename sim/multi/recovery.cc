@@ -259,9 +259,7 @@ bool Recovery::RepairRottenPacks() {
     context_.Log(host.number(), absl::StrCat("group ", group->id, ": all packs rot"));
     group->replicas[id].is_damaged = true;
     const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group->id, id);
-    for (const std::string& path : FilesAt(host.disk(), directory)) {
-      for (size_t at = 0; at < host.disk().Content(path).size(); at += kRotStride) host.disk().Damage(path, at, 1);
-    }
+    for (const std::string& path : FilesAt(host.disk(), directory)) Rot(host.disk(), path, 0, kRotStride);
     if (world_.choices.Below(2) == 0) continue;
     // A scrub pass that is in progress may already be past some damaged chunks, so wait for the following pass too.
     const uint64_t passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;

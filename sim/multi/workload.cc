@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/limits/admission_queue.h"
 #include "sim/multi/machines.h"
@@ -109,7 +108,7 @@ void Workload::SendBurst(uint32_t client, GroupRecord& group) {
     const auto record = [this, client, request, pending](const lockstep::Answer& answer) {
       if (world_.over) return;
       if (answer.outcome == Outcome::kRefused) refused_.insert(request);
-      if (absl::StrContains(answer.why.message(), "overloaded")) context_.Reach(Goal::kOverloadRefused);
+      if (absl::IsResourceExhausted(answer.why)) context_.Reach(Goal::kOverloadRefused);
       if (--*pending == 0) Think(client);
     };
     ProcessOf(client).caller().Call(group.id, client::MultiCaller::CallKind::kPropose, request, record);

@@ -104,4 +104,8 @@ void Copy(const MemoryDisk& from, MemoryDisk& to, const std::string& path) {
   }
 }
 
+void Rot(MemoryDisk& disk, const std::string& path, size_t first, size_t stride) {
+  for (size_t at = first; at < disk.Content(path).size(); at += stride) disk.Damage(path, at, 1);
+}
+
 }  // namespace lockstep::sim

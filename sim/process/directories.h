@@ -35,6 +35,9 @@ void Erase(runtime::MemoryDisk& disk, const std::string& path);
 // Copies the files at `path` from `from` to `to`, overwriting those that exist. Other files of `to` are left alone.
 void Copy(const runtime::MemoryDisk& from, runtime::MemoryDisk& to, const std::string& path);
 
+// Flips a bit in the file's byte at `first`, and in every `stride`th byte after it.
+void Rot(runtime::MemoryDisk& disk, const std::string& path, size_t first, size_t stride);
+
 }  // namespace lockstep::sim
 
 #endif  // LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_

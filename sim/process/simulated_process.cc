@@ -7,10 +7,20 @@
 #include "sim/rare_moments.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Returns true for spare and unfinished files, on which nothing relies after a power loss, and for those of RocksDB,
+// which syncs its directories in later tasks.
+bool MayLoseName(const std::string& path) {
+  return absl::StrContains(path, "/spare-") || path.ends_with("/reserve") || path.ends_with(".part") ||
+         path.ends_with(".sst") || absl::StrContains(path, "/MANIFEST-");
+}
+
+}  // namespace
 
 SimulatedProcess::SimulatedProcess(StackContext& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk,
                                    int64_t drift_ppm_max)
-    : world_(context.world),
+    : FaultyDisk(context.world, *disk),
       server_(server),
       id_(++context.processes_started),
       disk_(std::move(disk)),
@@ -30,13 +40,6 @@ void SimulatedProcess::MaybeStartOnFullDisk() {
 void SimulatedProcess::EndStartup() {
   is_starting_ = false;
   operations_until_death_ = 0;
-}
-
-void SimulatedProcess::FillDiskUntil(int64_t micros) {
-  full_until_ = micros;
-  if (micros == 0) return;
-  has_had_full_disk_ = true;
-  full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
 }
 
 uint64_t SimulatedProcess::Draw() {
@@ -68,15 +71,14 @@ std::shared_ptr<runtime::MemoryDisk> SimulatedProcess::EndTeardown() {
   return is_dead_ ? disk_at_death_ : disk_;
 }
 
-std::optional<Fault> SimulatedProcess::DrawDeath(const std::string& /*path*/, uint32_t weight) {
+std::optional<Fault> SimulatedProcess::DrawDeath(Operation operation, const std::string& /*path*/) {
   if (operations_until_death_ != 0 && --operations_until_death_ == 0) return Fault::kCrashAtStartup;
-  const uint32_t ppm = is_starting_ ? 0 : world_.scenario.fault_ppm[Fault::kCrashAtFile];
-  if (world_.Strikes(Fault::kCrashAtFile, std::min(ppm * weight, 200'000u))) return Fault::kCrashAtFile;
+  if (!is_starting_ && DrawCrashAt(operation)) return Fault::kCrashAtFile;
   return std::nullopt;
 }
 
-void SimulatedProcess::MaybeDie(const std::string& path, uint32_t weight) {
-  const std::optional<Fault> fault = can_fail() ? DrawDeath(path, weight) : std::nullopt;
+void SimulatedProcess::MaybeDie(Operation operation, const std::string& path) {
+  const std::optional<Fault> fault = can_fail() ? DrawDeath(operation, path) : std::nullopt;
   if (!fault.has_value()) return;
   world_.Inject(*fault, FaultPhase::kOnce, {server_, 0});
   stack_.Log(server_, "dies at an operation on " + path);
@@ -99,64 +101,31 @@ bool SimulatedProcess::MeetRareFault(const std::string& path) {
     case RareFault::kFullDisk:
       world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, {server_, 0});
       FillDiskUntil(world_.now + stack_.DrawDuration());
-      full_bytes_ = disk_->used_bytes();
+      LeaveNoSpace();
       break;
   }
   return false;
 }
 
-absl::Status SimulatedProcess::FailWrite(const std::string& path) {
-  has_had_failed_write_ = true;
-  world_.Inject(Fault::kWriteFailure, FaultPhase::kOnce, {server_, 0});
-  return absl::DataLossError(path + ": cannot write: Input/output error");
-}
-
-bool SimulatedProcess::IsInjectedIoError(const absl::Status& status) const {
-  if (absl::StrContains(status.message(), "Input/output error")) return has_had_failed_write_;
-  return has_had_damaged_read_ && (absl::IsDataLoss(status) || absl::StrContains(status.message(), "Corruption") ||
-                                   absl::StrContains(status.message(), "IO error"));
-}
-
-absl::Status SimulatedProcess::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {
-  MaybeDie(path, 1);
-  const bool fails = MeetRareFault(path) || (can_fail() && world_.Strikes(Fault::kWriteFailure));
-  return fails ? FailWrite(path) : absl::OkStatus();
-}
-
-absl::Status SimulatedProcess::OnSync(const std::string& path) {
-  MaybeDie(path, 4);
-  if (MeetRareFault(path)) return FailWrite(path);
-  if (!can_fail() || world_.now >= syncs_fail_until_) return absl::OkStatus();
-  has_had_failed_write_ = true;
-  return absl::DataLossError(path + ": cannot sync: Input/output error");
-}
-
-// No read of a start is damaged, because recovery cannot tell a damaged read at the end of the log from a torn write.
-absl::Status SimulatedProcess::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
-  if (!is_starting_ && !bytes.empty() && can_fail() && world_.Strikes(Fault::kDamagedRead)) {
-    has_had_damaged_read_ = true;
-    world_.Inject(Fault::kDamagedRead, FaultPhase::kOnce, {server_, 0});
-    bytes[world_.choices.Below(bytes.size())] ^= 1;
-  }
-  return absl::OkStatus();
-}
-
-absl::Status SimulatedProcess::OnNames(const std::string& path) {
-  MaybeDie(path, 8);
-  return MeetRareFault(path) ? FailWrite(path) : absl::OkStatus();
+absl::Status SimulatedProcess::BeginOperation(Operation operation, const std::string& path) {
+  if (operation == Operation::kRead) return absl::OkStatus();
+  has_changed_names_ = has_changed_names_ || operation == Operation::kNames;
+  MaybeDie(operation, path);
+  return MeetRareFault(path) ? Fail(Fault::kWriteFailure, path) : absl::OkStatus();
 }
 
 int64_t SimulatedProcess::DelayMicros() {
-  const auto stream = world_.DrawAs(StreamKind::kDisk, server_);
-  if (is_dead_) return 0;
-  int64_t delay = world_.DiskDelay();
-  if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);
-  // One thread may be held up while the others go on, and overtake its work. That is common while caches are cold.
-  const uint64_t odds = world_.now == started_micros_ ? 3 : 64;
-  if (can_fail() && stack_.has_fault(Fault::kSlowDisk) && world_.choices.Below(odds) == odds - 1) {
-    delay += world_.choices.Between(0, 3 * stack_.pace_micros());
+  return is_dead_ ? 0 : FaultyDisk::DelayMicros() + std::max<int64_t>(0, stalled_until() - world_.now);
+}
+
+void SimulatedProcess::CheckNames() {
+  // A procedure that has failed leaves its names as they are.
+  if (!std::exchange(has_changed_names_, false) || is_dead_ || has_had_io_error() || has_had_full_disk()) return;
+  for (const std::string& path : disk_->SyncedFilesWithUnsyncedNames()) {
+    if (inherited_names_.contains(path) || MayLoseName(path) || !world_.checks.properties) continue;
+    return world_.Fail("NamesDurable", node(),
+                       path + " is synced, but its directory is not, so a power loss may undo it");
   }
-  return delay + std::max<int64_t>(0, stalled_until_ - world_.now);
 }
 
 }  // namespace lockstep::sim

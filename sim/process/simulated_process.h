@@ -11,19 +11,20 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
+#include <set>
 #include <string>
 
 #include "runtime/entropy.h"
 #include "runtime/memory/memory_files.h"
 #include "sim/choices.h"
+#include "sim/full/faulty_disk.h"
 #include "sim/process/process_network.h"
 #include "sim/process/stack_context.h"
 #include "sim/process/task_list.h"
 
 namespace lockstep::sim {
 
-class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
+class SimulatedProcess : public FaultyDisk, public runtime::Entropy {
  public:
   // `context` outlives the process. Its clock may drift by up to `drift_ppm_max`.
   SimulatedProcess(StackContext& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk,
@@ -40,7 +41,11 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
     if (can_fail() && stack_.at_moment != nullptr) stack_.at_moment(server_, moment);
   }
 
-  // ---- Faults. Each `micros` is an absolute time, and 0 ends the fault, as does the end of the process.
+  // Checks the property NamesDurable after a task: if the task has created or renamed a file whose content is synced,
+  // it has synced that file's directory too. A power loss would seldom strike before some later sync hid the omission.
+  void CheckNames();
+
+  // ---- Faults. Those of the disk end with the process.
 
   // Returns false on a server outside the network, which only produces files for other servers.
   bool meets_faults() const { return server_ <= kServersMax; }
@@ -50,12 +55,6 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   void EndStartup();
   // Declares that a running process recovers from its files again.
   void BeginStartup() { is_starting_ = true; }
-  void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
-  // Keeps the writes and the background work that begin before `micros` from completing before it.
-  void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
-  // Leaves the disk almost no free space.
-  virtual void FillDiskUntil(int64_t micros);
-  void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
   // Ends the process at its program's own wish, so no power loss follows.
   void ExitAtOnce();
@@ -66,10 +65,6 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   // Returns true if the process has died of a power loss, whatever the scenario's faults.
   bool loses_power() const { return loses_power_; }
   void CutPower();
-  bool has_had_io_error() const { return has_had_failed_write_ || has_had_damaged_read_; }
-  // Returns true if `status` reports a kind of I/O error that this process has met.
-  bool IsInjectedIoError(const absl::Status& status) const;
-  bool has_had_full_disk() const { return has_had_full_disk_; }
 
   // Call this before destroying what runs in the process.
   virtual void BeginTeardown();
@@ -80,23 +75,15 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   // ---- Entropy and DiskFaults.
 
   uint64_t Draw() override;
-  absl::Status OnWrite(const std::string& path, uint64_t offset, size_t size) override;
-  absl::Status OnSync(const std::string& path) override;
-  absl::Status OnRead(const std::string& path, uint64_t offset, std::span<char> bytes) override;
-  absl::Status OnNames(const std::string& path) override;
-  uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
-  int64_t SyncMicros() override { return world_.SyncMicros(server_); }
   void Block(int64_t micros) override { tasks_.PauseFor(micros); }
 
  protected:
-  // Returns the fault of which the process dies just before an operation on `path`, if any. Rare kinds of operations
-  // have a higher `weight`.
-  virtual std::optional<Fault> DrawDeath(const std::string& path, uint32_t weight);
+  // Returns the fault of which the process dies just before an operation on `path`, if any.
+  virtual std::optional<Fault> DrawDeath(Operation operation, const std::string& path);
   // Returns true if an operation on `path` is part of a rare procedure (sim/rare_moments.h).
   virtual bool IsInRareProcedure(const std::string& path) const = 0;
 
-  World& world_;
   const uint32_t server_;
   const uint64_t id_;
   const std::shared_ptr<runtime::MemoryDisk> disk_;
@@ -104,11 +91,16 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   TaskList tasks_;
 
  private:
-  bool can_fail() const { return !is_dead_ && world_.faults_on && meets_faults(); }
-  void MaybeDie(const std::string& path, uint32_t weight);
+  NodeId node() const override { return {server_, 0}; }
+  bool can_fail() const override { return !is_dead_ && world_.faults_on && meets_faults(); }
+  absl::Status BeginOperation(Operation operation, const std::string& path) override;
+  // No read of a start is damaged, because recovery cannot tell a damaged read at the end of the log from a torn write.
+  bool MayDamage(const std::string& /*path*/, uint64_t /*offset*/) const override { return !is_starting_; }
+  bool retries_writes() const override { return !is_starting_; }
+
+  void MaybeDie(Operation operation, const std::string& path);
   // Counts an operation of a rare procedure, and injects a repetition's fault. Returns true if the operation fails.
   bool MeetRareFault(const std::string& path);
-  absl::Status FailWrite(const std::string& path);
 
   StackContext& stack_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
@@ -118,15 +110,9 @@ class SimulatedProcess : public runtime::DiskFaults, public runtime::Entropy {
   bool is_dead_ = false;
   bool has_exited_ = false;
   bool loses_power_ = false;
-  const int64_t started_micros_ = world_.now;
-  bool has_had_failed_write_ = false;
-  bool has_had_damaged_read_ = false;
-  bool has_had_full_disk_ = false;
-  int64_t slow_until_ = 0;
-  int64_t stalled_until_ = 0;
-  int64_t syncs_fail_until_ = 0;
-  int64_t full_until_ = 0;
-  uint64_t full_bytes_ = 0;
+  bool has_changed_names_ = false;
+  // An earlier process has died before it could sync these names.
+  const std::set<std::string> inherited_names_ = disk_->SyncedFilesWithUnsyncedNames();
   ProcessNetwork network_;
 };
 

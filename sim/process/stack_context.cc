@@ -38,6 +38,7 @@ void StackContext::RunNextTask() {
   const auto stream = next == nullptr ? world.DrawAs(StreamKind::kClient, kOtherClients)
                                       : world.DrawAs(StreamKind::kServer, next->number());
   next == nullptr ? outside->RunNext() : next->RunNextTask();
+  if (next != nullptr && next->process() != nullptr) next->process()->CheckNames();
   if (next == nullptr && outside != &tasks) MaybePause(*outside, 0);
   if (next != nullptr && next->can_be_stopped() && next->process()->meets_faults())
     MaybePause(next->process()->tasks(), next->number());

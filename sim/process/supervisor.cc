@@ -58,11 +58,7 @@ void Supervisor::MaybeLosePower() {
   // The power may instead fail after the next process has built on what this one has left unsynced.
   is_power_loss_due_ = !process_->loses_power() && world_.choices.Below(3) == 2;
   if (is_power_loss_due_) return;
-  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
-  // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
-  const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;
-  if (odds != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
-  disk_->Crash([this, odds] { return odds != 0 && world_.choices.Below(8) < odds; });
+  LoseUnsynced(world_, {number_, 0}, *disk_, world_.Strikes(Fault::kTornWrite));
 }
 
 }  // namespace lockstep::sim

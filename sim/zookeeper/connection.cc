@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/process/field_count.h"
 
 namespace lockstep::sim::zk {
 namespace {
@@ -14,6 +15,19 @@ std::optional<int32_t> FixedXidOf(znodes::OpCode op) {
   if (op == znodes::OpCode::kAuth) return znodes::kAuthXid;
   if (op == znodes::OpCode::kSetWatches || op == znodes::OpCode::kSetWatches2) return znodes::kSetWatchesXid;
   return std::nullopt;
+}
+
+static_assert(kHasFields<znodes::WatchSet, 6> && kHasFields<Handshake, 6> && kHasFields<znodes::Operation, 8>,
+              "the clients must draw the new field");
+
+void ReachRequestGoals(Context& context, const znodes::Request& request) {
+  for (size_t i = 0; i < kRequestGoals.size(); ++i) {
+    const RequestGoal& goal = kRequestGoals[i];
+    if (goal.opcode != static_cast<int32_t>(request.op) || goal.mode.value_or(request.mode) != request.mode) continue;
+    if (goal.scheme.empty() || (!request.acl.empty() && request.acl.front().id.scheme == goal.scheme)) {
+      ++context.world.counters.service[context.first_goal + kGoalNames.size() + i];
+    }
+  }
 }
 
 }  // namespace
@@ -36,6 +50,7 @@ void Connection::Log(const std::string& text) const {
 
 void Connection::Send(const znodes::Request& request, Done done) {
   const int32_t xid = FixedXidOf(request.op).value_or(++last_xid_);
+  ReachRequestGoals(context_, request);
   std::string body;
   znodes::EncodeRequest(request, body);
   if (context_.is_observed()) Log(absl::StrCat("sends xid ", xid, ": ", Describe(request.op, body)));

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/jute.h"
+#include "server/zookeeper/four_letter_words.h"
 #include "sim/zookeeper/kerberos.h"
 #include "sim/zookeeper/request_generator.h"
 
@@ -189,9 +190,8 @@ void Visitors::SendBadFrame(Connection& connection) {
 }
 
 void Visitors::SendWord(const Target& target) {
-  const std::string word =
-      context_.Pick({"ruok", "ruok", "srvr", "stat", "mntr", "conf", "cons", "crst", "dump", "envi", "srst", "wchs",
-                     "wchc", "wchp", "isro", "dirs", "gtmk", "stmk", "hash"});
+  const std::vector<std::string> words = zookeeper::FourLetterWords();
+  const std::string& word = words[context_.world.choices.Below(words.size())];
   const auto changed = [this, word, server = target.server, index = sockets_.size()] {
     Socket& socket = *sockets_[index];
     if (socket.is_open() || socket.input().empty()) return;

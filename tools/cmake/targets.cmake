@@ -71,9 +71,9 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
     lockstep.runtime.codec.codec_proto lockstep.runtime.crc32c lockstep.runtime.runtime)
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
-  SOURCES applier.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc driver_requests.cc
-    limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc state_at_start.cc
-    state_exporter.cc writes.cc
+  SOURCES applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc
+    driver_requests.cc limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc
+    state_at_start.cc state_exporter.cc writes.cc
   PARTS 1
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
@@ -613,6 +613,11 @@ lockstep_library(lockstep.sim.core.core
   SOURCES core_cluster.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc store.cc
   PARTS 1
   LINKS absl::inlined_vector lockstep.core.core lockstep.sim.sim)
+lockstep_library(lockstep.sim.full.faulty_disk
+  DIRECTORY sim/full
+  SOURCES faulty_disk.cc
+  PARTS 1
+  LINKS absl::status absl::strings lockstep.runtime.memory.memory lockstep.sim.sim)
 lockstep_library(lockstep.sim.full.wires
   DIRECTORY sim/full
   SOURCES wires.cc
@@ -630,8 +635,8 @@ lockstep_library(lockstep.sim.full.full
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
     lockstep.runtime.group.group lockstep.runtime.machine.machine lockstep.runtime.memory.memory
     lockstep.runtime.peers.peers lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
-    lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal lockstep.sim.full.wires
-    lockstep.sim.sim)
+    lockstep.runtime.storage.snapshots.snapshots lockstep.runtime.storage.wal.wal lockstep.sim.full.faulty_disk
+    lockstep.sim.full.wires lockstep.sim.sim)
 lockstep_library(lockstep.sim.node_runner
   DIRECTORY sim
   SOURCES node_runner.cc
@@ -726,13 +731,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
     runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
     runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
-    runtime/driver/background_source.h runtime/driver/cluster_note.cc runtime/driver/cluster_note.h
-    runtime/driver/consensus.h runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc
-    runtime/driver/driver.h runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc
-    runtime/driver/driver_requests.cc runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h
-    runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
-    runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
-    runtime/driver/pace.cc runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
+    runtime/driver/background_source.h runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h
+    runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
+    runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
+    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
+    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
+    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
+    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc
+    runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
     runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/restore_progress.h
     runtime/driver/shared_resources.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
@@ -986,61 +992,61 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc sim/full/convergence.h
     sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
     sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
-    sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
-    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
-    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
-    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
-    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
-    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
-    sim/full/removal_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
-    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
-    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
-    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
-    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/checks/floods.cc
-    sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
-    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
-    sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
-    sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
-    sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
-    sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
-    sim/member/clients/bad_requests.h sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h
-    sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc
-    sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h
-    sim/member/clients/monitor.cc sim/member/clients/monitor.h sim/member/clients/rpc_response.cc
-    sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h
-    sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h sim/member/clients/typed_context.h
-    sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc
-    sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h
-    sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h sim/member/clients/visitors.cc
-    sim/member/clients/visitors.h sim/member/clients/watcher.cc sim/member/clients/watcher.h
-    sim/member/clients/workload.cc sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc
-    sim/member/clients/zookeeper_clients.h sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc
-    sim/member/context.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
-    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h
-    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc
-    sim/member/operator/operator.cc sim/member/operator/operator.h sim/member/operator/outages.cc
-    sim/member/operator/outages.h sim/member/operator/procedure.cc sim/member/operator/procedure.h
-    sim/member/operator/restore_command.cc sim/member/operator/restore_command.h sim/member/operator/site.cc
-    sim/member/operator/site.h sim/member/operator/site_host.cc sim/member/operator/site_host.h
-    sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc
-    sim/member/operator/zookeeper_import.h sim/member/process.cc sim/member/process.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc
-    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h
-    sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h
-    sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc sim/multi/mishandled_files.h
-    sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc
-    sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc
-    sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/full/embedder_faults.h sim/full/faulty_disk.cc sim/full/faulty_disk.h sim/full/goals.cc sim/full/goals.h
+    sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc sim/full/machine_faults.h
+    sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc sim/full/member_operator.h
+    sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc sim/full/node_embedder.cc
+    sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc sim/full/node_wrappers.h
+    sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h sim/full/recovery_checks.cc
+    sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h sim/full/restore_watch.h
+    sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h sim/full/solo_node.cc
+    sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h sim/full/stall_check.cc
+    sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h
+    sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc
+    sim/full/wires.h sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
+    sim/member/checks/idle_checks.h sim/member/checks/older_log.cc sim/member/checks/older_log.h
+    sim/member/checks/steady_load.cc sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc
+    sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
+    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
+    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
+    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/careless_clients.cc
+    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
+    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
+    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
+    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
+    sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h
+    sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h
+    sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc
+    sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h
+    sim/member/clients/visitors.cc sim/member/clients/visitors.h sim/member/clients/watcher.cc
+    sim/member/clients/watcher.h sim/member/clients/workload.cc sim/member/clients/workload.h
+    sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h sim/member/command_line.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h sim/member/goals.h
+    sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc
+    sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h
+    sim/member/operator/older_copies.cc sim/member/operator/operator.cc sim/member/operator/operator.h
+    sim/member/operator/outages.cc sim/member/operator/outages.h sim/member/operator/procedure.cc
+    sim/member/operator/procedure.h sim/member/operator/restore_command.cc sim/member/operator/restore_command.h
+    sim/member/operator/site.cc sim/member/operator/site.h sim/member/operator/site_host.cc
+    sim/member/operator/site_host.h sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h
+    sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
+    sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
+    sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
+    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
+    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
+    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
     sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
     sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
     sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
-    sim/multi/slow_network.cc sim/multi/slow_network.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc
-    sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h
-    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
-    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
-    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
-    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
+    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
+    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
+    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
+    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
     sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
     sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
     sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
@@ -1261,7 +1267,8 @@ lockstep_library(lockstep.sim.process.process
     simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
   PARTS 1
   LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
-    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.wires lockstep.sim.sim)
+    lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.faulty_disk lockstep.sim.full.wires
+    lockstep.sim.sim)
 lockstep_library(lockstep.kvsm.znodes.model.model
   DIRECTORY kvsm/znodes/model
   SOURCES generator.cc log_model.cc model.cc rules.cc
@@ -1279,7 +1286,7 @@ lockstep_library(lockstep.sim.zookeeper.zookeeper
   LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
     lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.server.zookeeper.hashes
-    lockstep.server.zookeeper.kerberos lockstep.sim.sim)
+    lockstep.server.zookeeper.kerberos lockstep.sim.process.process lockstep.sim.sim)
 lockstep_library(lockstep.sim.member.environment
   DIRECTORY sim/member
   SOURCES command_line.cc context.cc process.cc simulated_node.cc
@@ -1455,8 +1462,8 @@ lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
   SOURCES admin_command.cc backups.cc client_process.cc context.cc disasters.cc host.cc machines.cc
     mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
-    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc site.cc site_host.cc slow_network.cc
-    slow_transfers.cc space_checks.cc tuning.cc workload.cc
+    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc site.cc site_host.cc slow_transfers.cc
+    space_checks.cc tuning.cc workload.cc
   PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group

@@ -13,6 +13,7 @@ NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const
     : env_(env),
       log_(log),
       seldom_(seldom),
+      book_(book),
       services_(services),
       founding_(founding),
       stopped_(std::move(stopped)),
@@ -42,6 +43,12 @@ void NodeMonitor::OnConfigurationChanged(const ConfigurationEntry& configuration
 void NodeMonitor::OnStorage(const absl::Status& status) {
   if (status.ok()) return log_.Info("the disk works again");
   log_.Error("disk error", {{"why", std::string(status.message())}});
+}
+
+void NodeMonitor::OnSlowingFor(NodeId member) {
+  if (member == kNoNode) return log_.Info("writes are no longer slowed down");
+  log_.Warn("slowing writes down until a member has caught up",
+            {{"member", book_.NameOf(member)}, {"check", "that member's disk and link"}});
 }
 
 void NodeMonitor::OnFounding(const absl::Status& status) {

@@ -34,6 +34,7 @@ class NodeMonitor final : public NodeObserver {
   void OnRoleChanged(const effect::RoleChanged& changed) override;
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
   void OnStorage(const absl::Status& status) override;
+  void OnSlowingFor(NodeId member) override;
   void OnFounding(const absl::Status& status) override;
   void OnStopped(const absl::Status& status) override;
   void OnConnected(NodeId peer, Channel channel) override;
@@ -52,6 +53,7 @@ class NodeMonitor final : public NodeObserver {
   MemberEnvironment& env_;
   const LogLines& log_;
   SeldomLines& seldom_;
+  const MemberBook& book_;
   Services& services_;
   BootstrapMonitor& founding_;
   const std::function<void(const absl::Status&)> stopped_;

@@ -56,6 +56,7 @@ struct TypedContext {
   // Wraps the callback of a call, and checks that it runs once, by the deadline, and without an internal error.
   template <typename T>
   kv::internal::Done<T> Track(const char* what, int64_t deadline, kv::internal::Done<T> done = nullptr) const {
+    context.ReachTypedCall(what);
     const auto has_ended = std::make_shared<bool>(false);
     // The second timer lets the call end first if its deadline has passed while the process was paused.
     RunAfter(deadline - caller().now(), [=, this] {

@@ -28,7 +28,8 @@ void SaveBackup(const TypedContext& client, int64_t deadline) {
     client.Require(backup->revision >= acknowledged, "InheritedWrites", "a backup lacks an acknowledged write");
     client.context.Reach(Goal::kTypedBackupSaved);
   };
-  client.caller().Spawn<api::BackupStream>(writer, deadline, client.Track<kv::BackupInfo>("a backup", deadline, check));
+  client.caller().Spawn<api::BackupStream>(writer, deadline,
+                                           client.Track<kv::BackupInfo>("SaveBackup", deadline, check));
 }
 
 // Makes membership requests that change nothing or must be refused, because only the Operator may change the
@@ -40,17 +41,18 @@ void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline)
   };
   api::Caller& caller = client.caller();
   const uint64_t kind = client.choices().Below(5);
-  if (kind == 0) return api::ListMembers(caller, deadline, client.Track<std::vector<kv::Member>>("a list", deadline));
+  if (kind == 0)
+    return api::ListMembers(caller, deadline, client.Track<std::vector<kv::Member>>("ListMembers", deadline));
   if (kind == 1)
-    return api::AddLearner(caller, "no URL", deadline, client.Track<kv::Member>("an add", deadline, must_fail));
+    return api::AddLearner(caller, "no URL", deadline, client.Track<kv::Member>("AddLearner", deadline, must_fail));
   if (kind == 2)
-    return api::PromoteMember(caller, kNobody, deadline, client.Track<Empty>("a promotion", deadline, must_fail));
+    return api::PromoteMember(caller, kNobody, deadline, client.Track<Empty>("PromoteMember", deadline, must_fail));
   if (kind == 3)
-    return api::RemoveMember(caller, kNobody, deadline, client.Track<Empty>("a removal", deadline, must_fail));
+    return api::RemoveMember(caller, kNobody, deadline, client.Track<Empty>("RemoveMember", deadline, must_fail));
   const Host* const host = fleet.Pick([&](const Host& any) { return fleet.IsMember(any) && any.was_ready(); });
   if (host == nullptr || host->cluster() != &client.cluster) return;
   api::UpdateMember(caller, runtime::MemberOf(host->node_id()), PeerUrl(host->number()), deadline,
-                    client.Track<Empty>("an update", deadline));
+                    client.Track<Empty>("UpdateMember", deadline));
 }
 
 // Tests a redundant call of EnableAuth, which an embedded member makes when it restarts. The call is made only if
@@ -58,13 +60,12 @@ void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline)
 void ConfirmAuth(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   const Host* const host = fleet.PickListeningMember();
   if (host == nullptr || host->cluster() != &client.cluster || !host->store()->auth().enabled()) {
-    return api::WaitUntilReady(client.caller(), deadline, client.Track<Empty>("a wait until ready", deadline));
+    return api::WaitUntilReady(client.caller(), deadline, client.Track<Empty>("WaitUntilReady", deadline));
   }
   if (client.choices().Below(2) == 1) {
-    return api::SetAuthEnabled(client.caller(), true, deadline,
-                               client.Track<Empty>("enabling authentication", deadline));
+    return api::SetAuthEnabled(client.caller(), true, deadline, client.Track<Empty>("SetAuthEnabled", deadline));
   }
-  api::EnableAuth(client.caller(), kRoot, deadline, client.Track<Empty>("enabling authentication", deadline));
+  api::EnableAuth(client.caller(), kRoot, deadline, client.Track<Empty>("EnableAuth", deadline));
 }
 
 void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
@@ -73,7 +74,7 @@ void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
       fleet.Pick([&](const Host& any) { return client.process != nullptr && any.process() == client.process; });
   const Host* const other = fleet.PickListeningMember();
   const uint64_t id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
-  const auto tracked = [&] { return client.Track<Empty>("a maintenance call", deadline); };
+  const auto tracked = [&](const char* call) { return client.Track<Empty>(call, deadline); };
   const auto check_status = [&client, own](const Result<kv::MemberStatus>& status) {
     client.Require(!status.ok() || own == nullptr || status->member_id == runtime::MemberOf(own->node_id()),
                    "WellFormedResponses", "the status is that of another member");
@@ -88,18 +89,19 @@ void Maintain(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   };
   switch (client.choices().Below(own == nullptr ? 5 : 8)) {
     case 0:
-      return api::ReadStatus(caller, deadline, client.Track<kv::MemberStatus>("a status", deadline, check_status));
+      return api::ReadStatus(caller, deadline, client.Track<kv::MemberStatus>("ReadStatus", deadline, check_status));
     case 1:
-      return api::ListAlarms(caller, deadline, client.Track<std::vector<kv::Alarm>>("a list", deadline, check_alarms));
+      return api::ListAlarms(caller, deadline,
+                             client.Track<std::vector<kv::Alarm>>("ListAlarms", deadline, check_alarms));
     case 2:
-      return api::DisarmAlarm(caller, {id, kv::Alarm::Type::kNoSpace}, deadline, tracked());
+      return api::DisarmAlarm(caller, {id, kv::Alarm::Type::kNoSpace}, deadline, tracked("DisarmAlarm"));
     case 3:
-      return api::TransferLeadership(caller, id, deadline, tracked());
+      return api::TransferLeadership(caller, id, deadline, tracked("TransferLeadership"));
     case 4:
-      return api::Defragment(caller, deadline, tracked());
+      return api::Defragment(caller, deadline, tracked("Defragment"));
     default:
       return api::AwaitMajority(caller, *own->server(), deadline,
-                                client.Track<Empty>("a wait for a majority", deadline, check_ready));
+                                client.Track<Empty>("AwaitMajority", deadline, check_ready));
   }
 }
 
@@ -108,29 +110,29 @@ void ManageUsers(const TypedContext& client, int64_t deadline) {
   api::Caller& caller = client.caller();
   const std::string name = "typed";
   const kv::Permission granted{kv::KeyRange::Prefix("granted/"), kv::Access::kWrite};
-  const auto changed = [&] { return client.Track<Empty>("a change of users", deadline); };
-  const auto listed = [&] { return client.Track<std::vector<std::string>>("a list", deadline); };
+  const auto changed = [&](const char* call) { return client.Track<Empty>(call, deadline); };
+  const auto listed = [&](const char* call) { return client.Track<std::vector<std::string>>(call, deadline); };
   const auto check = [&client, granted](const Result<std::vector<kv::Permission>>& found) {
     client.Require(!found.ok() || found->empty() || *found == std::vector{granted}, "ResponsesMatchModel",
                    "a role has a permission that was not granted");
   };
   const std::function<void()> calls[] = {
-      [&] { api::AddUser(caller, name, "", deadline, changed()); },
-      [&] { api::AddRole(caller, name, deadline, changed()); },
-      [&] { api::GrantRole(caller, name, name, deadline, changed()); },
-      [&] { api::GrantPermission(caller, name, granted.keys, granted.access, deadline, changed()); },
+      [&] { api::AddUser(caller, name, "", deadline, changed("AddUser")); },
+      [&] { api::AddRole(caller, name, deadline, changed("AddRole")); },
+      [&] { api::GrantRole(caller, name, name, deadline, changed("GrantRole")); },
+      [&] { api::GrantPermission(caller, name, granted.keys, granted.access, deadline, changed("GrantPermission")); },
       [&] {
         api::PermissionsOf(caller, name, deadline,
-                           client.Track<std::vector<kv::Permission>>("a list", deadline, check));
+                           client.Track<std::vector<kv::Permission>>("PermissionsOf", deadline, check));
       },
-      [&] { api::RolesOf(caller, name, deadline, listed()); },
-      [&] { api::ListUsers(caller, deadline, listed()); },
-      [&] { api::ListRoles(caller, deadline, listed()); },
-      [&] { api::ChangePassword(caller, name, name, deadline, changed()); },
-      [&] { api::RevokePermission(caller, name, granted.keys, deadline, changed()); },
-      [&] { api::RevokeRole(caller, name, name, deadline, changed()); },
-      [&] { api::DeleteRole(caller, name, deadline, changed()); },
-      [&] { api::DeleteUser(caller, name, deadline, changed()); }};
+      [&] { api::RolesOf(caller, name, deadline, listed("RolesOf")); },
+      [&] { api::ListUsers(caller, deadline, listed("ListUsers")); },
+      [&] { api::ListRoles(caller, deadline, listed("ListRoles")); },
+      [&] { api::ChangePassword(caller, name, name, deadline, changed("ChangePassword")); },
+      [&] { api::RevokePermission(caller, name, granted.keys, deadline, changed("RevokePermission")); },
+      [&] { api::RevokeRole(caller, name, name, deadline, changed("RevokeRole")); },
+      [&] { api::DeleteRole(caller, name, deadline, changed("DeleteRole")); },
+      [&] { api::DeleteUser(caller, name, deadline, changed("DeleteUser")); }};
   for (const auto& call : calls) {
     if (client.choices().Below(4) == 3) call();
   }
@@ -148,7 +150,7 @@ void RunTypedErrand(const TypedContext& client, Fleet& fleet) {
       return Maintain(client, fleet, deadline);
     case 3:
       return api::Compact(client.caller(), client.cluster.newest_revision - 20, deadline,
-                          client.Track<Empty>("a compaction", deadline));
+                          client.Track<Empty>("Compact", deadline));
     case 4:
       return SaveBackup(client, deadline);
     case 5:

@@ -33,15 +33,15 @@ class Series : public std::enable_shared_from_this<Series> {
     const int64_t deadline = Deadline();
     kv::internal::Caller& caller = client_.caller();
     if (const auto* put = std::get_if<kv::PutOp>(&op)) {
-      kv::internal::Put(caller, *put, deadline, Check<kv::PutResponse>("a put", op));
+      kv::internal::Put(caller, *put, deadline, Check<kv::PutResponse>("Put", op));
     } else if (const auto* deletion = std::get_if<kv::DeleteOp>(&op)) {
-      kv::internal::Delete(caller, *deletion, deadline, Check<kv::DeleteResponse>("a deletion", op));
+      kv::internal::Delete(caller, *deletion, deadline, Check<kv::DeleteResponse>("Delete", op));
     } else if (const auto* txn = std::get_if<kv::Transaction>(&op)) {
-      kv::internal::Txn(caller, *txn, deadline, Check<kv::TxnResponse>("a transaction", op));
+      kv::internal::Txn(caller, *txn, deadline, Check<kv::TxnResponse>("Txn", op));
     } else if (OneIn(3)) {
       Get();
     } else {
-      kv::internal::Range(caller, std::get<kv::RangeOp>(op), deadline, Check<kv::RangeResponse>("a range", op));
+      kv::internal::Range(caller, std::get<kv::RangeOp>(op), deadline, Check<kv::RangeResponse>("Range", op));
     }
   }
 
@@ -108,7 +108,7 @@ class Series : public std::enable_shared_from_this<Series> {
     kv::RangeOp op{DrawKey(), {}};
     op.options.revision = options.revision;
     op.options.serializable = options.serializable;
-    const auto check = [done = Check<kv::RangeResponse>("a get", op)](const kv::Result<kv::GetResponse>& read) {
+    const auto check = [done = Check<kv::RangeResponse>("Get", op)](const kv::Result<kv::GetResponse>& read) {
       if (!read.ok()) return done(read.failure());
       std::vector<kv::Record> records;
       if (read->record.has_value()) records.push_back(*read->record);
@@ -126,14 +126,14 @@ class Series : public std::enable_shared_from_this<Series> {
       const auto stream = watch.ok() ? watch->lock() : nullptr;
       if (stream == nullptr) return;
       const auto check = [=, weak = *watch](const kv::Result<kv::WatchResponse>& response) {
-        if (response.ok()) self->Require(self->model_.Accepts(keys, options, *response), "a watch");
+        if (response.ok()) self->Require(self->model_.Accepts(keys, options, *response), "Watch");
         if (response.ok()) self->client_.context.Reach(Goal::kTypedSeriesWatched);
         if (const auto open = weak.lock()) open->Abort(absl::CancelledError("done"));
       };
-      stream->Next(Deadline(), client_.Track<kv::WatchResponse>("a wait for events", Deadline(), check));
+      stream->Next(Deadline(), client_.Track<kv::WatchResponse>("Next", Deadline(), check));
     };
     client_.caller().Spawn<kv::internal::WatchStream>(keys, options, Deadline(),
-                                                      client_.Track<Stream>("a watch", Deadline(), created));
+                                                      client_.Track<Stream>("Watch", Deadline(), created));
   }
 
   const TypedContext& client_;
@@ -152,7 +152,7 @@ void RunGeneratedCalls(const TypedContext& client) {
     if (lease.ok()) std::make_shared<Series>(client, lease->id)->CallNext();
   };
   kv::internal::GrantLease(client.caller(), /*ttl_seconds=*/3600, deadline,
-                           client.Track<kv::LeaseInfo>("a grant", deadline, begin));
+                           client.Track<kv::LeaseInfo>("GrantLease", deadline, begin));
 }
 
 }  // namespace lockstep::sim::member

@@ -42,13 +42,13 @@ void Unlock(const TypedContext& client, const Ownership& ownership) {
     if (!released.ok()) return;
     const int64_t deadline = client.DrawDeadline();
     kv::internal::Proclaim(client.caller(), ownership, "late", deadline,
-                           client.Track<Empty>("a proclamation", deadline, [&client](const Result<Empty>& written) {
+                           client.Track<Empty>("Proclaim", deadline, [&client](const Result<Empty>& written) {
                              client.Require(!written.ok(), "LockExclusive",
                                             "a former holder has written under the lock");
                            }));
   };
   const int64_t deadline = client.DrawDeadline();
-  contender->Release(deadline, client.Track<Empty>("an unlock", deadline, write_late));
+  contender->Release(deadline, client.Track<Empty>("Unlock", deadline, write_late));
 }
 
 void OnLocked(const TypedContext& client, const Ownership& ownership, const std::shared_ptr<int64_t>& expiry) {
@@ -61,8 +61,7 @@ void OnLocked(const TypedContext& client, const Ownership& ownership, const std:
                  absl::StrCat("the fencing token ", ownership.token, " follows ", ledger.last_token));
   if (std::exchange(ledger.last_token, ownership.token) != 0) client.context.Reach(Goal::kTypedLockPassedOn);
   const int64_t deadline = client.DrawDeadline();
-  kv::internal::Proclaim(client.caller(), ownership, "leading", deadline,
-                         client.Track<Empty>("a proclamation", deadline));
+  kv::internal::Proclaim(client.caller(), ownership, "leading", deadline, client.Track<Empty>("Proclaim", deadline));
   const int64_t hold_micros = client.context.Pick<int64_t>({10'000, 300'000, 2'500'000});
   client.RunAfter(hold_micros,
                   [&client, ownership, expiry, due = TrueTimeOf(client, client.caller().now() + hold_micros)] {
@@ -84,11 +83,11 @@ void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::
     if (is_relied_on && info.ok()) client.context.Reach(Goal::kTypedLeaseKept);
     if (const auto alive = keeper.lock()) alive->Abort(absl::CancelledError("done"));
     const int64_t deadline = client.DrawDeadline();
-    kv::internal::RevokeLease(client.caller(), lease, deadline, client.Track<Empty>("a revocation", deadline));
+    kv::internal::RevokeLease(client.caller(), lease, deadline, client.Track<Empty>("RevokeLease", deadline));
   };
   const int64_t deadline = client.DrawDeadline();
   kv::internal::InspectLease(client.caller(), lease, deadline,
-                             client.Track<kv::LeaseInfo>("an inspection", deadline, inspected));
+                             client.Track<kv::LeaseInfo>("InspectLease", deadline, inspected));
 }
 
 }  // namespace
@@ -100,7 +99,7 @@ void UseLock(const TypedContext& client, kv::LeaseId shared_lease) {
                                           shared_lease};
   client.caller().Spawn<kv::internal::Contender>(
       request, TrackExpiry(client, expiry), deadline,
-      client.Track<Ownership>("a lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
+      client.Track<Ownership>("Lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
         if (ownership.ok()) OnLocked(client, *ownership, expiry);
       }));
 }
@@ -128,8 +127,7 @@ void TakeTurns(const TypedContext& client, int rounds, const std::function<void(
     const int64_t deadline = client.caller().now() + kPatienceMicros;
     client.caller().Spawn<kv::internal::Contender>(
         kv::internal::LockRequest{client.Key("turns"), "", kTtlSeconds, true, 0},
-        TrackExpiry(client, std::make_shared<int64_t>(0)), deadline,
-        client.Track<Ownership>("a lock", deadline, locked));
+        TrackExpiry(client, std::make_shared<int64_t>(0)), deadline, client.Track<Ownership>("Lock", deadline, locked));
   });
 }
 
@@ -160,11 +158,10 @@ void ObserveElection(const TypedContext& client) {
   const int64_t earlier_token = client.ledger.last_token;
   client.caller().Spawn<kv::internal::LeaderWaiter>(
       client.Key("lock"), 0, deadline,
-      client.Track<kv::Record>(
-          "a wait for a leader", deadline, [&client, earlier_token](const Result<kv::Record>& leader) {
-            client.Require(!leader.ok() || leader->create_revision >= earlier_token, "LockExclusive",
-                           absl::StrCat("an observer sees a leader older than the one with token ", earlier_token));
-          }));
+      client.Track<kv::Record>("WaitForLeader", deadline, [&client, earlier_token](const Result<kv::Record>& leader) {
+        client.Require(!leader.ok() || leader->create_revision >= earlier_token, "LockExclusive",
+                       absl::StrCat("an observer sees a leader older than the one with token ", earlier_token));
+      }));
 }
 
 void UseLease(const TypedContext& client) {
@@ -181,11 +178,11 @@ void UseLease(const TypedContext& client) {
     };
     const int64_t deadline = client.DrawDeadline();
     kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(client, expiry, lease->id), deadline,
-                            client.Track<std::weak_ptr<kv::internal::Activity>>("a keep-alive", deadline, kept));
+                            client.Track<std::weak_ptr<kv::internal::Activity>>("KeepAlive", deadline, kept));
   };
   const int64_t deadline = client.DrawDeadline();
   kv::internal::GrantLease(client.caller(), kTtlSeconds, deadline,
-                           client.Track<kv::LeaseInfo>("a grant", deadline, granted));
+                           client.Track<kv::LeaseInfo>("GrantLease", deadline, granted));
 }
 
 }  // namespace lockstep::sim::member

@@ -40,14 +40,14 @@ void TypedRegisters::Invoke() {
       if (!read.ok() || !read->record.has_value()) return Complete(client, read.failure(), 0, 0);
       Complete(client, read.failure(), ValueOf(read->record->value), read->record->mod_revision);
     };
-    return client_.core->reads.Get(key, {}, deadline, client_.Track<kv::GetResponse>("a get", deadline, done));
+    return client_.core->reads.Get(key, {}, deadline, client_.Track<kv::GetResponse>("Get", deadline, done));
   }
   const kv::PutOp put{key, workload_.TextOf(operation.argument)};
   if (operation.kind == OperationKind::kWrite) {
     const auto done = [this, client](const Result<kv::PutResponse>& written) {
       Complete(client, written.failure(), 0, written.ok() ? written->revision : 0);
     };
-    return kv::internal::Put(client_.caller(), put, deadline, client_.Track<kv::PutResponse>("a put", deadline, done));
+    return kv::internal::Put(client_.caller(), put, deadline, client_.Track<kv::PutResponse>("Put", deadline, done));
   }
   const kv::Compare expected =
       operation.expected == 0 ? kv::Compare::Missing(key)
@@ -57,7 +57,7 @@ void TypedRegisters::Invoke() {
     Complete(client, txn.failure(), has_written ? 1 : 0, has_written ? txn->revision : 0);
   };
   kv::internal::Txn(client_.caller(), {.when = {expected}, .then = {put}}, deadline,
-                    client_.Track<kv::TxnResponse>("a transaction", deadline, done));
+                    client_.Track<kv::TxnResponse>("Txn", deadline, done));
 }
 
 void TypedRegisters::Complete(uint32_t client, const kv::Failure& failure, uint64_t result, int64_t revision) {
@@ -100,8 +100,7 @@ void TypedRegisters::StartWatch() {
                                       kv::WatchOptions{.start_revision = first_revision_,
                                                        .return_previous = true,
                                                        .require_leader = client_.choices().Below(4) == 3},
-                                      deadline,
-                                      client_.Track<std::weak_ptr<WatchStream>>("a watch", deadline, created));
+                                      deadline, client_.Track<std::weak_ptr<WatchStream>>("Watch", deadline, created));
 }
 
 void TypedRegisters::TakeEvents(const std::weak_ptr<WatchStream>& watch) {
@@ -121,7 +120,7 @@ void TypedRegisters::TakeEvents(const std::weak_ptr<WatchStream>& watch) {
     }
     client_.RunAfter(client_.choices().Between(1000, 100'000), [this, watch] { TakeEvents(watch); });
   };
-  stream->Next(deadline, client_.Track<kv::WatchResponse>("a wait for events", deadline, done));
+  stream->Next(deadline, client_.Track<kv::WatchResponse>("Next", deadline, done));
 }
 
 void TypedRegisters::OnEvent(const kv::Event& event) {

@@ -28,9 +28,6 @@
 
 namespace lockstep::sim::member {
 
-// The clients go on for at least this many election timeouts while a member catches up.
-constexpr int64_t kCatchUpTimeouts = 100;
-
 class ZooKeeperClients::Parts {
  public:
   Parts(Context& context, Fleet& fleet)
@@ -80,10 +77,6 @@ class ZooKeeperClients::Parts {
   }
   std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
   static zk::PortStamp StampOf(const Host& host);
-  bool HasSaturatedDisk(const Host& host) const {
-    if (world_.SyncMicros(host.number()) > world_.scenario.election_timeout_micros) return true;
-    return host.is_listening() && absl::IsResourceExhausted(host.server()->daemon()->group().status().storage);
-  }
   void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
   void Visit();
   void ResumeInherited();
@@ -288,10 +281,8 @@ void ZooKeeperClients::Parts::Stop() {
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
-    const auto patience = std::make_shared<int64_t>();
-    recovery.Do([this, patience] { *patience = world_.now + kCatchUpTimeouts * context_.pace_micros(); });
     recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
-                   [this, host, patience, &recovery](Procedure::Done done) {
+                   [this, host, &recovery](Procedure::Done done) {
                      if (host->is_listening() && host->store()->is_downgraded()) {
                        // A delayed request has downgraded the cluster, which closes the port.
                        etcdserverpb::DowngradeRequest cancel;
@@ -299,8 +290,6 @@ void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
                        return recovery.Call<etcdserverpb::DowngradeResponse>(
                            *host, kDowngrade, cancel, kvsm::Error::kNone, [done](bool) { done(false); });
                      }
-                     // A member cannot catch up while the clients write as fast as its disk allows (docs/limits.md).
-                     if (world_.now > *patience && HasSaturatedDisk(*host)) Stop();
                      visitors_.Probe(TargetOf(*host), /*is_calm=*/false, std::move(done));
                    });
   }

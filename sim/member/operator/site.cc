@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -101,7 +102,7 @@ class MemberSite final : public careless::Site {
         has_helped = true;
       }
     }
-    if (!has_helped) FollowInspect();
+    if (!has_helped && (round % 2 != 0 || !FollowAlarms())) FollowInspect();
   }
 
   void ProvokeRefusals(const std::function<std::string()>& write) override {
@@ -259,6 +260,35 @@ class MemberSite final : public careless::Site {
       Call<etcdserverpb::MemberListResponse>("Cluster/MemberList", request, find, done);
     };
     return Await(list).ok() && (*former == 0 || Remove(*former)) && AddAndJoin(host, "");
+  }
+
+  // Replaces the members that CORRUPT alarms name, or all but one if they name none, and disarms the alarms. Only a
+  // second history excuses such an alarm, so any other stays, and fails the run.
+  bool FollowAlarms() {
+    using etcdserverpb::AlarmResponse;
+    if (!ledger().has_diverged()) return false;
+    const auto accused = std::make_shared<std::set<uint64_t>>();
+    const auto take = [accused](const AlarmResponse& response) {
+      for (const etcdserverpb::AlarmMember& alarm : response.alarms()) {
+        if (alarm.alarm() == etcdserverpb::CORRUPT) accused->insert(alarm.memberid());
+      }
+    };
+    etcdserverpb::AlarmRequest request;
+    const auto call = [&](const Completion& done) { Call<AlarmResponse>("Maintenance/Alarm", request, take, done); };
+    if (!Await(call).ok() || accused->empty()) return false;
+    const SiteHost* const kept = &PickServer();
+    for (SiteHost& host : servers_) {
+      if (host.state() == nullptr) continue;
+      const bool is_wrong =
+          *accused->rbegin() == 0 ? &host != kept : accused->contains(runtime::MemberOf(host.state()->id));
+      if (is_wrong && !Replace(host)) return false;
+    }
+    request.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+    request.set_alarm(etcdserverpb::CORRUPT);
+    return std::ranges::all_of(*accused, [&](uint64_t member) {
+      request.set_memberid(member);
+      return Insist(call);
+    });
   }
 
   void FollowInspect() {

@@ -1,0 +1,93 @@
+#include "runtime/driver/catch_up_throttle.h"
+
+#include <algorithm>
+
+#include "core/check.h"
+#include "core/progress.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Two samples are at least this many election timeouts apart, so that a burst of writes slows nobody down.
+constexpr int64_t kTimeoutsPerSample = 20;
+// Help is repeated only after a rest that is this many times as long as the help is expected to take.
+constexpr double kRestFactor = 3;
+
+}  // namespace
+
+void CatchUpThrottle::OnStep(int64_t now_micros, int64_t timeout_micros, const State& state) {
+  timeout_micros_ = timeout_micros;
+  const auto is_gone = [&](NodeId id) {
+    return state.role != Role::kLeader || FindPeer(state.leading.peers, id) == nullptr;
+  };
+  if (helped_ != kNoNode && is_gone(helped_)) EndHelp(now_micros);
+  std::erase_if(laggards_, [&](const auto& laggard) { return is_gone(laggard.first); });
+  if (state.role != Role::kLeader) return;
+  for (const Peer& peer : state.leading.peers) Watch(now_micros, peer, state.commit_index);
+}
+
+void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
+  const Progress& progress = peer.progress;
+  const bool is_behind = progress.mode != ProgressMode::kReplicate ? progress.match_index < commit_index
+                                                                   : progress.next_index <= commit_index;
+  if (!is_behind && !laggards_.contains(peer.id)) return;
+  Laggard& laggard = laggards_[peer.id];
+  const bool has_acknowledged = progress.match_index > laggard.position.first;
+  const std::pair position(progress.match_index, progress.snapshot.offset);
+  if (std::exchange(laggard.position, position) != position) laggard.moved_micros = now;
+  const int64_t period = kTimeoutsPerSample * timeout_micros_;
+
+  // A member reports no progress while it installs a snapshot, so a pause then ends only the help, not the sample.
+  const bool has_paused = now - laggard.moved_micros > period;
+  const bool is_measurable = is_behind && activity_.HasRespondedWithin(peer.id, 2 * timeout_micros_) &&
+                             (!has_paused || progress.mode == ProgressMode::kSnapshot);
+  if (helped_ == peer.id && (!is_measurable || has_paused)) EndHelp(now);
+  if (!is_measurable) laggard.sample.reset();
+  if (!is_measurable || !has_acknowledged) return;
+
+  const Sample sample{now, progress.match_index, commit_index};
+  if (!laggard.sample.has_value()) {
+    laggard.sample = sample;
+  } else if (now - laggard.sample->micros >= period) {
+    Judge(peer.id, std::exchange(*laggard.sample, sample), sample);
+  }
+}
+
+void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to) {
+  LOCKSTEP_CHECK(to.match_index > from.match_index && to.commit_index >= from.commit_index);
+  const auto micros = static_cast<double>(to.micros - from.micros);
+  const auto acknowledged = static_cast<double>(to.match_index - from.match_index);
+  const auto committed = static_cast<double>(to.commit_index - from.commit_index);
+  const double micros_per_entry = 2 * micros / acknowledged;
+  const bool gains = committed < acknowledged * 7 / 8;
+  if (helped_ == kNoNode && !gains) {
+    const std::optional<int64_t> ended = laggards_.at(member).help_ended_micros;
+    const double expected = micros + micros_per_entry * static_cast<double>(to.commit_index - to.match_index);
+    if (ended.has_value() && static_cast<double>(to.micros - *ended) < kRestFactor * expected) return;
+    helped_ = member;
+    callbacks_.changed(member);
+  } else if (helped_ != member) {
+    return;
+  } else if (!gains && committed * micros_per_entry_ > micros * 3 / 2) {
+    // Even the longest wait has not slowed the clients down enough.
+    return EndHelp(to.micros);
+  }
+  micros_per_entry_ = micros_per_entry;
+}
+
+void CatchUpThrottle::EndHelp(int64_t now) {
+  laggards_.at(std::exchange(helped_, kNoNode)).help_ended_micros = now;
+  hold_.Stop();
+  callbacks_.wake();
+  callbacks_.changed(kNoNode);
+}
+
+bool CatchUpThrottle::Admits(size_t count) {
+  if (helped_ == kNoNode) return true;
+  if (hold_.is_set()) return false;
+  const double micros = std::min(micros_per_entry_ * static_cast<double>(count), static_cast<double>(timeout_micros_));
+  hold_.Set(static_cast<int64_t>(micros), callbacks_.wake);
+  return true;
+}
+
+}  // namespace lockstep::runtime
