@@ -31,17 +31,24 @@ void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
   const bool is_behind = progress.mode != ProgressMode::kReplicate ? progress.match_index < commit_index
                                                                    : progress.next_index <= commit_index;
   if (!is_behind && !laggards_.contains(peer.id)) return;
-  Laggard& laggard = laggards_[peer.id];
+  Laggard& laggard = laggards_.try_emplace(peer.id, Laggard{.moved_micros = now}).first->second;
   const bool has_acknowledged = progress.match_index > laggard.position.first;
+  const bool receives_snapshot = progress.mode == ProgressMode::kSnapshot;
+  if (std::exchange(laggard.receives_snapshot, receives_snapshot) && has_acknowledged) {
+    laggard.install_micros = now - laggard.moved_micros;
+  }
+  const bool responds = activity_.HasRespondedWithin(peer.id, 2 * timeout_micros_);
   const std::pair position(progress.match_index, progress.snapshot.offset);
-  if (std::exchange(laggard.position, position) != position) laggard.moved_micros = now;
-  const int64_t period = kTimeoutsPerSample * timeout_micros_;
+  if (std::exchange(laggard.position, position) != position || !responds) laggard.moved_micros = now;
 
-  // A member reports no progress while it installs a snapshot, so a pause then ends only the help, not the sample.
-  const bool has_paused = now - laggard.moved_micros > period;
-  const bool is_measurable = is_behind && activity_.HasRespondedWithin(peer.id, 2 * timeout_micros_) &&
-                             (!has_paused || progress.mode == ProgressMode::kSnapshot);
-  if (helped_ == peer.id && (!is_measurable || has_paused)) EndHelp(now);
+  const int64_t period = kTimeoutsPerSample * timeout_micros_;
+  const bool has_paused = now - laggard.moved_micros > period + (receives_snapshot ? 2 * laggard.install_micros : 0);
+  const bool is_measurable = is_behind && responds && (!has_paused || receives_snapshot);
+  if (helped_ == peer.id && (!is_measurable || has_paused)) {
+    EndHelp(now);
+    // An installation that is slower than expected only interrupts the help.
+    if (is_measurable) laggard.help_ended_micros.reset();
+  }
   if (!is_measurable) laggard.sample.reset();
   if (!is_measurable || !has_acknowledged) return;
 

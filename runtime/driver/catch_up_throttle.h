@@ -54,6 +54,9 @@ class CatchUpThrottle {
     // Holds the member's match index and its offset in a snapshot, which have last changed at `moved_micros`.
     std::pair<Index, uint64_t> position;
     int64_t moved_micros = 0;
+    // A member shows no progress while it installs a snapshot. The last one has taken this long.
+    int64_t install_micros = 0;
+    bool receives_snapshot = false;
     std::optional<Sample> sample;
     std::optional<int64_t> help_ended_micros;
   };

@@ -60,7 +60,7 @@ void Recovery::Run() {
   workload_.Stop();
   if (!Settle() || !RefuseNamesake() || !Serve()) return;
   if (world_.scenario.steady_load) load_.MeasureAfter();
-  if (world_.failed() || (world_.choices.Below(4) == 3 && !ServeUnderLoad())) return;
+  if (world_.failed() || (world_.choices.Below(4) == 3 && !ServeUnderLoad()) || !CatchUpUnderLoad()) return;
   if (world_.choices.Below(5) == 4) {
     if (SurviveDisaster()) context_.Reach(Goal::kRecovered);
     return;

@@ -44,6 +44,7 @@ class Recovery {
 
   bool ServeWithoutServer();
   bool ServeUnderLoad();
+  bool CatchUpUnderLoad();
   int BeginRound(const LoadComparison::Done& done);
   bool RefuseNamesake();
   bool Settle();

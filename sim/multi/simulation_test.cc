@@ -83,6 +83,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
         kChunksFetched,
         kPackRemoved,
         kPackRewritten,
+        kCaughtUpUnderLoad,
         kPutFromBytes,
         kPutFromSource,
         kGetCalled,

@@ -1032,9 +1032,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
     sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
     sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/backups.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
-    sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
+    sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h
+    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
+    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
     sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
     sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
     sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
@@ -1460,7 +1460,7 @@ lockstep_library(lockstep.sim.careless.careless
     lockstep.runtime.runtime lockstep.sim.process.process lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES admin_command.cc backups.cc client_process.cc context.cc disasters.cc host.cc machines.cc
+  SOURCES admin_command.cc backups.cc catch_up.cc client_process.cc context.cc disasters.cc host.cc machines.cc
     mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
     process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc site.cc site_host.cc slow_transfers.cc
     space_checks.cc tuning.cc workload.cc
