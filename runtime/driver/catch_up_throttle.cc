@@ -20,7 +20,7 @@ void CatchUpThrottle::OnStep(int64_t now_micros, int64_t timeout_micros, const S
   const auto is_gone = [&](NodeId id) {
     return state.role != Role::kLeader || FindPeer(state.leading.peers, id) == nullptr;
   };
-  if (helped_ != kNoNode && is_gone(helped_)) EndHelp(now_micros);
+  if (helped_ != kNoNode && is_gone(helped_)) EndHelp();
   std::erase_if(laggards_, [&](const auto& laggard) { return is_gone(laggard.first); });
   if (state.role != Role::kLeader) return;
   for (const Peer& peer : state.leading.peers) Watch(now_micros, peer, state.commit_index);
@@ -31,26 +31,27 @@ void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
   const bool is_behind = progress.mode != ProgressMode::kReplicate ? progress.match_index < commit_index
                                                                    : progress.next_index <= commit_index;
   if (!is_behind && !laggards_.contains(peer.id)) return;
-  Laggard& laggard = laggards_.try_emplace(peer.id, Laggard{.moved_micros = now}).first->second;
+  Laggard& laggard = laggards_[peer.id];
   const bool has_acknowledged = progress.match_index > laggard.position.first;
-  const bool receives_snapshot = progress.mode == ProgressMode::kSnapshot;
-  if (std::exchange(laggard.receives_snapshot, receives_snapshot) && has_acknowledged) {
-    laggard.install_micros = now - laggard.moved_micros;
-  }
-  const bool responds = activity_.HasRespondedWithin(peer.id, 2 * timeout_micros_);
   const std::pair position(progress.match_index, progress.snapshot.offset);
-  if (std::exchange(laggard.position, position) != position || !responds) laggard.moved_micros = now;
+  const bool has_moved = std::exchange(laggard.position, position) != position;
+  if (!is_behind || !activity_.HasRespondedWithin(peer.id, 2 * timeout_micros_)) {
+    if (helped_ == peer.id && !is_behind) laggard.rest_since_micros = now;
+    if (helped_ == peer.id) EndHelp();
+    laggard = {.position = position, .rest_since_micros = laggard.rest_since_micros};
+    return;
+  }
 
   const int64_t period = kTimeoutsPerSample * timeout_micros_;
-  const bool has_paused = now - laggard.moved_micros > period + (receives_snapshot ? 2 * laggard.install_micros : 0);
-  const bool is_measurable = is_behind && responds && (!has_paused || receives_snapshot);
-  if (helped_ == peer.id && (!is_measurable || has_paused)) {
-    EndHelp(now);
-    // An installation that is slower than expected only interrupts the help.
-    if (is_measurable) laggard.help_ended_micros.reset();
+  const int64_t pause = now - laggard.moved_micros.value_or(now);
+  if (pause > period + 2 * laggard.longest_pause_micros) {
+    if (helped_ == peer.id) EndHelp();
+    laggard.sample.reset();
   }
-  if (!is_measurable) laggard.sample.reset();
-  if (!is_measurable || !has_acknowledged) return;
+  if (!has_moved) return;
+  laggard.moved_micros = now;
+  laggard.longest_pause_micros = std::max(laggard.longest_pause_micros, pause);
+  if (!has_acknowledged) return;
 
   const Sample sample{now, progress.match_index, commit_index};
   if (!laggard.sample.has_value()) {
@@ -67,23 +68,24 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
   const auto committed = static_cast<double>(to.commit_index - from.commit_index);
   const double micros_per_entry = 2 * micros / acknowledged;
   const bool gains = committed < acknowledged * 7 / 8;
+  std::optional<int64_t>& rest_since = laggards_.at(member).rest_since_micros;
   if (helped_ == kNoNode && !gains) {
-    const std::optional<int64_t> ended = laggards_.at(member).help_ended_micros;
     const double expected = micros + micros_per_entry * static_cast<double>(to.commit_index - to.match_index);
-    if (ended.has_value() && static_cast<double>(to.micros - *ended) < kRestFactor * expected) return;
+    if (rest_since.has_value() && static_cast<double>(to.micros - *rest_since) < kRestFactor * expected) return;
     helped_ = member;
     callbacks_.changed(member);
   } else if (helped_ != member) {
     return;
   } else if (!gains && committed * micros_per_entry_ > micros * 3 / 2) {
     // Even the longest wait has not slowed the clients down enough.
-    return EndHelp(to.micros);
+    rest_since = to.micros;
+    return EndHelp();
   }
   micros_per_entry_ = micros_per_entry;
 }
 
-void CatchUpThrottle::EndHelp(int64_t now) {
-  laggards_.at(std::exchange(helped_, kNoNode)).help_ended_micros = now;
+void CatchUpThrottle::EndHelp() {
+  helped_ = kNoNode;
   hold_.Stop();
   callbacks_.wake();
   callbacks_.changed(kNoNode);

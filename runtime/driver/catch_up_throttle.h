@@ -53,18 +53,18 @@ class CatchUpThrottle {
   struct Laggard {
     // Holds the member's match index and its offset in a snapshot, which have last changed at `moved_micros`.
     std::pair<Index, uint64_t> position;
-    int64_t moved_micros = 0;
-    // A member shows no progress while it installs a snapshot. The last one has taken this long.
-    int64_t install_micros = 0;
-    bool receives_snapshot = false;
+    std::optional<int64_t> moved_micros;
+    // A member shows no progress while it installs a snapshot, for example, so a pause is judged by the earlier ones.
+    int64_t longest_pause_micros = 0;
     std::optional<Sample> sample;
-    std::optional<int64_t> help_ended_micros;
+    // At this time, help has last ended because it had succeeded or was futile.
+    std::optional<int64_t> rest_since_micros;
   };
 
   void Watch(int64_t now, const Peer& peer, Index commit_index);
   // Starts, adjusts or ends the help for `member`, by what it has achieved between two samples.
   void Judge(NodeId member, const Sample& from, const Sample& to);
-  void EndHelp(int64_t now);
+  void EndHelp();
 
   const PeerActivity& activity_;
   const Callbacks callbacks_;

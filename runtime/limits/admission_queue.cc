@@ -58,7 +58,8 @@ int64_t AdmissionQueue::CostOf(const Request& request) const {
 }
 
 void AdmissionQueue::SetIdleLatency(int64_t micros) {
-  idle_latency_micros_ = micros;
+  // A clock may step back within its error bound.
+  idle_latency_micros_ = std::max<int64_t>(0, micros);
   knows_idle_latency_ = true;
 }
 

@@ -190,5 +190,11 @@ TEST(AdmissionQueueTest, ManySourcesWithOneRequestEachAreNotAllServedTooLate) {
   EXPECT_GT(count_answers(30'001), 2400);
 }
 
+TEST(AdmissionQueueTest, ServesAfterTheClockHasSteppedBack) {
+  Node node;
+  node.queue.SetIdleLatency(-15'000);
+  EXPECT_EQ(node.Burst(10, /*latency_micros=*/1000), 10);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

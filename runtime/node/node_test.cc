@@ -308,11 +308,11 @@ TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {
   EXPECT_EQ(ReadAt(4, "a").reply, "2");
 
   // It is away when it is removed.
+  EXPECT_EQ(nodes_[4]->status().removed, absl::OkStatus());
   nodes_[4].reset();
   ASSERT_EQ(ProposeSomewhere("a=3").status, absl::OkStatus());
   ASSERT_EQ(nodes_[leader_]->Remove(fourth, kLong).status, absl::OkStatus());
   ASSERT_EQ(Start(4, options), absl::OkStatus());
-  EXPECT_EQ(nodes_[4]->status().removed, absl::OkStatus());
   for (int i = 0; i < 3000 && nodes_[4]->status().removed.ok(); ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }

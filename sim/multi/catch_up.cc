@@ -1,5 +1,6 @@
 // This file implements the phase of Recovery in which clients write faster than a lagging replica can receive entries.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -12,9 +13,11 @@ namespace {
 constexpr char kCatchUpProperty[] = "CatchesUpUnderLoad";
 constexpr int kEagerWriters = 2;
 constexpr Index kLagEntries = 40;
-// The lag must shrink in all but a few periods. A leader watches a replica before it helps, and a new one begins again.
+// A period lasts this long, and until the replica's log has grown. The lag must shrink in all but a few periods of a
+// term, because each leader watches a replica before it helps. The phase ends anyway if leaders keep changing.
 constexpr int64_t kTimeoutsPerPeriod = 60;
-constexpr int kLostPeriodsMax = 4;
+constexpr int kLostPeriodsPerTermMax = 6;
+constexpr size_t kLostTermsMax = 4;
 
 void WriteWhile(const std::weak_ptr<void>& wanted, Workload& workload, GroupRecord& group) {
   if (wanted.expired()) return;
@@ -34,7 +37,7 @@ bool Recovery::CatchUpUnderLoad() {
     const NodeId voter = group->VoterOn(host.number());
     return group->stores_objects() || voter == kNoNode || !operator_.CanLose(*group, voter);
   });
-  if (groups.empty()) return true;
+  if (groups.empty() || !world_.checks.liveness) return true;
   GroupRecord& group = *context_.Pick(groups);
   const auto committed = [&group] { return group.checks().monitor.committed_index(); };
 
@@ -49,24 +52,28 @@ bool Recovery::CatchUpUnderLoad() {
   if (!Finish("Liveness")) return false;
 
   host.process()->SlowDiskUntil(INT64_MAX);
-  const auto lag = [&] {
+  const State stopped{};
+  const auto state = [&]() -> const State& {
     const runtime::Group* const replica = host.FindWorking(group.id);
-    return committed() - std::min(committed(), replica == nullptr ? 0 : replica->state().log.last_index());
+    return replica == nullptr ? stopped : replica->state();
   };
+  const auto lag = [&] { return committed() - std::min(committed(), state().log.last_index()); };
   const auto is_behind = [&] { return lag() > 2 * Index{kEagerWriters} && !world_.failed(); };
-  for (int lost_periods = 0; is_behind() && lost_periods <= kLostPeriodsMax;) {
-    const Index before = lag();
-    const int64_t end = world_.now + kTimeoutsPerPeriod * context_.pace_micros();
-    while (is_behind() && world_.now < end) context_.RunNextTask();
-    if (lag() >= before) ++lost_periods;
-  }
-  if (is_behind() && world_.checks.liveness) {
-    context_.Fail(kCatchUpProperty, group, group.VoterOn(host.number()),
+  for (std::map<Term, int> lost_periods; is_behind() && lost_periods.size() <= kLostTermsMax;) {
+    const Index lag_before = lag();
+    const Index last_before = state().log.last_index();
+    const auto period_micros = [&] {
+      return state().log.last_index() == last_before ? world_.scenario.liveness_bound_micros
+                                                     : kTimeoutsPerPeriod * context_.pace_micros();
+    };
+    for (const int64_t start = world_.now; is_behind() && world_.now < start + period_micros();) context_.RunNextTask();
+    if (lag() < lag_before || ++lost_periods[state().current_term] <= kLostPeriodsPerTermMax) continue;
+    context_.Fail(kCatchUpProperty, group, state().id,
                   absl::StrCat("the replica stays ", lag(), " entries behind while clients write"));
   }
+  if (!is_behind()) context_.Reach(Goal::kCaughtUpUnderLoad);
   if (host.process() != nullptr) host.process()->SlowDiskUntil(0);
   wanted.reset();
-  context_.Reach(Goal::kCaughtUpUnderLoad);
   return Settle() && Serve();
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel, and that the
-# switches of tests/refusals apply.
+# Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel and MATRIX.md, and
+# that the switches of tests/refusals apply.
 set -uo pipefail
 cd "$(dirname "$(readlink -f README.md)")" || exit 2
 folder=tests/mutants
@@ -13,6 +13,7 @@ for patch in "$folder"/{patches,unsimulated}/*.patch; do
   fi
   [[ $patch == */unsimulated/* ]] && continue
   grep -q "^    \"$id\": \[" "$folder/BUILD.bazel" || { echo "$folder/BUILD.bazel does not list $id" && status=1; }
+  grep -qE "^\| [^A-Z|]*$id\b" "$folder/MATRIX.md" || { echo "$folder/MATRIX.md lacks $id: ./run zoo $id" && status=1; }
 done
 copy="$(mktemp -d)"
 trap 'rm -rf "$copy"' EXIT

@@ -46,10 +46,12 @@ void LockClients::PlanAbandonment(Procedure& steps) {
   request.set_lease(kWaiter);
   const Host* const host = context_.Pick(fleet_.Members());
   const auto open = std::make_shared<int64_t>(context_.world.choices.Between(1, 6));
+  // An impatient waiter gives up while its key is still being written.
+  const int64_t patience_max = 1'000'000 >> context_.Pick<int>({0, 6, 7, 8});
   steps.Do([=, this] {
     for (int64_t calls = *open; calls > 0; --calls) {
-      api_.Call<v3lockpb::LockResponse>(*host, kRoot, LockWithin(context_.world.choices.Between(1, 1'000'000)), request,
-                                        [open](const auto&, const auto&) { --*open; });
+      api_.Call<v3lockpb::LockResponse>(*host, kRoot, LockWithin(context_.world.choices.Between(1, patience_max)),
+                                        request, [open](const auto&, const auto&) { --*open; });
     }
   });
   steps.Await("the key of a waiter that has given up is deleted", [host, open] {
