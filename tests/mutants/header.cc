@@ -34,6 +34,7 @@ constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Laye
                                                                   {"server/common/", Layer::kService},
                                                                   {"server/store/", Layer::kService},
                                                                   {"server/etcd/service/", Layer::kService},
+                                                                  {"runtime/storage/stamp/", Layer::kMember},
                                                                   {"runtime/multi/", Layer::kMulti},
                                                                   {"runtime/objects/", Layer::kMulti},
                                                                   {"runtime/storage/packs/", Layer::kMulti},
