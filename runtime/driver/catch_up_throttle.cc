@@ -28,8 +28,11 @@ void CatchUpThrottle::OnStep(int64_t now_micros, int64_t timeout_micros, const S
 
 void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
   const Progress& progress = peer.progress;
-  const bool is_behind = progress.mode != ProgressMode::kReplicate ? progress.match_index < commit_index
-                                                                   : progress.next_index <= commit_index;
+  const bool is_sent_all = progress.mode == ProgressMode::kReplicate && progress.next_index > commit_index;
+  const Index lag = commit_index - std::min(commit_index, progress.match_index);
+  const bool is_close = helped_ == peer.id && is_sent_all &&
+                        micros_per_entry_ * static_cast<double>(lag) <= static_cast<double>(timeout_micros_);
+  const bool is_behind = lag > 0 && !is_close;
   if (!is_behind && !laggards_.contains(peer.id)) return;
   Laggard& laggard = laggards_[peer.id];
   const bool has_acknowledged = progress.match_index > laggard.position.first;
@@ -48,6 +51,7 @@ void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
     if (helped_ == peer.id) EndHelp();
     laggard.sample.reset();
   }
+  if (is_sent_all && laggard.sample.has_value()) laggard.sample->has_been_sent_all = true;
   if (!has_moved) return;
   laggard.moved_micros = now;
   laggard.longest_pause_micros = std::max(laggard.longest_pause_micros, pause);
@@ -68,20 +72,22 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
   const auto committed = static_cast<double>(to.commit_index - from.commit_index);
   const double micros_per_entry = 2 * micros / acknowledged;
   const bool gains = committed < acknowledged * 7 / 8;
+  // Only a member that has had work all the time has shown its speed. That work may also have waited in the network.
+  const bool was_busy = !from.has_been_sent_all || to.match_index < from.commit_index;
   std::optional<int64_t>& rest_since = laggards_.at(member).rest_since_micros;
-  if (helped_ == kNoNode && !gains) {
+  if (helped_ == kNoNode && was_busy && !gains) {
     const double expected = micros + micros_per_entry * static_cast<double>(to.commit_index - to.match_index);
     if (rest_since.has_value() && static_cast<double>(to.micros - *rest_since) < kRestFactor * expected) return;
     helped_ = member;
     callbacks_.changed(member);
   } else if (helped_ != member) {
     return;
-  } else if (!gains && committed * micros_per_entry_ > micros * 3 / 2) {
-    // Even the longest wait has not slowed the clients down enough.
+  } else if (!gains && (!was_busy || committed * micros_per_entry_ > micros * 3 / 2)) {
+    // The member is as close as its latency allows, or even the longest wait has not slowed the clients down enough.
     rest_since = to.micros;
     return EndHelp();
   }
-  micros_per_entry_ = micros_per_entry;
+  if (was_busy) micros_per_entry_ = micros_per_entry;
 }
 
 void CatchUpThrottle::EndHelp() {

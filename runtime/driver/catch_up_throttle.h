@@ -1,7 +1,7 @@
 // CatchUpThrottle lets a leader slow its clients down for a member that would otherwise never catch up.
 //
-// A member is behind while committed entries have not even been sent to it. If it makes progress, but for a long time
-// gains nothing on the commit index, the leader proposes half as fast as that member acknowledges. That has limits:
+// If a member works through a backlog for a long time, and gains nothing on the commit index, the leader proposes half
+// as fast as that member acknowledges. That has limits:
 //
 // - No proposal is refused, and none waits much longer than an election timeout.
 // - The help ends if the member stops making progress, or gains nothing despite it.
@@ -49,6 +49,7 @@ class CatchUpThrottle {
     int64_t micros = 0;
     Index match_index = 0;
     Index commit_index = 0;
+    bool has_been_sent_all = false;  // At some time since, no committed entry has waited to be sent to the member.
   };
   struct Laggard {
     // Holds the member's match index and its offset in a snapshot, which have last changed at `moved_micros`.

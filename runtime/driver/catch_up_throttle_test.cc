@@ -1,4 +1,6 @@
 // A member that would never catch up does so, and clients pay for that only briefly, and only if it helps.
+#include "runtime/driver/catch_up_throttle.h"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -81,7 +83,7 @@ TEST_F(CatchUpThrottleTest, AMemberThatGainsByItselfSlowsNobody) {
 
 TEST_F(CatchUpThrottleTest, StoppingTheMemberEndsTheHelp) {
   Start(/*sync_micros=*/8000, /*window=*/1);
-  WriteFor(2 * kSecond);
+  WriteFor(3 * kSecond);
   ASSERT_EQ(changes_, std::vector{laggard_});
   cluster_.cut_off = {laggard_};
   WriteFor(5 * kElectionMicros);
@@ -91,8 +93,8 @@ TEST_F(CatchUpThrottleTest, StoppingTheMemberEndsTheHelp) {
 TEST_F(CatchUpThrottleTest, AMemberThatStaysSlowCostsLittle) {
   Start(/*sync_micros=*/200'000, /*window=*/1);
   const int unhindered = WriteFor(kSecond);
-  EXPECT_GT(WriteFor(30 * kSecond), 25 * unhindered);
-  EXPECT_FALSE(changes_.empty());
+  EXPECT_GT(WriteFor(60 * kSecond), 50 * unhindered);
+  EXPECT_EQ(changes_, (std::vector<uint32_t>{laggard_, 0}));
 }
 
 TEST_F(CatchUpThrottleTest, TheHelpEndsIfClientsDoNotWaitForTheirAnswers) {
@@ -106,6 +108,27 @@ TEST_F(CatchUpThrottleTest, TheHelpEndsIfClientsDoNotWaitForTheirAnswers) {
   cluster_.clock().Advance(kSecond);
   EXPECT_EQ(unanswered, 0);
   EXPECT_EQ(changes_, (std::vector<uint32_t>{laggard_, 0}));
+}
+
+// A wide window hides a slow link: everything is sent at once, and waits in the network.
+TEST(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughEveryEntryHasBeenSent) {
+  MemoryClock clock;
+  PeerActivity activity(clock, 50'000);
+  std::vector<NodeId> changes;
+  CatchUpThrottle throttle(clock, activity, {[] {}, [&changes](NodeId member) { changes.push_back(member); }});
+  const NodeId member{2, 0};
+  State state;
+  state.role = Role::kLeader;
+  state.leading.peers.push_back({member, {.mode = ProgressMode::kReplicate}});
+  Progress& progress = state.leading.peers.front().progress;
+  for (int millis = 0; millis < 60'000 && changes.size() < 2; ++millis, clock.Advance(1000)) {
+    if (throttle.Admits(1)) progress.next_index = ++state.commit_index + 1;
+    if (millis % 3 == 0) ++progress.match_index;
+    activity.OnResponse(member);
+    throttle.OnStep(clock.now_micros(), /*timeout_micros=*/50'000, state);
+  }
+  EXPECT_EQ(changes, (std::vector{member, kNoNode}));
+  EXPECT_LE(state.commit_index - progress.match_index, 10U);
 }
 
 }  // namespace
