@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "sim/multi/process.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
