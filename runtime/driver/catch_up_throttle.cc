@@ -12,6 +12,8 @@ namespace {
 constexpr int64_t kTimeoutsPerSample = 20;
 // Help is repeated only after a rest that is this many times as long as the help is expected to take.
 constexpr double kRestFactor = 3;
+// Help slows the clients down by at most this factor, so a member needs a quarter of their speed to get any.
+constexpr double kSlowdownMax = 8;
 
 }  // namespace
 
@@ -76,18 +78,21 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
   const bool was_busy = !from.has_been_sent_all || to.match_index < from.commit_index;
   std::optional<int64_t>& rest_since = laggards_.at(member).rest_since_micros;
   if (helped_ == kNoNode && was_busy && !gains) {
+    micros_per_entry_max_ = kSlowdownMax * micros / committed;
+    if (micros_per_entry > micros_per_entry_max_) return;
     const double expected = micros + micros_per_entry * static_cast<double>(to.commit_index - to.match_index);
     if (rest_since.has_value() && static_cast<double>(to.micros - *rest_since) < kRestFactor * expected) return;
     helped_ = member;
     callbacks_.changed(member);
   } else if (helped_ != member) {
     return;
-  } else if (!gains && (!was_busy || committed * micros_per_entry_ > micros * 3 / 2)) {
+  } else if (!gains && (!was_busy || micros_per_entry_ >= micros_per_entry_max_ ||
+                        committed * micros_per_entry_ > micros * 3 / 2)) {
     // The member is as close as its latency allows, or even the longest wait has not slowed the clients down enough.
     rest_since = to.micros;
     return EndHelp();
   }
-  if (was_busy) micros_per_entry_ = micros_per_entry;
+  if (was_busy) micros_per_entry_ = std::min(micros_per_entry, micros_per_entry_max_);
 }
 
 void CatchUpThrottle::EndHelp() {

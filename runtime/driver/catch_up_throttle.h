@@ -4,6 +4,7 @@
 // as fast as that member acknowledges. That has limits:
 //
 // - No proposal is refused, and none waits much longer than an election timeout.
+// - Clients keep an eighth of their rate. A member that is too slow for that gets no help.
 // - The help ends if the member stops making progress, or gains nothing despite it.
 // - A member that falls behind again gets more help only if that is expected to take a small part of the time.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_CATCH_UP_THROTTLE_H_
@@ -73,7 +74,8 @@ class CatchUpThrottle {
   std::map<NodeId, Laggard> laggards_;  // Holds the members that have been behind while this node has led.
   NodeId helped_;
   double micros_per_entry_ = 0;
-  Timer hold_;  // Proposals wait while this is set.
+  double micros_per_entry_max_ = 0;  // This bound derives from the clients' rate before the help began.
+  Timer hold_;                       // Proposals wait while this is set.
 };
 
 }  // namespace lockstep::runtime

@@ -111,24 +111,52 @@ TEST_F(CatchUpThrottleTest, TheHelpEndsIfClientsDoNotWaitForTheirAnswers) {
 }
 
 // A wide window hides a slow link: everything is sent at once, and waits in the network.
-TEST(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughEveryEntryHasBeenSent) {
-  MemoryClock clock;
-  PeerActivity activity(clock, 50'000);
-  std::vector<NodeId> changes;
-  CatchUpThrottle throttle(clock, activity, {[] {}, [&changes](NodeId member) { changes.push_back(member); }});
-  const NodeId member{2, 0};
-  State state;
-  state.role = Role::kLeader;
-  state.leading.peers.push_back({member, {.mode = ProgressMode::kReplicate}});
-  Progress& progress = state.leading.peers.front().progress;
-  for (int millis = 0; millis < 60'000 && changes.size() < 2; ++millis, clock.Advance(1000)) {
-    if (throttle.Admits(1)) progress.next_index = ++state.commit_index + 1;
-    if (millis % 3 == 0) ++progress.match_index;
-    activity.OnResponse(member);
-    throttle.OnStep(clock.now_micros(), /*timeout_micros=*/50'000, state);
+class CatchUpThrottleRuleTest : public testing::Test {
+ protected:
+  static constexpr NodeId kMember{2, 0};
+
+  CatchUpThrottleRuleTest() {
+    state_.role = Role::kLeader;
+    state_.leading.peers.push_back({kMember, {.mode = ProgressMode::kReplicate}});
   }
-  EXPECT_EQ(changes, (std::vector{member, kNoNode}));
-  EXPECT_LE(state.commit_index - progress.match_index, 10U);
+
+  // Offers a write every millisecond, and returns the number admitted. It stops early when a help ends.
+  Index Run(int millis, int millis_per_acknowledgement) {
+    const Index before = state_.commit_index;
+    for (int now = 0; now < millis && changes_.size() < 2; ++now, clock_.Advance(1000)) {
+      if (throttle_.Admits(1)) progress().next_index = ++state_.commit_index + 1;
+      if (now % millis_per_acknowledgement == 0) ++progress().match_index;
+      activity_.OnResponse(kMember);
+      throttle_.OnStep(clock_.now_micros(), /*timeout_micros=*/50'000, state_);
+    }
+    return state_.commit_index - before;
+  }
+  Progress& progress() { return state_.leading.peers.front().progress; }
+
+  MemoryClock clock_;
+  PeerActivity activity_{clock_, 50'000};
+  std::vector<NodeId> changes_;
+  CatchUpThrottle throttle_{clock_, activity_, {[] {}, [this](NodeId member) { changes_.push_back(member); }}};
+  State state_;
+};
+
+TEST_F(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughEveryEntryHasBeenSent) {
+  Run(60'000, /*millis_per_acknowledgement=*/3);
+  EXPECT_EQ(changes_, (std::vector{kMember, kNoNode}));
+  EXPECT_LE(state_.commit_index - progress().match_index, 10U);
+}
+
+TEST_F(CatchUpThrottleRuleTest, AMemberThatIsFarTooSlowSlowsNobody) {
+  EXPECT_EQ(Run(60'000, /*millis_per_acknowledgement=*/5), 60'000U);
+}
+
+TEST_F(CatchUpThrottleRuleTest, ClientsKeepAnEighthOfTheirRateIfTheMemberGetsSlower) {
+  Run(3000, /*millis_per_acknowledgement=*/3);
+  ASSERT_EQ(changes_, std::vector{kMember});
+  const int64_t start = clock_.now_micros();
+  const auto writes = static_cast<int64_t>(Run(10'000, /*millis_per_acknowledgement=*/20));
+  EXPECT_GE(writes * 8000, clock_.now_micros() - start);
+  EXPECT_EQ(changes_, (std::vector{kMember, kNoNode}));
 }
 
 }  // namespace

@@ -1,10 +1,11 @@
 // This file implements the phase of Recovery in which clients write faster than a lagging replica can receive entries.
 #include <algorithm>
-#include <map>
-#include <memory>
+#include <deque>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/lifetime.h"
 #include "sim/multi/recovery.h"
 
 namespace lockstep::sim::multi {
@@ -13,20 +14,53 @@ namespace {
 constexpr char kCatchUpProperty[] = "CatchesUpUnderLoad";
 constexpr int kEagerWriters = 2;
 constexpr Index kLagEntries = 40;
-// A period lasts this long, and until the replica's log has grown. The lag must shrink in all but a few periods of a
-// term, because each leader watches a replica before it helps. The phase ends anyway if leaders keep changing.
+// A period lasts this long, and until the replica's log has grown. The lag must shrink in all but a few periods,
+// because a leader watches a replica before it helps.
 constexpr int64_t kTimeoutsPerPeriod = 60;
-constexpr int kLostPeriodsPerTermMax = 6;
-constexpr size_t kLostTermsMax = 4;
+constexpr int kLostPeriodsMax = 8;
 
-void WriteWhile(const std::weak_ptr<void>& wanted, Workload& workload, GroupRecord& group) {
-  if (wanted.expired()) return;
-  workload.Write(group, 0, [wanted, &workload, &group](bool) { WriteWhile(wanted, workload, group); });
-}
+// A Writer begins a write when its last one has ended, and at most one per interval, until it is destroyed.
+class Writer {
+ public:
+  Writer(Context& context, Workload& workload, GroupRecord& group, int64_t interval_micros)
+      : context_(context), workload_(workload), group_(group), interval_micros_(interval_micros) {
+    Write();
+  }
+
+ private:
+  void Write() {
+    workload_.Write(group_, 0, lifetime_.Guard([this, next = context_.world.now + interval_micros_](bool) {
+      context_.tasks.RunAfter(std::max<int64_t>(0, next - context_.world.now), lifetime_.Guard([this] { Write(); }));
+    }));
+  }
+
+  Context& context_;
+  Workload& workload_;
+  GroupRecord& group_;
+  const int64_t interval_micros_;
+  runtime::Lifetime lifetime_;
+};
 
 }  // namespace
 
-// If only one entry may be on its way to each replica, two clients suffice to outrun one with a slow disk.
+int64_t Recovery::MeasureSlowReplica(Host& host, GroupRecord& group) {
+  const int64_t start = world_.now;
+  host.process()->SlowDiskUntil(INT64_MAX);
+  for (Index entry = 0; entry < kLagEntries; ++entry) {
+    steps_.Retry("a write is measured", [&](StepQueue::Done done) { workload_.Write(group, 0, std::move(done)); });
+    if (!Finish("Liveness")) return 0;
+    const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
+    const auto lacks_it = [&, index = group.checks().monitor.committed_index()] {
+      const runtime::Group* const replica = host.FindWorking(group.id);
+      return replica != nullptr && replica->state().storage.durable_index < index;
+    };
+    while (lacks_it() && !world_.failed() && world_.now < deadline) context_.RunNextTask();
+  }
+  return (world_.now - start) / static_cast<int64_t>(kLagEntries);
+}
+
+// If only one entry may be on its way to each replica, a few clients outrun one with a slow disk. Each writes as fast
+// as that replica can store, which keeps them within the factor up to which a leader helps (docs/limits.md).
 bool Recovery::CatchUpUnderLoad() {
   const Options& options = world_.scenario.options;
   if (options.append_entries_max != 1 || options.inflight_messages_max != 1 || world_.choices.Below(2) == 0)
@@ -37,19 +71,23 @@ bool Recovery::CatchUpUnderLoad() {
     const NodeId voter = group->VoterOn(host.number());
     return group->stores_objects() || voter == kNoNode || !operator_.CanLose(*group, voter);
   });
-  if (groups.empty() || !world_.checks.liveness) return true;
+  if (groups.empty() || host.process() == nullptr || !world_.checks.liveness) return true;
   GroupRecord& group = *context_.Pick(groups);
   const auto committed = [&group] { return group.checks().monitor.committed_index(); };
+  const int64_t micros_per_entry = MeasureSlowReplica(host, group);
+  if (world_.failed()) return false;
 
   context_.Log(host.number(), absl::StrCat("stays down while clients write to group ", group.id));
   host.SetHeldDown(true);
   host.Stop();
-  auto wanted = std::make_shared<char>();
-  for (int writer = 0; writer < kEagerWriters; ++writer) WriteWhile(wanted, workload_, group);
+  std::deque<Writer> writers;
+  for (int writer = 0; writer < kEagerWriters; ++writer)
+    writers.emplace_back(context_, workload_, group, micros_per_entry);
   steps_.Await("the others go on", [committed, goal = committed() + kLagEntries] { return committed() >= goal; });
   steps_.Do([&host] { host.SetHeldDown(false); });
   steps_.Await("the replica returns", [&host, &group] { return host.FindWorking(group.id) != nullptr; });
-  if (!Finish("Liveness")) return false;
+  const int64_t outage_micros = static_cast<int64_t>(kLagEntries) * micros_per_entry;
+  if (!Finish("Liveness", outage_micros + world_.scenario.liveness_bound_micros)) return false;
 
   host.process()->SlowDiskUntil(INT64_MAX);
   const State stopped{};
@@ -59,7 +97,7 @@ bool Recovery::CatchUpUnderLoad() {
   };
   const auto lag = [&] { return committed() - std::min(committed(), state().log.last_index()); };
   const auto is_behind = [&] { return lag() > 2 * Index{kEagerWriters} && !world_.failed(); };
-  for (std::map<Term, int> lost_periods; is_behind() && lost_periods.size() <= kLostTermsMax;) {
+  for (int lost_periods = 0; is_behind();) {
     const Index lag_before = lag();
     const Index last_before = state().log.last_index();
     const auto period_micros = [&] {
@@ -67,13 +105,13 @@ bool Recovery::CatchUpUnderLoad() {
                                                      : kTimeoutsPerPeriod * context_.pace_micros();
     };
     for (const int64_t start = world_.now; is_behind() && world_.now < start + period_micros();) context_.RunNextTask();
-    if (lag() < lag_before || ++lost_periods[state().current_term] <= kLostPeriodsPerTermMax) continue;
+    if (lag() < lag_before || ++lost_periods <= kLostPeriodsMax) continue;
     context_.Fail(kCatchUpProperty, group, state().id,
                   absl::StrCat("the replica stays ", lag(), " entries behind while clients write"));
   }
   if (!is_behind()) context_.Reach(Goal::kCaughtUpUnderLoad);
   if (host.process() != nullptr) host.process()->SlowDiskUntil(0);
-  wanted.reset();
+  writers.clear();
   return Settle() && Serve();
 }
 

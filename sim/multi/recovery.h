@@ -45,6 +45,8 @@ class Recovery {
   bool ServeWithoutServer();
   bool ServeUnderLoad();
   bool CatchUpUnderLoad();
+  // Slows the disk of `host` down, and returns the mean time from a write's start until its replica has stored it.
+  int64_t MeasureSlowReplica(Host& host, GroupRecord& group);
   int BeginRound(const LoadComparison::Done& done);
   bool RefuseNamesake();
   bool Settle();

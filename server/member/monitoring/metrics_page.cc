@@ -81,6 +81,8 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
                 status.configuration.configuration.learners.contains(status.id));
   metrics.Counter("etcd_server_leader_changes_seen_total", "How often the leader has changed.",
                   static_cast<double>(from_.node_watch.leader_changes()));
+  metrics.Gauge("lockstep_writes_slowed", "Whether this leader slows writes down until a member has caught up.",
+                from_.node_watch.slows_writes());
   metrics.Gauge("etcd_server_proposals_pending", "Commands whose end is open.",
                 static_cast<double>(figures.proposals_open));
   metrics.Gauge("etcd_server_proposals_committed_total", "The last entry that is decided.",
@@ -142,8 +144,9 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
                 static_cast<double>(status.snapshot.last_included.index));
   metrics.Gauge("lockstep_founders_awaited", "Founders that must be met before this member takes part.",
                 static_cast<double>(status.awaited.size()));
-  metrics.Gauge("lockstep_storage_ok", "Whether the disk works.",
-                status.storage.ok() && from_.vitals.Checks()["disk"].empty() && CheckSpace(from_.node, from_.machine).ok());
+  metrics.Gauge(
+      "lockstep_storage_ok", "Whether the disk works.",
+      status.storage.ok() && from_.vitals.Checks()["disk"].empty() && CheckSpace(from_.node, from_.machine).ok());
 }
 
 void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
@@ -172,8 +175,8 @@ void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
   gauge("lockstep_zookeeper_buffer_bytes", "Memory in the buffers of ZooKeeper connections.", server.buffer_bytes);
   counter("lockstep_zookeeper_packets_received_total", "ZooKeeper packets received.", server.packets_received);
   counter("lockstep_zookeeper_packets_sent_total", "ZooKeeper packets sent.", server.packets_sent);
-  counter("lockstep_zookeeper_connections_dropped_total", "ZooKeeper connections that this member has closed for a reason that it logs.",
-          server.connections_dropped);
+  counter("lockstep_zookeeper_connections_dropped_total",
+          "ZooKeeper connections that this member has closed for a reason that it logs.", server.connections_dropped);
   counter("lockstep_zookeeper_sessions_expired_total", "ZooKeeper sessions that this member has expired.",
           server.sessions_expired);
 }
@@ -183,7 +186,8 @@ void MetricsPage::AddStorage(MetricsText& metrics) const {
   const auto* const disk = dynamic_cast<const kvsm::DiskDatabase*>(&from_.machine.storage());
   if (disk == nullptr) return;
   const kvsm::DiskStatistics figures = disk->figures();
-  metrics.Gauge("lockstep_storage_file_bytes", "The size of the disk engine's files.", static_cast<double>(figures.file_bytes));
+  metrics.Gauge("lockstep_storage_file_bytes", "The size of the disk engine's files.",
+                static_cast<double>(figures.file_bytes));
   metrics.Gauge("lockstep_storage_memory_bytes", "Memory in use of --cache-bytes.",
                 static_cast<double>(figures.memory_bytes));
   metrics.Counter("lockstep_storage_lookups_total", "Keys looked up: found in memory, or looked for in files.");

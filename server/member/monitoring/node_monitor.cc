@@ -46,7 +46,8 @@ void NodeMonitor::OnStorage(const absl::Status& status) {
 }
 
 void NodeMonitor::OnSlowingFor(NodeId member) {
-  if (member == kNoNode) return log_.Info("writes are no longer slowed down");
+  slows_writes_ = member != kNoNode;
+  if (!slows_writes_) return log_.Info("writes are no longer slowed down");
   log_.Warn("slowing writes down until a member has caught up",
             {{"member", book_.NameOf(member)}, {"check", "that member's disk and link"}});
 }

@@ -46,6 +46,8 @@ class NodeMonitor final : public NodeObserver {
   LatencyMonitor& latency() { return latency_; }
   const LatencyMonitor& latency() const { return latency_; }
   uint64_t leader_changes() const { return leader_changes_; }
+  // Returns true while this member slows writes down for one that lags.
+  bool slows_writes() const { return slows_writes_; }
   // Returns the number of peer connections whose certificate was refused.
   uint64_t refused() const { return refused_; }
 
@@ -64,6 +66,7 @@ class NodeMonitor final : public NodeObserver {
   NodeId leader_;  // Identifies the last known leader.
   uint64_t leader_changes_ = 0;
   uint64_t refused_ = 0;
+  bool slows_writes_ = false;
 };
 
 }  // namespace lockstep::runtime
