@@ -44,7 +44,7 @@ bool FaultyDisk::DrawCrashAt(Operation operation) {
 absl::Status FaultyDisk::Fail(Fault fault, const std::string& path) {
   has_had_failure_ = true;
   world_.Inject(fault, FaultPhase::kOnce, node());
-  return absl::DataLossError(path + ": Input/output error");
+  return absl::DataLossError(path + (fault == Fault::kSyncFailure ? kSyncErrorText : kWriteErrorText));
 }
 
 bool FaultyDisk::IsInjectedIoError(const absl::Status& status) const {

@@ -13,6 +13,10 @@
 
 namespace lockstep::sim {
 
+// In the message of an injected error, one of these follows the path.
+inline constexpr char kWriteErrorText[] = ": write: Input/output error";
+inline constexpr char kSyncErrorText[] = ": sync: Input/output error";
+
 // Discards the unsynced writes and names of `disk`, or a random part of them if `is_torn`.
 void LoseUnsynced(World& world, NodeId node, runtime::MemoryDisk& disk, bool is_torn);
 

@@ -4,6 +4,7 @@
 
 #include "core/check.h"
 #include "kvsm/cluster_version.h"
+#include "sim/full/faulty_disk.h"
 #include "sim/zookeeper/context.h"
 
 namespace lockstep::sim::member {
@@ -64,10 +65,9 @@ void Context::ReachTypedCall(std::string_view name) {
 bool Context::IsInjectedIoError(std::string_view message) const {
   const auto& faults = world.counters.faults;
   const auto mentions = [message](const char* text) { return message.find(text) != std::string::npos; };
-  const uint64_t failures =
-      faults[Fault::kWriteFailure] + faults[Fault::kSyncFailure] + faults[Fault::kSnapshotFailure];
   return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
-         (failures != 0 && mentions("Input/output error"));
+         (faults[Fault::kSyncFailure] != 0 && mentions(kSyncErrorText)) ||
+         (faults[Fault::kWriteFailure] + faults[Fault::kSnapshotFailure] != 0 && mentions(kWriteErrorText));
 }
 
 }  // namespace lockstep::sim::member

@@ -108,7 +108,8 @@ void Workload::SendBurst(uint32_t client, GroupRecord& group) {
     const auto record = [this, client, request, pending](const lockstep::Answer& answer) {
       if (world_.over) return;
       if (answer.outcome == Outcome::kRefused) refused_.insert(request);
-      if (absl::IsResourceExhausted(answer.why)) context_.Reach(Goal::kOverloadRefused);
+      if (absl::IsResourceExhausted(answer.why) && !context_.has_fault(Fault::kDiskFull))
+        context_.Reach(Goal::kOverloadRefused);
       if (--*pending == 0) Think(client);
     };
     ProcessOf(client).caller().Call(group.id, client::MultiCaller::CallKind::kPropose, request, record);

@@ -101,7 +101,8 @@ Supervisor* ProcessNemesis::Victim(Fault fault, const std::function<bool(Supervi
   if (hosts.empty()) return nullptr;
   const auto aimed = aim_.has_value() ? std::ranges::find(hosts, aim_->server, &Supervisor::number) : hosts.end();
   Supervisor* const host = aimed != hosts.end() ? *aimed : stack_.Pick(hosts);
-  world_.Inject(fault, FaultPhase::kOnce, {host->number(), 0});
+  // FaultyDisk counts the syncs that do fail.
+  if (fault != Fault::kSyncFailure) world_.Inject(fault, FaultPhase::kOnce, {host->number(), 0});
   return host;
 }
 
