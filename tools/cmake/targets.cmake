@@ -72,8 +72,8 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc
-    driver_requests.cc limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc snapshotter.cc
-    state_at_start.cc state_exporter.cc writes.cc
+    driver_requests.cc driver_start.cc limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc
+    snapshotter.cc state_at_start.cc state_exporter.cc writes.cc
   PARTS 1
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
@@ -735,10 +735,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
     runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
     runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
-    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
-    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
-    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc
-    runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
+    runtime/driver/driver_start.cc runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h
+    runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
+    runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
+    runtime/driver/pace.cc runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
     runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/restore_progress.h
     runtime/driver/shared_resources.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
