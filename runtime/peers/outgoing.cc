@@ -38,6 +38,15 @@ void Outgoing::SendRepeatable(std::vector<SharedBytes> frame, bool urgent) {
   Enqueue({.parts = std::move(frame), .is_repeatable = true}, urgent);
 }
 
+void Outgoing::SendEntries(std::vector<SharedBytes> frame, uint64_t group, TransitToken token) {
+  Enqueue({.parts = std::move(frame), .token = std::move(token), .entries_group = group}, /*urgent=*/false);
+}
+
+void Outgoing::WithdrawEntries(uint64_t group) {
+  for (const Queued& frame : others_) queued_bytes_ -= frame.entries_group == group ? frame.bytes : 0;
+  std::erase_if(others_, [group](const Queued& frame) { return frame.entries_group == group; });
+}
+
 void Outgoing::Enqueue(Queued queued, bool urgent) {
   for (const SharedBytes& part : queued.parts) queued.bytes += part.size();
   if (queued_bytes_ > 0 && queued_bytes_ + queued.bytes > options_.send_bytes_max) {

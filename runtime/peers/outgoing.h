@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,10 @@ class Outgoing final : private ConnectionHandler {
   void Send(std::vector<SharedBytes> frame, bool urgent, TransitToken token = nullptr);
   // Works like Send. If the connection ends before the peer has confirmed the frame, the next one carries it again.
   void SendRepeatable(std::vector<SharedBytes> frame, bool urgent);
+  // Works like Send, for an AppendEntries of `group`.
+  void SendEntries(std::vector<SharedBytes> frame, uint64_t group, TransitToken token);
+  // Drops the frames of SendEntries for `group` that the connection has not taken yet.
+  void WithdrawEntries(uint64_t group);
   // The peer has just connected to this node, so the network is whole: what waits for another attempt waits no more.
   // Not to be called within a call of this object.
   void PeerIsThere();
@@ -82,6 +87,7 @@ class Outgoing final : private ConnectionHandler {
     std::vector<SharedBytes> parts;
     uint64_t bytes = 0;
     TransitToken token;
+    std::optional<uint64_t> entries_group;
     bool is_repeatable = false;
     uint64_t end_offset = 0;  // This was sent_bytes() once the connection had taken the frame.
   };

@@ -45,6 +45,7 @@ std::string Peers::address() const { return listener_ == nullptr ? "" : listener
 void Peers::SetReceiver(uint64_t group, MessageReceiver* receiver) {
   if (receiver == nullptr) {
     receivers_.erase(group);
+    sent_terms_.erase(group);
   } else {
     receivers_[group] = receiver;
   }
@@ -118,13 +119,23 @@ void Peers::Send(Envelope envelope) {
   const auto at = peers_.find(dest);
   if (at == peers_.end()) return LoseContact(dest);
   if (may_send_ != nullptr && !may_send_(envelope)) return;
-  if (NoticesTo(dest, *at->second).Hold(envelope)) return;
-  Channel channel =
-      std::holds_alternative<InstallSnapshot>(envelope.message.body) ? Channel::kSnapshots : Channel::kMessages;
-  const bool urgent = IsUrgent(envelope.message);
+  Peer& peer = *at->second;
+  // A slow link would spend minutes on entries that a new term or a snapshot has made useless.
+  if (Term& term = sent_terms_[envelope.group]; term < envelope.message.term) {
+    term = envelope.message.term;
+    for (const auto& [id, any] : peers_) any->WithdrawEntries(envelope.group);
+  }
+  const auto* const chunk = std::get_if<InstallSnapshot>(&envelope.message.body);
+  // A peer that has answered the first chunk does need the snapshot.
+  if (chunk != nullptr && chunk->offset != 0) peer.WithdrawEntries(envelope.group);
+  if (NoticesTo(dest, peer).Hold(envelope)) return;
+  if (!IsUrgent(envelope.message)) {
+    return ChannelTo(dest, peer, Channel::kMessages)
+        .SendEntries(EncodeMessage(envelope), envelope.group, envelope.transit_token);
+  }
   // On a slow link, one large entry or note ahead of the heartbeats and replies would otherwise cause an election.
-  if (urgent && channel == Channel::kMessages) channel = at->second->Detour(&Outgoing::is_loaded);
-  ChannelTo(dest, *at->second, channel).Send(EncodeMessage(envelope), urgent, envelope.transit_token);
+  const Channel channel = chunk != nullptr ? Channel::kSnapshots : peer.Detour(&Outgoing::is_loaded);
+  ChannelTo(dest, peer, channel).Send(EncodeMessage(envelope), /*urgent=*/true, envelope.transit_token);
 }
 
 NoticeBuffer& Peers::NoticesTo(NodeId dest, Peer& peer) {

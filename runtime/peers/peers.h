@@ -193,6 +193,7 @@ class Peers final : public GroupTransport {
   Multiplexer* multiplexer_ = nullptr;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, MessageReceiver*> receivers_;
+  std::map<uint64_t, Term> sent_terms_;  // Holds the highest term in which each group has sent a message.
   std::map<std::pair<uint64_t, Topic>, ReceiveNote> note_receivers_;
   std::map<NodeId, std::unique_ptr<Peer>> peers_;
   std::map<uint64_t, std::unique_ptr<Incoming>> incoming_;  // By a number of their own.

@@ -28,6 +28,9 @@ struct Peers::Peer {
     };
     return holds(Channel::kMessages) && !holds(Channel::kSnapshots) ? Channel::kSnapshots : Channel::kMessages;
   }
+  void WithdrawEntries(uint64_t group) const {
+    if (const auto& outgoing = channels[static_cast<size_t>(Channel::kMessages)]) outgoing->WithdrawEntries(group);
+  }
 
   std::string address;
   bool is_set = false;  // By SetAddress, not by the peer's own hello.

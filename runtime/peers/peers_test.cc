@@ -234,6 +234,28 @@ TEST_F(PeersTest, HeartbeatsOvertakeEntriesAndSnapshotsGoTheirOwnWay) {
   EXPECT_TRUE(one.lost.empty());
 }
 
+TEST_F(PeersTest, ANewTermOrASnapshotWithdrawsTheEntriesThatWait) {
+  Meet();
+  InstallSnapshot chunk{.last_included = {5, 3}, .offset = 10, .bytes = 10, .total_bytes = 100};
+  chunk.configuration.configuration.voters = {{1, 0}};
+  const Envelope snapshot{7, {{1, 0}, {2, 0}, 3, chunk}, {MakePayload(SharedBytes(std::string(10, 's')))}};
+  Envelope new_term = Beat(1);
+  ++new_term.message.term;
+  for (const Envelope& later : {snapshot, new_term}) {
+    two->received.clear();
+    for (Index i = 1; i <= 10; ++i) one.peers->Send(Page(1 << 20, i));
+    Envelope other_group = Page(10, 1);
+    other_group.group = 8;
+    two->peers->SetReceiver(8, two.get());
+    one.peers->Send(other_group);
+    one.peers->Send(later);
+    clock.Advance(100'000);
+    EXPECT_LE(two->received.size(), 3U);
+    EXPECT_EQ(std::ranges::count(two->received, later), 1);
+    EXPECT_EQ(std::ranges::count(two->received, other_group), 1);
+  }
+}
+
 TEST_F(PeersTest, WhatExceedsTheBudgetIsDroppedAndTold) {
   one.options.send_bytes_max = 3 << 20;
   one.peers.reset();
