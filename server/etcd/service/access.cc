@@ -221,10 +221,13 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
     if (!release_.is_set()) release_.Set(options_.election_timeout_micros, [this] { ReleaseParked(); });
     return;
   }
-  reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus&) {
-    // Ignore the status of the read barrier. If this member could not catch up with the leader, check the caller
-    // against its possibly stale users and roles.
-    if (!call->ended()) done(CheckCaller(*call, row));
+  reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus& barrier) {
+    if (call->ended()) return;
+    // If this member could not catch up with the leader, check the caller against its possibly stale users and roles.
+    // Without AuthEnable, however, it would pass the call on as one without a token.
+    const bool drops_token = !call->metadata().token.empty() && !auth().enabled();
+    if (!barrier.ok() && drops_token && row.requirement != Requirement::kNothing) return done(Error::kTimeout);
+    done(CheckCaller(*call, row));
   });
 }
 

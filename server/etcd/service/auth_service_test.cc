@@ -425,6 +425,18 @@ TEST_F(AuthServiceTest, AnotherClustersSignedTokenIsRefused) {
   EXPECT_EQ(Get("k"), kBadToken);
 }
 
+TEST_F(AuthServiceTest, AMemberThatHasMissedAuthEnableDoesNotIgnoreAToken) {
+  cluster.cluster().cut_off = {follower};
+  etcdserverpb::AuthEnableResponse enabled;
+  ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Auth/AuthEnable", etcdserverpb::AuthEnableRequest(), &enabled).ok());
+  cluster.metadata.token = "a token from the leader";
+  etcdserverpb::RangeRequest range;
+  range.set_key("k");
+  range.set_serializable(true);
+  etcdserverpb::RangeResponse response;
+  EXPECT_EQ(cluster.Call(follower, "/etcdserverpb.KV/Range", range, &response).text, "etcdserver: request timed out");
+}
+
 TEST_F(AuthServiceTest, AbandonedLoginsAreNotHashed) {
   std::vector<std::function<void()>> jobs;
   cluster.options.aside = [&jobs](const std::function<void()>& work, std::function<void()> done) {
