@@ -12,8 +12,8 @@ namespace {
 constexpr int64_t kTimeoutsPerSample = 20;
 // Help is repeated only after a rest that is this many times as long as the help is expected to take.
 constexpr double kRestFactor = 3;
-// Help slows the clients down by at most this factor, so a member needs a quarter of their speed to get any.
-constexpr double kSlowdownMax = 8;
+// A member gets help only if the clients are at most this many times as fast.
+constexpr int64_t kSpeedRatioMax = 4;
 
 }  // namespace
 
@@ -49,22 +49,24 @@ void CatchUpThrottle::Watch(int64_t now, const Peer& peer, Index commit_index) {
 
   const int64_t period = kTimeoutsPerSample * timeout_micros_;
   const int64_t pause = now - laggard.moved_micros.value_or(now);
-  if (pause > period + 2 * laggard.longest_pause_micros) {
+  // A slow disk stores what has arrived during its last write in one piece, so its pauses grow by the ratio of speeds.
+  if (pause > period + kSpeedRatioMax * laggard.longest_pause_micros) {
     if (helped_ == peer.id) EndHelp();
     laggard.sample.reset();
   }
   if (is_sent_all && laggard.sample.has_value()) laggard.sample->has_been_sent_all = true;
-  if (!has_moved) return;
-  laggard.moved_micros = now;
-  laggard.longest_pause_micros = std::max(laggard.longest_pause_micros, pause);
-  if (!has_acknowledged) return;
-
-  const Sample sample{now, progress.match_index, commit_index};
-  if (!laggard.sample.has_value()) {
-    laggard.sample = sample;
-  } else if (now - laggard.sample->micros >= period) {
-    Judge(peer.id, std::exchange(*laggard.sample, sample), sample);
+  if (has_moved) {
+    laggard.moved_micros = now;
+    laggard.longest_pause_micros = std::max(laggard.longest_pause_micros, pause);
   }
+  // One write of the member brings a burst of acknowledgements, and the sample must include all of them.
+  if (has_acknowledged && (!laggard.sample.has_value() || now - laggard.sample->micros >= period)) {
+    laggard.sample_due_micros = std::min(laggard.sample_due_micros, now + timeout_micros_);
+  }
+  if (now < laggard.sample_due_micros) return;
+  laggard.sample_due_micros = INT64_MAX;
+  const Sample sample{now, progress.match_index, commit_index, admitted_bytes_};
+  if (const std::optional<Sample> last = std::exchange(laggard.sample, sample)) Judge(peer.id, *last, sample);
 }
 
 void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to) {
@@ -74,15 +76,20 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
   const auto committed = static_cast<double>(to.commit_index - from.commit_index);
   const double micros_per_entry = 2 * micros / acknowledged;
   const bool gains = committed < acknowledged * 7 / 8;
-  // Only a member that has had work all the time has shown its speed. That work may also have waited in the network.
-  const bool was_busy = !from.has_been_sent_all || to.match_index < from.commit_index;
+  // Only a member that has had work all the time has shown its speed. That work may also have waited in the network,
+  // or in the member, whose writes then take ever longer.
+  const auto lag = static_cast<double>(to.commit_index - to.match_index);
+  const bool was_busy = !from.has_been_sent_all || to.match_index < from.commit_index ||
+                        (acknowledged < committed * 7 / 8 && lag > committed * 7 / 8);
   std::optional<int64_t>& rest_since = laggards_.at(member).rest_since_micros;
   if (helped_ == kNoNode && was_busy && !gains) {
-    micros_per_entry_max_ = kSlowdownMax * micros / committed;
+    micros_per_entry_max_ = 2 * kSpeedRatioMax * micros / committed;
     if (micros_per_entry > micros_per_entry_max_) return;
-    const double expected = micros + micros_per_entry * static_cast<double>(to.commit_index - to.match_index);
+    const double expected = micros + micros_per_entry * lag;
     if (rest_since.has_value() && static_cast<double>(to.micros - *rest_since) < kRestFactor * expected) return;
     helped_ = member;
+    bytes_per_entry_ =
+        std::max<double>(sizeof(EntryMeta), static_cast<double>(to.admitted_bytes - from.admitted_bytes) / committed);
     callbacks_.changed(member);
   } else if (helped_ != member) {
     return;
@@ -102,10 +109,13 @@ void CatchUpThrottle::EndHelp() {
   callbacks_.changed(kNoNode);
 }
 
-bool CatchUpThrottle::Admits(size_t count) {
-  if (helped_ == kNoNode) return true;
+bool CatchUpThrottle::Admits(size_t count, size_t payload_bytes) {
   if (hold_.is_set()) return false;
-  const double micros = std::min(micros_per_entry_ * static_cast<double>(count), static_cast<double>(timeout_micros_));
+  const size_t bytes = payload_bytes + count * sizeof(EntryMeta);
+  admitted_bytes_ += bytes;
+  if (helped_ == kNoNode) return true;
+  const double entries = static_cast<double>(bytes) / bytes_per_entry_;
+  const double micros = std::min(micros_per_entry_ * entries, static_cast<double>(timeout_micros_));
   hold_.Set(static_cast<int64_t>(micros), callbacks_.wake);
   return true;
 }

@@ -4,7 +4,7 @@
 // as fast as that member acknowledges. That has limits:
 //
 // - No proposal is refused, and none waits much longer than an election timeout.
-// - Clients keep an eighth of their rate. A member that is too slow for that gets no help.
+// - Clients keep an eighth of their total rate. A member that is too slow for that gets no help.
 // - The help ends if the member stops making progress, or gains nothing despite it.
 // - A member that falls behind again gets more help only if that is expected to take a small part of the time.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_CATCH_UP_THROTTLE_H_
@@ -42,7 +42,7 @@ class CatchUpThrottle {
   void OnStep(int64_t now_micros, int64_t timeout_micros, const State& state);
 
   // Returns true if `count` proposals may go to the core now. Otherwise Callbacks::wake follows.
-  bool Admits(size_t count);
+  bool Admits(size_t count, size_t payload_bytes);
 
  private:
   // A Sample is taken at a moment when a member that is behind has just acknowledged entries.
@@ -50,6 +50,7 @@ class CatchUpThrottle {
     int64_t micros = 0;
     Index match_index = 0;
     Index commit_index = 0;
+    uint64_t admitted_bytes = 0;
     bool has_been_sent_all = false;  // At some time since, no committed entry has waited to be sent to the member.
   };
   struct Laggard {
@@ -59,6 +60,7 @@ class CatchUpThrottle {
     // A member shows no progress while it installs a snapshot, for example, so a pause is judged by the earlier ones.
     int64_t longest_pause_micros = 0;
     std::optional<Sample> sample;
+    int64_t sample_due_micros = INT64_MAX;
     // At this time, help has last ended because it had succeeded or was futile.
     std::optional<int64_t> rest_since_micros;
   };
@@ -75,7 +77,9 @@ class CatchUpThrottle {
   NodeId helped_;
   double micros_per_entry_ = 0;
   double micros_per_entry_max_ = 0;  // This bound derives from the clients' rate before the help began.
-  Timer hold_;                       // Proposals wait while this is set.
+  double bytes_per_entry_ = 0;       // Entries had this mean size before the help began. Smaller ones wait less.
+  uint64_t admitted_bytes_ = 0;
+  Timer hold_;  // Proposals wait while this is set.
 };
 
 }  // namespace lockstep::runtime

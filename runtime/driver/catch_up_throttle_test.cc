@@ -110,6 +110,26 @@ TEST_F(CatchUpThrottleTest, TheHelpEndsIfClientsDoNotWaitForTheirAnswers) {
   EXPECT_EQ(changes_, (std::vector<uint32_t>{laggard_, 0}));
 }
 
+TEST_F(CatchUpThrottleTest, ATransferToTheLaggardPausesNoWrites) {
+  Start(/*sync_micros=*/8000, /*window=*/1);
+  WriteFor(kSecond);
+  absl::Status status;
+  const auto done = [&status](const Answer& answer) { status = answer.status; };
+  ASSERT_TRUE(cluster_.driver(leader_).TransferLeadership({laggard_, 0}, done).ok());
+  WriteFor(4 * kElectionMicros);
+  EXPECT_TRUE(absl::IsDeadlineExceeded(status)) << status;
+}
+
+TEST_F(CatchUpThrottleTest, ASnapshotWaitsOneIntervalForTheLaggard) {
+  cluster_.options.core.snapshot_interval_entries = 100;
+  cluster_.options.core.snapshot_trailing_entries = 0;
+  Start(/*sync_micros=*/8000, /*window=*/1);
+  ASSERT_GT(WriteFor(kSecond * 2 / 3), 120);
+  EXPECT_EQ(cluster_.driver(leader_).state().log.base_index(), 0U);
+  WriteFor(kSecond / 2);
+  EXPECT_EQ(cluster_.driver(leader_).state().log.base_index(), 200U);
+}
+
 // A wide window hides a slow link: everything is sent at once, and waits in the network.
 class CatchUpThrottleRuleTest : public testing::Test {
  protected:
@@ -124,7 +144,7 @@ class CatchUpThrottleRuleTest : public testing::Test {
   Index Run(int millis, int millis_per_acknowledgement) {
     const Index before = state_.commit_index;
     for (int now = 0; now < millis && changes_.size() < 2; ++now, clock_.Advance(1000)) {
-      if (throttle_.Admits(1)) progress().next_index = ++state_.commit_index + 1;
+      if (throttle_.Admits(1, payload_bytes_)) progress().next_index = ++state_.commit_index + 1;
       if (now % millis_per_acknowledgement == 0) ++progress().match_index;
       activity_.OnResponse(kMember);
       throttle_.OnStep(clock_.now_micros(), /*timeout_micros=*/50'000, state_);
@@ -138,6 +158,7 @@ class CatchUpThrottleRuleTest : public testing::Test {
   std::vector<NodeId> changes_;
   CatchUpThrottle throttle_{clock_, activity_, {[] {}, [this](NodeId member) { changes_.push_back(member); }}};
   State state_;
+  size_t payload_bytes_ = 10'000;
 };
 
 TEST_F(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughEveryEntryHasBeenSent) {
@@ -148,6 +169,24 @@ TEST_F(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughEveryEntryHasBeenSent) {
 
 TEST_F(CatchUpThrottleRuleTest, AMemberThatIsFarTooSlowSlowsNobody) {
   EXPECT_EQ(Run(60'000, /*millis_per_acknowledgement=*/5), 60'000U);
+}
+
+TEST_F(CatchUpThrottleRuleTest, SmallWritesDoNotPayForTheLargeOnesBeforeThem) {
+  Run(2300, /*millis_per_acknowledgement=*/3);
+  ASSERT_EQ(changes_, std::vector{kMember});
+  payload_bytes_ = 100;
+  EXPECT_GT(Run(500, /*millis_per_acknowledgement=*/3), 490U);
+}
+
+TEST_F(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughItsWritesGrow) {
+  // Each write stores all that has arrived before it began, at a third of the clients' speed.
+  for (int millis = 500; millis < 50'000 && changes_.empty(); millis *= 3) {
+    const Index arrived = state_.commit_index;
+    Run(millis, /*millis_per_acknowledgement=*/millis);
+    Run(1, /*millis_per_acknowledgement=*/1);
+    progress().match_index = arrived + 2;
+  }
+  EXPECT_EQ(changes_, std::vector{kMember});
 }
 
 TEST_F(CatchUpThrottleRuleTest, ClientsKeepAnEighthOfTheirRateIfTheMemberGetsSlower) {

@@ -187,7 +187,7 @@ bool Driver::Lags() const {
 }
 
 void Driver::QueueProposals() {
-  if (proposed_.empty() || !throttle_->Admits(proposed_.size())) return;
+  if (proposed_.empty() || !throttle_->Admits(proposed_.size(), proposed_bytes_)) return;
   input::Propose propose;
   std::vector<Payload> payloads;
   propose.proposals.reserve(proposed_.size());
@@ -197,6 +197,7 @@ void Driver::QueueProposals() {
     payloads.push_back(std::move(proposed.payload));
   }
   proposed_.clear();
+  proposed_bytes_ = 0;
   PackSmallPayloads(payloads);
   inputs_.push_back({std::move(propose), std::move(payloads)});
 }
@@ -258,6 +259,7 @@ void Driver::TakeInput(Queued&& queued) {
   }
   input_payloads_.clear();
   if (!confirming_.empty()) FinishConfirmations();
+  if (!held_transfers_.empty()) ReleaseHeldTransfers();
   if (std::holds_alternative<input::QuorumCheckTimeout>(input_.event)) HandOverIfUnfit();
   if (const auto* done = std::get_if<input::WriteDone>(&input_.event)) FreeSends(done->write_id, true);
   if (const auto* failed = std::get_if<input::WriteFailed>(&input_.event)) FreeSends(failed->write_id, false);
@@ -333,7 +335,7 @@ void Driver::Receive(Envelope envelope) {
   const Message& message = envelope.message;
   if (std::holds_alternative<HeartbeatReply>(message.body) ||
       std::holds_alternative<AppendEntriesReply>(message.body)) {
-    OnPeerResponded(message.source);
+    if (state_.configuration().IsMember(message.source)) peer_activity_.OnResponse(message.source);
   }
   // This is backpressure: the leader takes the message for lost, and sends the entries again after later heartbeats.
   const auto* const append = std::get_if<AppendEntries>(&message.body);

@@ -114,10 +114,11 @@ class Driver final : public Consensus, public MessageReceiver {
     Term term = 0;  // By lease: in which this node led.
     bool is_stale = false;
   };
-  // A leadership transfer whose target has not responded lately. The core would pause writes for it.
+  // A leadership transfer whose target lags or has not responded lately. The core would pause writes for it.
   struct HeldTransfer {
     RequestId id = 0;
     NodeId target;
+    Index commit_index = 0;  // The target must have stored what was committed at the time of the request.
   };
 
   Driver(const Host& host, const DriverOptions& options, const StoredLog& stored, DriverObserver* observer);
@@ -169,7 +170,7 @@ class Driver final : public Consensus, public MessageReceiver {
   void OnCommitted(const absl::Status& status);
 
   // driver_handover.cc: leadership transfers, and what follows from a stalled state machine.
-  void OnPeerResponded(NodeId peer);
+  void ReleaseHeldTransfers();
   void ExpireHeldTransfer(RequestId id);
   void OnStallChanged();
   void HandOverIfUnfit();
@@ -237,7 +238,8 @@ class Driver final : public Consensus, public MessageReceiver {
     input::Proposal proposal;
     Payload payload;
   };
-  std::vector<Proposed> proposed_;        // For the next turn.
+  std::vector<Proposed> proposed_;  // For the next turn.
+  size_t proposed_bytes_ = 0;
   std::map<Index, RequestId> committed_;  // Proposals that wait to be applied.
   std::vector<Lookup> lookups_;           // For the next turn in which the state machine may be asked.
   std::vector<Lookup> asking_;            // The state machine's own thread is answering these.

@@ -250,7 +250,18 @@ void Driver::Do(effect::Apply& apply) {
   snapshotter_.Count(bytes + (apply.last - apply.first + 1) * sizeof(EntryMeta));
 }
 
-void Driver::Do(effect::TakeSnapshot& take) { snapshotter_.Take(take.last_included, take.configuration); }
+// A peer that is working through the log would have to start over with a snapshot, so it gets up to one more interval.
+void Driver::Do(effect::TakeSnapshot& take) {
+  const Index index = take.last_included.index;
+  const auto needs_log = [&](const Peer& peer) {
+    return peer.progress.mode == ProgressMode::kReplicate && peer_activity_.IsResponsive(peer.id) &&
+           peer.progress.next_index <= index - std::min(index, state_.options.snapshot_trailing_entries);
+  };
+  const bool may_wait = (index - state_.snapshot.last_included.index) / 2 < state_.options.snapshot_interval_entries;
+  if (may_wait && std::ranges::any_of(state_.leading.peers, needs_log))
+    return Enqueue(input::SnapshotTaken{index, 0, false});
+  snapshotter_.Take(take.last_included, take.configuration);
+}
 
 void Driver::Do(effect::StoreSnapshotChunk& chunk) {
   LOCKSTEP_CHECK(input_payloads_.size() == 1 && input_payloads_[0].payload.bytes.size() == chunk.bytes);

@@ -5,30 +5,34 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "core/progress.h"
 #include "runtime/driver/driver.h"
+#include "runtime/driver/pace.h"
 
 namespace lockstep::runtime {
 
 absl::StatusOr<RequestId> Driver::TransferLeadership(NodeId target, AnswerDone done) {
   const auto id = Ask({RequestKind::kOther, 0, "", std::move(done)});
   if (!id.ok()) return id;
-  const bool is_valid = state_.role == Role::kLeader && target != options_.id && state_.configuration().IsVoter(target);
-  if (!is_valid || peer_activity_.IsResponsive(target)) {
-    Enqueue(input::TransferLeadership{*id, target});
-    return id;
-  }
-  held_transfers_.push_back({*id, target});
-  host_.scheduler.RunAfter(options_.election_timeout_micros,
+  held_transfers_.push_back({*id, target, state_.commit_index});
+  ReleaseHeldTransfers();
+  if (held_transfers_.empty()) return id;
+  // A target that responds gets as long as the core would give it.
+  const int64_t timeout = options_.election_timeout_micros;
+  host_.scheduler.RunAfter(peer_activity_.IsResponsive(target) ? 2 * (timeout + 2 * pace_->latency_micros()) : timeout,
                            lifetime_.Guard([this, id = *id] { ExpireHeldTransfer(id); }));
   return id;
 }
 
-void Driver::OnPeerResponded(NodeId peer) {
-  if (!state_.configuration().IsMember(peer)) return;
-  peer_activity_.OnResponse(peer);
-  std::erase_if(held_transfers_, [this, peer](const HeldTransfer& held) {
-    if (held.target != peer) return false;
-    if (requests_.Find(held.id) != nullptr) Enqueue(input::TransferLeadership{held.id, peer});
+// Passes the transfers whose targets are ready to the core, and also those that the core will refuse.
+void Driver::ReleaseHeldTransfers() {
+  std::erase_if(held_transfers_, [this](const HeldTransfer& held) {
+    const Peer* const peer = state_.role == Role::kLeader ? FindPeer(state_.leading.peers, held.target) : nullptr;
+    const bool is_valid = peer != nullptr && state_.configuration().IsVoter(held.target);
+    if (is_valid && (!peer_activity_.IsResponsive(held.target) || peer->progress.match_index < held.commit_index)) {
+      return false;
+    }
+    if (requests_.Find(held.id) != nullptr) Enqueue(input::TransferLeadership{held.id, held.target});
     return true;
   });
 }
@@ -36,8 +40,9 @@ void Driver::OnPeerResponded(NodeId peer) {
 void Driver::ExpireHeldTransfer(RequestId id) {
   const auto held = std::ranges::find(held_transfers_, id, &HeldTransfer::id);
   if (held == held_transfers_.end()) return;
+  const char* const obstacle = peer_activity_.IsResponsive(held->target) ? " lags behind" : " does not respond";
   const absl::Status why = absl::DeadlineExceededError(
-      absl::StrCat("node ", ToString(held->target), " does not respond, so leadership was not transferred to it"));
+      absl::StrCat("node ", ToString(held->target), obstacle, ", so leadership was not transferred to it"));
   held_transfers_.erase(held);
   Finish(id, {.status = why, .reason = effect::Reason::kTimedOut, .leader = state_.leader});
 }

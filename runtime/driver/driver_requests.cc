@@ -38,6 +38,7 @@ absl::StatusOr<RequestId> Driver::Propose(SharedBytes command, AnswerDone done) 
   if (!id.ok()) return id;
   command = log_clock_.Time(state_, std::move(command));
   const auto bytes = static_cast<uint32_t>(command.size());
+  proposed_bytes_ += bytes;
   proposed_.push_back({{*id, bytes}, MakePayload(std::move(command))});
   ScheduleTurn();
   return id;

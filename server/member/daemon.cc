@@ -30,7 +30,8 @@ constexpr int64_t kDrainStepMicros = 10'000;
 constexpr int64_t kReadinessPollMicros = 10'000;
 constexpr int64_t kHandOverMicros = 2'000'000;
 constexpr int64_t kHeartbeatsAfterHandOver = 2;
-constexpr uint64_t kResidentEntries = 8192;
+// This many entries of 1 MiB fit the driver's cache. Older ones that have left it are read off the event loop.
+constexpr uint64_t kResidentEntries = 16;
 constexpr std::string_view kForMembers =
     "This port is for members: the certificate must be valid for the host of a member's peer URL.\n";
 // Half of etcd's spread: of few members, two seldom begin within a round trip of each other even so.
@@ -52,8 +53,8 @@ struct Daemon::Parts {
         certificates(
             daemon.env_, daemon.log_,
             {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
-        vitals({daemon.env_, daemon.settings_, daemon.log_, daemon.seldom_, daemon.machine_, *daemon.running_, daemon.node_watch_,
-                daemon.clients_.service().counters}),
+        vitals({daemon.env_, daemon.settings_, daemon.log_, daemon.seldom_, daemon.machine_, *daemon.running_,
+                daemon.node_watch_, daemon.clients_.service().counters}),
         health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, vitals, *daemon.node_,
                daemon.zookeeper_.get(), daemon.settings_.is_observer),
         metrics({.env = daemon.env_,
@@ -181,10 +182,10 @@ void Daemon::AddMethods() {
   if (settings_.records_answers) {
     response_recorder_ =
         std::make_unique<ResponseRecorder>(env_.clock(), AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
-                                      [this](const traces::proto::Told& told) {
-                                        if (node_ != nullptr && running_->recorder() != nullptr)
-                                          running_->recorder()->Keep(told);
-                                      });
+                                           [this](const traces::proto::Told& told) {
+                                             if (node_ != nullptr && running_->recorder() != nullptr)
+                                               running_->recorder()->Keep(told);
+                                           });
     all = response_recorder_->Watch(all);
   }
   const Refusals refusals = {
