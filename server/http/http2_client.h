@@ -24,7 +24,7 @@ struct nghttp2_session;
 
 namespace lockstep::runtime {
 
-class Http2Client final : public RpcClient, public RpcChannel {
+class Http2Client : public RpcClient, public RpcChannel {
  public:
   // Everything outlives this object. `is_secure` says whether `network` uses TLS.
   Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address, bool is_secure = false);

@@ -61,7 +61,7 @@ void SiteHost::Watch(const State& now) {
   if (process_->is_dead()) throw ProcessExit{absl::AbortedError("the process has crashed")};
   if (std::exchange(life_->seen_index, now.applied_index) != now.commit_index) {
     for (const uint64_t write : Writes(ledger.unapplied())) {
-      if (Has(KeyOf(write))) ledger.OnApplied(write);
+      if (HasApplied(KeyOf(write))) ledger.OnApplied(write);
     }
   }
   if (now.commit_index > now.storage.durable_index || life_->held_index == now.applied_index) return;

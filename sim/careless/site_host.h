@@ -33,8 +33,10 @@ class SiteHost : public Supervisor {
 
   // Returns null unless a node runs.
   virtual const State* state() = 0;
-  // Returns true if the node has applied the write of `key`. Requires: state() is not null.
+  // Returns true if the node has applied the write of `key`, and holds its data. Requires: state() is not null.
   virtual bool Has(const std::string& key) = 0;
+  // Works like Has, but the data may await a repair.
+  virtual bool HasApplied(const std::string& key) { return Has(key); }
 
   bool Leads() final { return state() != nullptr && state()->role == Role::kLeader; }
   void RunNextTask() final;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -260,16 +261,38 @@ bool Recovery::RepairRottenPacks() {
     group->replicas[id].is_damaged = true;
     const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group->id, id);
     for (const std::string& path : FilesAt(host.disk(), directory)) Rot(host.disk(), path, 0, kRotStride);
+    if (world_.choices.Below(2) == 0) PlanReadsWithoutPeers(host, *group);
     if (world_.choices.Below(2) == 0) continue;
     // A scrub pass that is in progress may already be past some damaged chunks, so wait for the following pass too.
-    const uint64_t passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;
-    steps_.Retry(absl::StrCat("group ", group->id, ": a scrub repairs all chunks"),
-                 [=, this, &host](StepQueue::Done done) {
-                   host.Call([=, this, &host](const runtime::Completion& reply) { reply(Scrub(host, *group, passes)); },
-                             Conclude(std::move(done)));
-                 });
+    const auto passes = std::make_shared<uint64_t>();
+    steps_.Do([passes, &host, group] {
+      if (host.FindWorking(group->id) != nullptr)
+        *passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;
+    });
+    steps_.Retry(
+        absl::StrCat("group ", group->id, ": a scrub repairs all chunks"), [=, this, &host](StepQueue::Done done) {
+          host.Call([=, this, &host](const runtime::Completion& reply) { reply(Scrub(host, *group, *passes)); },
+                    Conclude(std::move(done)));
+        });
   }
   return Finish("ScrubRepairs");
+}
+
+// These reads fail, because no peer can repair their chunks. They must leave nothing behind.
+void Recovery::PlanReadsWithoutPeers(Host& host, const GroupRecord& group) {
+  steps_.Do([this, &host, &group] {
+    for (Host& other : hosts_) {
+      other.SetHeldDown(&other != &host);
+      if (&other != &host && other.process() != nullptr) other.Crash();
+    }
+    for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
+      host.Call([=, this, &host, &group](runtime::Completion done) { ReadLocally(host, group, key, std::move(done)); },
+                [](const absl::Status&) {});
+    }
+  });
+  steps_.Sleep(static_cast<int64_t>(hosts_.size()) * context_.tuning.objects.fetch_timeout_micros);
+  steps_.Do([this] { std::ranges::for_each(hosts_, [](Host& each) { each.SetHeldDown(false); }); });
+  Await("the peers are back", [this] { return FindUnsettled(); });
 }
 
 // Returns OK once the scrub has completed `passes` passes, and the disk has the chunks of all objects intact.

@@ -52,6 +52,7 @@ class Recovery {
   bool Settle();
   bool Serve();
   bool RepairRottenPacks();
+  void PlanReadsWithoutPeers(Host& host, const GroupRecord& group);
   bool ReadObjectsOnAllReplicas();
   bool ReturnSpace();
   bool TransferOverSlowLinks();

@@ -91,6 +91,12 @@ bool SiteHost::Has(const std::string& key) {
          std::ranges::all_of(*chunks, [objects](const auto& chunk) { return objects->packs()->Contains(chunk); });
 }
 
+bool SiteHost::HasApplied(const std::string& key) {
+  const auto* const objects =
+      dynamic_cast<const runtime::objects::ObjectReplica*>(program_->groups->FindMachine(group_));
+  return objects == nullptr ? Has(key) : objects->EntriesOf(key).has_value();
+}
+
 std::vector<std::string> SiteHost::ListLostKeys() {
   return state() != nullptr ? program_->groups->FindMachine(group_)->Report().lost_keys : std::vector<std::string>();
 }

@@ -27,6 +27,7 @@ class SiteHost final : public careless::SiteHost {
 
   const State* state() override;
   bool Has(const std::string& key) override;
+  bool HasApplied(const std::string& key) override;
   void Shutdown() override { Crash(); }
 
  private:

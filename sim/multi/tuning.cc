@@ -128,7 +128,8 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.placement.balance_micros = 2 * election;
   tuning.placement.transfers_max = DrawOneOf<uint32_t>(choices, {1, 8});
   tuning.placement.move_poll_micros = election / 4;
-  tuning.placement.move_stall_micros = 10 * election;
+  // This option must exceed the time to restore a snapshot, which takes several syncs.
+  tuning.placement.move_stall_micros = 10 * scenario.pace_micros();
   tuning.objects = DrawObjectOptions(choices, scenario);
   tuning.caller = MakeCallerOptions(scenario);
   tuning.caller.groups_max = DrawOneOf<size_t>(choices, {100, 100, 2});

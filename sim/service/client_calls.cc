@@ -113,7 +113,10 @@ void ClientCalls::Close(uint32_t number, Answer answer, uint32_t server) {
 void ClientCalls::Close(uint32_t number, const CallOutcome& outcome, uint32_t server) {
   const bool read = clients_[number].kind == OperationKind::kRead;
   if (!outcome.text.empty()) absl::StrAppend(&clients_[number].words, ": ", outcome.text);
-  if (outcome.end == CallEnd::kOk || outcome.end == CallEnd::kError) return Close(number, Answer::kOk, server);
+  // A write whose response did not fit the memory has been served, and Judge::WroteWithoutResponse checks it.
+  const bool is_omitted = outcome.text.starts_with(kvsm::InfoOf(kvsm::Error::kResponseOmitted).text);
+  if (outcome.end == CallEnd::kOk || outcome.end == CallEnd::kError || is_omitted)
+    return Close(number, Answer::kOk, server);
   Close(number, read || outcome.end == CallEnd::kRefused ? Answer::kFailed : Answer::kUnknown, server);
 }
 

@@ -5,6 +5,7 @@
 
 #include "server/kv/local_client.h"
 #include "sim/member/checks/typed_backlog.h"
+#include "sim/member/clients/brittle_client.h"
 #include "sim/member/clients/typed_errands.h"
 #include "sim/member/clients/typed_leases.h"
 #include "sim/member/clients/typed_registers.h"
@@ -146,8 +147,8 @@ void TypedClients::ConnectRemote() {
   ClusterRecord& cluster = context_.clusters.back();
   std::vector<std::unique_ptr<runtime::Http2Client>> channels;
   for (const Host* host : fleet_.Members()) {
-    channels.push_back(std::make_unique<runtime::Http2Client>(tasks, tasks, computer_->network(),
-                                                              ClientAddress(host->number(), cluster)));
+    channels.push_back(std::make_unique<BrittleClient>(context_.world, tasks, computer_->network(),
+                                                       ClientAddress(host->number(), cluster)));
   }
   if (channels.empty()) return;
   auto endpoints = std::make_unique<kv::internal::Endpoints>(tasks, std::move(channels));
