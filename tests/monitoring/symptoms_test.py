@@ -64,8 +64,9 @@ class SymptomsTest(unittest.TestCase):
         for other in cluster.members:
             if other is not member:
                 other.stop()
+        earlier = lines(member, 'slow request')
         call = cluster.begin(member, 'kv/range', {'key': 'aw=='})
-        await_line(member, 'slow request')
+        await_line(member, 'slow request', lambda line: line not in earlier)
         call.close()
         member.stop()
         await_line(member, 'failed calls')

@@ -106,7 +106,8 @@ ServiceSummary CallMonitor::EndPeriod(int64_t from_micros, int64_t now_micros) {
               is_bad ? 0 : overrun_.periods_since_bad + 1};
   if (2 * overrun_.dropped <= overrun_.calls || overrun_.periods_since_bad > kQuietPeriodsMax) overrun_ = {};
   if (period_.failed > 0) {
-    failing_.Observe(from_micros, now_micros, [&] {
+    // A period that a stop has cut short counts as a whole one, or its failures would be too brief to log.
+    failing_.Observe(std::min(from_micros, now_micros - unit_micros_), now_micros, [&] {
       return Symptom::Fields{
           {"failed", absl::StrCat(period_.failed)},
           {"refused-or-dropped", absl::StrCat(dropped)},
