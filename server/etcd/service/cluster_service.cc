@@ -263,7 +263,7 @@ Error ClusterService::MayRemoveVoter(uint64_t removed) const {
     if (IsActive(id)) ++active;
   }
   if (started < voters / 2 + 1) return Error::kMemberNotEnoughStarted;
-  if (!IsActive(removed)) return Error::kNone;  // It is not missed.
+  // This holds for a silent member too: it may only be waiting for its disk, and would then commit its own removal.
   return active < voters / 2 + 1 ? Error::kUnhealthy : Error::kNone;
 }
 

@@ -362,6 +362,19 @@ TEST_F(OperatorsTest, ChangesThatComeTogetherAreMadeOneAfterTheOther) {
   EXPECT_EQ(ConfigurationOf(leader).voters.size(), 4u);
 }
 
+TEST_F(OperatorsTest, ASilentVoterIsNotRemovedIfTheOthersAreNoMajority) {
+  for (uint32_t node = 1; node <= 3; ++node) {
+    if (node != leader) cluster.Stop(node);
+  }
+  etcdserverpb::MemberRemoveRequest remove;
+  remove.set_id(follower);
+  etcdserverpb::MemberRemoveResponse removed;
+  EXPECT_EQ(Ask(leader, "Cluster/MemberRemove", remove, &removed).text, "etcdserver: unhealthy cluster");
+  cluster.Start(follower);
+  cluster.clock().Advance(5'000'000);
+  EXPECT_EQ(ConfigurationOf(leader).voters.size(), 3U);
+}
+
 // With four voters, one lost and one that has yet to start, nothing would be decided any more.
 TEST_F(OperatorsTest, NoVoterIsAddedRightAfterOneIsLost) {
   cluster.Stop(follower);
