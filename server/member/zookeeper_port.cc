@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/command.h"
+#include "kvsm/command.pb.h"
 #include "server/etcd/service/member_id.h"
 #include "server/zookeeper/admin_commands.h"
 
@@ -246,7 +247,13 @@ void ZooKeeperPort::VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(st
     if (kind == CommandKind::kZnodes) return visit(command->body);
     // A command without a time is a new leader's, and extends all leases.
     if (kind == CommandKind::kExpireLeases) return passes_expiry || command->log_millis == 0;
-    return kind != CommandKind::kAlarm && kind != CommandKind::kChangeMember;
+    if (kind != CommandKind::kChangeMember) return kind != CommandKind::kAlarm;
+    // These changes only edit the row of a member that stays.
+    using Change = kvsm::proto::ChangeMember;
+    Change change;
+    return change.ParseFromArray(command->body.data(), static_cast<int>(command->body.size())) &&
+           (change.action() == Change::PUBLISH || change.action() == Change::UPDATE ||
+            change.action() == Change::PROMOTE);
   });
 }
 
