@@ -363,6 +363,15 @@ TEST_F(OperatorsTest, ChangesThatComeTogetherAreMadeOneAfterTheOther) {
 }
 
 TEST_F(OperatorsTest, ASilentVoterIsNotRemovedIfTheOthersAreNoMajority) {
+  // The service must stop waiting for the voters before the leader steps down.
+  cluster.options.election_timeout_micros = 100'000;
+  for (uint32_t node = 1; node <= 3; ++node) {
+    cluster.Stop(node);
+    cluster.Start(node);
+  }
+  cluster.clock().Advance(5'000'000);
+  leader = cluster.cluster().AwaitLeader();
+  follower = cluster.Other(leader);
   for (uint32_t node = 1; node <= 3; ++node) {
     if (node != leader) cluster.Stop(node);
   }
