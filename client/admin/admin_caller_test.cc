@@ -315,6 +315,28 @@ TEST_F(AdminCallerTest, TheRemediesLeadToAnOlderCopyOnceTheOthersAreLost) {
   EXPECT_EQ(Read(7, "key").reply, "old");
 }
 
+TEST(SurveyTest, AGroupWhoseQuorumWaitsForLostObjectsMayBeForced) {
+  const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
+  client::Survey survey;
+  for (const auto& [id, index] : {std::pair(voters[0], Index{20}), std::pair(voters[1], Index{5})}) {
+    survey.processes.push_back({.id = id,
+                                .replicas = {{.id = id,
+                                              .is_working = true,
+                                              .term = 2,
+                                              .last_term = 1,
+                                              .last_index = index,
+                                              .applied_index = index,
+                                              .voters = voters}}});
+  }
+  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
+  survey.processes[0].replicas[0].lost_keys = {"key"};
+  EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kForceRestart);
+  EXPECT_TRUE(PlanForceRestart(0)(survey).step.has_value());
+  EXPECT_FALSE(PlanForceRestart(2)(survey).step.has_value());
+  survey.processes[1].replicas[0].last_index = 20;
+  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
+}
+
 TEST(SurveyTest, AnEmptyFounderDoesNotCountOnceTheGroupHasEntries) {
   const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
   client::Survey survey;

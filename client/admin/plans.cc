@@ -73,6 +73,17 @@ std::optional<Decision> RefuseIfSplit(const Survey& survey) {
                              {Remedy::Action::kRemoveReplica, survey.FindRivals().second->id.number})};
 }
 
+// Returns true if the group needs a voter that lags behind `newest`, which has lost objects. That voter cannot install
+// a snapshot with those objects, and nobody can delete them without it.
+bool IsStuckOnLostObjects(const Survey& survey, const ReplicaReport& newest) {
+  const auto is_level = [&](NodeId voter) {
+    const ReplicaReport* const replica = survey.FindReplica(voter.number);
+    return replica != nullptr && replica->id == voter && replica->is_working &&
+           replica->last_index >= newest.applied_index;
+  };
+  return !newest.lost_keys.empty() && 2 * std::ranges::count_if(newest.voters, is_level) <= std::ssize(newest.voters);
+}
+
 Decision AwaitLeader(const Survey& survey) {
   if (IsDestroyed(survey)) return RefuseDestroyed();
   if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
@@ -81,7 +92,11 @@ Decision AwaitLeader(const Survey& survey) {
     return Wait("waiting for its founders; repeat `create`, or destroy it and choose another id",
                 {Remedy::Action::kRestore});
   }
-  if (newest != nullptr && survey.HasMajority(*newest)) return Wait("waiting for a leader");
+  if (newest != nullptr && survey.HasMajority(*newest)) {
+    if (!IsStuckOnLostObjects(survey, *newest)) return Wait("waiting for a leader");
+    return Wait("waiting for a voter that lacks lost objects; start the other voters, or force a restart",
+                {Remedy::Action::kForceRestart});
+  }
   return {
       WithRemedy(absl::UnavailableError(
                      "a majority of its voters do not work: start them, or force a restart if they are lost for good" +
@@ -427,7 +442,9 @@ Plan PlanForceRestart(uint32_t survivor) {
       if (replica->is_changing) return AwaitReplica(replica->id.number);
     }
     const ReplicaReport* const newest = survey.FindNewest();
-    if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest))) {
+    const bool is_stuck =
+        newest != nullptr && (survivor == 0 || survivor == newest->id.number) && IsStuckOnLostObjects(survey, *newest);
+    if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest) && !is_stuck)) {
       return ConcludeRestart(survey, survivor);
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;

@@ -218,7 +218,10 @@ void ReplicaTable::ForceRestart(GroupId group, ReplicaDone done) {
   if (!running.has_driver() || state.log.last_index() == 0) {
     return AnswerLater(absl::FailedPreconditionError("this replica has no data to restart the group from"), done);
   }
-  if (state.role == Role::kLeader ? LeadsMajority(running) : state.leader != kNoNode) {
+  // A leader that has lost objects may never commit an entry, because no follower can install its snapshot.
+  const bool is_stuck =
+      state.commit_index < state.leading.term_start_index && !entry.replica->Report().lost_keys.empty();
+  if (state.role == Role::kLeader ? LeadsMajority(running) && !is_stuck : state.leader != kNoNode) {
     return AnswerLater(absl::UnavailableError("the group is not restarted while it has a leader"), done);
   }
   Force(entry, std::move(done));
