@@ -76,12 +76,7 @@ std::optional<Decision> RefuseIfSplit(const Survey& survey) {
 // Returns true if the group needs a voter that lags behind `newest`, which has lost objects. That voter cannot install
 // a snapshot with those objects, and nobody can delete them without it.
 bool IsStuckOnLostObjects(const Survey& survey, const ReplicaReport& newest) {
-  const auto is_level = [&](NodeId voter) {
-    const ReplicaReport* const replica = survey.FindReplica(voter.number);
-    return replica != nullptr && replica->id == voter && replica->is_working &&
-           replica->last_index >= newest.applied_index;
-  };
-  return !newest.lost_keys.empty() && 2 * std::ranges::count_if(newest.voters, is_level) <= std::ssize(newest.voters);
+  return !newest.lost_keys.empty() && !survey.HasMajority(newest, /*last_index_min=*/newest.applied_index);
 }
 
 Decision AwaitLeader(const Survey& survey) {

@@ -82,11 +82,11 @@ std::string Survey::DescribeSplit() const {
                       " lead separate copies; back both up with --on, and then remove one with --voters=1");
 }
 
-bool Survey::HasMajority(const ReplicaReport& view) const {
-  const auto works = [this, &view](NodeId voter) {
+bool Survey::HasMajority(const ReplicaReport& view, Index last_index_min) const {
+  const auto works = [&](NodeId voter) {
     const ReplicaReport* const replica = FindReplica(voter.number);
     // The other founders never admit one that was created again on an emptied disk, so it stays in term 0.
-    return replica != nullptr && replica->id == voter && replica->is_working &&
+    return replica != nullptr && replica->id == voter && replica->is_working && replica->last_index >= last_index_min &&
            (replica->term != 0 || view.last_term == 0);
   };
   return 2 * std::ranges::count_if(view.voters, works) > std::ssize(view.voters);

@@ -26,7 +26,8 @@ struct Survey {
   // Returns the working replica with the most recent log.
   const runtime::ReplicaReport* FindNewest() const;
   // Returns true if a majority of the voters that `view` knows are working members.
-  bool HasMajority(const runtime::ReplicaReport& view) const;
+  // A voter counts only if its log reaches `last_index_min`.
+  bool HasMajority(const runtime::ReplicaReport& view, Index last_index_min = 0) const;
   // Returns two leaders that are not members of each other's group. That happens if a
   // group has been restored or restarted by force twice, on processes that could not reach each other.
   std::pair<const runtime::ReplicaReport*, const runtime::ReplicaReport*> FindRivals() const;
