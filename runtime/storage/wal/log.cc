@@ -135,7 +135,9 @@ void WriteAheadLog::BeginNextSegment() {
   tail_ = EncodeSegmentHeader({salt_, number, options_.identity}, file_bytes);
   tainted_ = false;
   Write();
-  PrepareNext(options_.segment_bytes);
+  // A batch that waits for a larger segment lets the next one grow too, so that one's segment is allocated ahead.
+  const uint64_t usual = RoundUpToBlock(options_.segment_bytes);
+  pool_->Allocate(usual, bytes <= usual || bytes > UINT32_MAX / 4 ? usual : RoundUpToBlock(2 * bytes));
 }
 
 void WriteAheadLog::Write() {

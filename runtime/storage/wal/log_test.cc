@@ -628,5 +628,19 @@ TEST_F(LogTest, NoStartOrWriteWaitsForANumberOfSyncsThatDependsOnTheSegmentSize)
   EXPECT_EQ(stored.log.last_index(), 7u);
 }
 
+TEST_F(LogTest, OnlyTheFirstOfSeveralOversizedBatchesWaitsForItsSegment) {
+  size_t bytes = 6000;
+  for (Index index = 1; index <= 5; ++index, bytes += bytes / 2) {
+    clock.RunUntil([] { return false; });
+    Append(index, 1, {std::string(bytes, 'x')});
+    const uint64_t segments = log->segment_count();
+    log->Commit([](const absl::Status& status) { EXPECT_TRUE(status.ok()); });
+    EXPECT_EQ(log->segment_count() > segments, index > 1) << "write " << index;
+  }
+  ASSERT_TRUE(clock.RunUntil([&] { return !log->committing(); }));
+  Crash();
+  EXPECT_EQ(stored.log.last_index(), 5u);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime
