@@ -183,10 +183,14 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
   const std::shared_ptr<kvsm::Machine> store = host.store();
   if (!ledger.has_begun()) {
     LOCKSTEP_CHECK(store != nullptr);
-    if (cluster.imported_znodes != nullptr) {
-      ledger.Import(store, *cluster.imported_znodes);
+    // A cluster that has applied no command passes on what it has inherited.
+    const ClusterRecord* heir = &cluster;
+    while (heir->imported_znodes == nullptr && heir->parent != nullptr && !LedgerOf(*heir->parent).has_begun())
+      heir = heir->parent;
+    if (heir->imported_znodes != nullptr) {
+      ledger.Import(store, *heir->imported_znodes);
     } else {
-      ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent));
+      ledger.Inherit(store, heir->parent == nullptr ? nullptr : &LedgerOf(*heir->parent));
     }
   }
   for (const runtime::Command& command : commands) {

@@ -105,9 +105,11 @@ void Operator::Settle() {
 }
 
 // On slow disks, a start takes longer than the later checks wait for a response.
+// A host that must refuse its files counts as a member again only when these steps run.
 void Operator::AwaitRestarts() {
-  for (const Host* host : fleet_.Members()) {
-    procedure_.Await(absl::StrCat("server ", host->number(), " is ready again"), [host] { return host->is_ready(); });
+  for (const Host& host : fleet_.all()) {
+    procedure_.Await(absl::StrCat("server ", host.number(), " is ready again"),
+                     [this, &host] { return !fleet_.IsMember(host) || host.is_ready(); });
   }
 }
 
