@@ -28,7 +28,9 @@ absl::Status CheckMovesEverything(const Survey& listing, uint32_t from, const st
     return runtime::WithRemedy(
         absl::FailedPreconditionError(
             absl::StrCat("process ", from, " keeps a replica of group ", replica->group,
-                         " that is no member, and may have writes that the group lacks: save those, and `remove` it")),
+                         " that no working replica lists as a member. If it has just been moved, repeat the call. "
+                         "Otherwise it may have writes that the group lacks: repair it, or save those and `remove` it",
+                         replica->trouble.empty() ? "" : "; it reports: ", replica->trouble)),
         {runtime::Remedy::Action::kRemoveReplica, from});
   }
   return absl::OkStatus();
@@ -208,7 +210,8 @@ void AdminCaller::MoveAll(uint32_t from, uint32_t voters, std::function<std::vec
     const auto moving =
         std::make_shared<Moving>(Moving{from, voters, done, choose(*listing), CheckListsAllGroups(*listing, from)});
     if (moving->assignments.empty() && moving->without_failures.ok())
-      Report(from == 0 ? "every group has enough voters" : absl::StrCat("no group has a member on process ", from));
+      Report(from == 0 ? "every group has enough voters"
+                       : absl::StrCat("no working replica knows of a member on process ", from));
     MoveNext(moving);
   });
 }

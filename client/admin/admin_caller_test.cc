@@ -315,6 +315,21 @@ TEST_F(AdminCallerTest, TheRemediesLeadToAnOlderCopyOnceTheOthersAreLost) {
   EXPECT_EQ(Read(7, "key").reply, "old");
 }
 
+TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsNamed) {
+  Begin();
+  Kill(3);
+  ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
+  DamageSnapshot(1);
+  Kill(2);
+  for (const uint32_t number : {1, 3}) Serve(number);
+  clock_.Advance(10 * kSecond);
+  const absl::Status refusal = Follow(PlanForceRestart(0));
+  EXPECT_TRUE(absl::StrContains(refusal.message(), "process 1 may be the newest")) << refusal;
+  EXPECT_EQ(RemedyOf(refusal).action, Remedy::Action::kForceRestart);
+  ASSERT_EQ(Follow(PlanForceRestart(RemedyOf(refusal).process)), absl::OkStatus());
+  EXPECT_EQ(Voters(), Numbers{3});
+}
+
 TEST(SurveyTest, AGroupWhoseQuorumWaitsForLostObjectsMayBeForced) {
   const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
   client::Survey survey;

@@ -79,6 +79,17 @@ bool IsStuckOnLostObjects(const Survey& survey, const ReplicaReport& newest) {
   return !newest.lost_keys.empty() && !survey.HasMajority(newest, /*last_index_min=*/newest.applied_index);
 }
 
+// Describes the voters of `newest` that have failed. Their files may hold later entries, and may be repairable.
+std::string DescribeFailedVoters(const Survey& survey, const ReplicaReport* newest) {
+  std::string text;
+  for (const ReplicaReport* replica : survey.ListReplicas()) {
+    if (newest == nullptr || replica->is_working || replica->is_changing || !IsVoter(*newest, replica->id)) continue;
+    absl::StrAppend(&text, "; the replica on process ", replica->id.number,
+                    " may be the newest, but has failed: ", replica->trouble);
+  }
+  return text;
+}
+
 Decision AwaitLeader(const Survey& survey) {
   if (IsDestroyed(survey)) return RefuseDestroyed();
   if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
@@ -95,7 +106,7 @@ Decision AwaitLeader(const Survey& survey) {
   return {
       WithRemedy(absl::UnavailableError(
                      "a majority of its voters do not work: start them, or force a restart if they are lost for good" +
-                     survey.DescribeSilence()),
+                     DescribeFailedVoters(survey, newest) + survey.DescribeSilence()),
                  {Remedy::Action::kForceRestart})};
 }
 
@@ -450,6 +461,12 @@ Plan PlanForceRestart(uint32_t survivor) {
           "Without either, restore a backup" +
               survey.DescribeSilence(),
           LastResort(survey, 0));
+    }
+    if (const std::string failed = DescribeFailedVoters(survey, newest);
+        survivor == 0 && chosen->last_index != 0 && !failed.empty()) {
+      return Refuse(absl::StrCat("first repair the files of a failed voter, or give up its writes with --on=",
+                                 chosen->id.number, failed),
+                    {Remedy::Action::kForceRestart, chosen->id.number});
     }
     Decision step = Step(survey, chosen->id.number,
                          absl::StrCat("restarting it from process ", chosen->id.number, DescribeLogs(*chosen, newest)),
