@@ -189,10 +189,10 @@ absl::StatusOr<DataDirectory> OpenDataDirectory(Files& files, Entropy& entropy, 
   if (absl::Status status = TakeOver(files, entropy, options, data); !status.ok()) return status;
   const auto refused = ReadWholeFile(files, kRefusedName, kIdentityBytesMax);
   if (refused.ok() && !options.may_be_refused) {
-    return absl::DataLossError(
-        absl::StrCat(*refused, " (the file '", kRefusedName,
-                     "' records this. Replace the whole directory. If only 'testimonies' was an older copy, delete "
-                     "both of these files instead)"));
+    return absl::DataLossError(absl::StrCat(
+        *refused, " (the file '", kRefusedName,
+        "' records this. Replace the whole directory. If only 'testimonies' was an older copy, delete "
+        "both of these files instead. If the newest copy has since overwritten the rest, delete only this one)"));
   }
   if (!refused.ok() && refused.status().code() != absl::StatusCode::kNotFound) return refused.status();
   const auto text = ReadWholeFile(files, kIdentityName, kIdentityBytesMax);

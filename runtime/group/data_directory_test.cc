@@ -233,7 +233,8 @@ TEST_F(DataDirectoryTest, AnOlderCopyThatWasRefusedStaysSo) {
   ASSERT_TRUE(RefuseDirectory(*files, absl::DataLossError("these files are an older copy")).ok());
   EXPECT_EQ(Open().status(), absl::DataLossError("these files are an older copy (the file 'refused' records this. "
                                                  "Replace the whole directory. If only 'testimonies' was an older "
-                                                 "copy, delete both of these files instead)"));
+                                                 "copy, delete both of these files instead. If the newest copy has "
+                                                 "since overwritten the rest, delete only this one)"));
 }
 
 TEST_F(DataDirectoryTest, ADamagedIdentityIsNoticed) {

@@ -83,7 +83,8 @@ void Replica::CheckBackup(Files& backup, Completion done) {
     const ImageHeader& header = opened->reader->header();
     if (header.cluster != own.cluster || header.group != own.group) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        "this is the group of the backup: choose a new id, so that surviving replicas cannot join the restored group");
+        "this is the group of the backup: choose a new id, so that surviving replicas cannot join the restored group. "
+        "If none survives and the program needs this id, back the new group up, and restore that backup under this id");
   };
   snapshot_files_.RunInBackground(check, lifetime_.Guard(std::move(done)));
 }

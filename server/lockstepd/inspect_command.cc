@@ -115,7 +115,8 @@ void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all
   }
   for (const Inspection& each : all) {
     if (!each.has_data && !each.refusal.ok())
-      Say("  ", each.directory, " may be newer: if you can, first repair it as its error says, and inspect again.");
+      Say("  ", each.directory,
+          " could not be read. If it may hold later writes, first repair it as its error says, and inspect again.");
   }
   Say("  Continue as a new cluster, without the writes that ", plan.newest->directory,
       " lacks. Keep all former members stopped.");
@@ -192,7 +193,7 @@ int RunInspect(const std::vector<std::string>& arguments) {
         "command that");
     Say("answers 'unhealthy cluster' after a few seconds. If a member has moved, write its new peer URL: a cluster "
         "waits for");
-    Say("each voter that it has added.");
+    Say("each voter that it has added, also one whose addition was under way. If it does not serve, inspect again.");
   }
   const auto starts = [](const Inspection& each) {
     return each.refusal.ok() && each.stage != Inspection::Stage::kUnused;

@@ -175,8 +175,8 @@ absl::Status MemberData::LoadIdentity() {
   record_ = **remembered;
   has_identity_ = true;
   if (absl::Status status = CheckOwnDirectory(settings_, record_); !status.ok()) return status;
-  // A member file that an operator has written has no name.
-  if (record_.name.empty()) record_.name = settings_.name;
+  // A member file that an operator has written has no name, and a forced start may choose another.
+  if (record_.name.empty() || (settings_.forces_new_cluster && !record_.was_forced)) record_.name = settings_.name;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
     log_.Info(

@@ -12,7 +12,7 @@ from cluster import CLIENT, HOST, SERVER, TIMEOUT_SECONDS, ClusterTest, contents
 
 LOCKSTEP = os.path.abspath(os.environ['LOCKSTEP'])
 PAGE = pathlib.Path('docs/operations/groups.md').absolute()
-# These commands and their outputs are inserted before the page's last command.
+# These commands and their outputs are inserted before the page stops the restored store.
 MORE = [
     ('lockstep groups list --cert=tls/client.pem --key=tls/client.key 2>&1 || echo $?',
      "...'client' is not an administrator's\n1\n"),
@@ -38,6 +38,7 @@ MORE = [
     # Opening a named pipe hangs, as storage does whose server is away. The process must go on serving.
     ('mkfifo backups/monday/3/kind; ! lockstep groups --timeout=2 restore 10 objects monday --from-group=3 --on=1', ''),
     ('await_health && grep -c "^process .* replicas" list.txt', '3\n'),
+    ('rm backups/monday/3/kind', ''),
     ('lockstep groups create 9 objects 1,2; lockstep groups move 9 1 3; lockstep groups remove 9 2 --voters=1', ''),
     ('lockstep groups status 9 | tail -n 1', 'group 9 (objects): voters 3, leader 3: only 1 of 3 voters...\n'),
     ('lockstep groups status 9 --voters=1 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
@@ -57,7 +58,8 @@ class OperationsTest(ClusterTest):
         text = ''.join(re.findall(r'^```console\n(.*?)^```', PAGE.read_text(), re.M | re.S))
         parts = re.split(r'^\$ (.*)\n', text.replace('127.0.0.1', HOST), flags=re.M)
         steps = list(zip(parts[1::2], parts[2::2]))
-        steps[-1:-1] = MORE
+        restored = steps.index(('await_health && stop 1 2 3', ''))
+        steps[restored:restored] = MORE
         for name, program in {'lockstep': LOCKSTEP, 'filestore': CLIENT, 'filestore_server': SERVER}.items():
             (self.scratch / name).symlink_to(program)
         script = ''.join(f'{command}\necho "== $?"\n' for command, _ in steps)

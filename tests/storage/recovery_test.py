@@ -126,6 +126,13 @@ class RecoveryTest(MemberTest):
         self.assert_serve([survivor.start()], 10)
         self.assertIn(survivor.name, etcdctl(survivor, 'member', 'list').stdout)
 
+    def test_the_advice_has_the_name_that_a_forced_start_gave(self):
+        member = self.member('memory').start()
+        member.stop()
+        member.flags = ['--force-new-cluster', '--name=renamed']
+        member.start().stop()
+        self.assertIn('--name=renamed', self.inspect([member]))
+
     def test_a_restore_can_be_undone(self):
         member = self.member('disk').start()
         self.assertEqual(etcdctl(member, 'snapshot', 'save', self.scratch / 'backup').returncode, 0)

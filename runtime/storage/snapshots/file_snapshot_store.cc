@@ -139,7 +139,8 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     const ImageHeader& header = found->header;
     if (header.cluster != options_.cluster || header.group != options_.group) {
       return absl::FailedPreconditionError(absl::StrFormat(
-          "%s is of cluster %016x, group %d, but this is cluster %016x, group %d: the folder belongs to another node",
+          "%s is of cluster %016x, group %d, but this is cluster %016x, group %d: the folder belongs to another node. "
+          "If the file is left from an earlier copy, move it away, with all whose names begin with its name",
           PathOf(*newest), header.cluster, header.group, options_.cluster, options_.group));
     }
     if (header.last_included != *newest) {
