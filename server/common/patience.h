@@ -12,6 +12,9 @@ namespace lockstep::runtime {
 
 class Patience {
  public:
+  // A request may wait for an election, for the write that is under way, and then for its own.
+  static constexpr int64_t kLatenciesPerRequest = 4;
+
   Patience() = default;
   // The request is sent at `now_micros`, when its node has this `headway`.
   Patience(int64_t now_micros, const Headway& headway) : progress_micros_(now_micros), link_(headway.link) {}
@@ -28,9 +31,6 @@ class Patience {
   }
 
  private:
-  // A request may wait for an election, for the write that is under way, and then for its own.
-  static constexpr int64_t kLatenciesPerRequest = 4;
-
   int64_t progress_micros_ = 0;
   LinkReport link_;
 };

@@ -23,10 +23,12 @@ RequestRouter::RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& proto
                                  const LeaderReply& reply) { OnPeerAnswered(source, id, reply); }},
              options.limits),
       timeout_(scheduler),
-      retry_(scheduler) {}
+      retry_(scheduler),
+      handover_(scheduler) {}
 
 void RequestRouter::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
   consensus_ = &consensus;
+  channel_ = &channel;
   peers_.Attach(channel, start);
 }
 
@@ -48,6 +50,7 @@ void RequestRouter::Try(uint64_t id) {
     const NodeId leader = consensus_->state().leader;
     if (leader == kNoNode) return Wait(id, open);
     open.sent_to = leader;
+    open.sent_micros = clock_.ReadMonotonic().micros;
     return peers_.SendRequest(leader, id, request);
   }
   // Call the RPC method in a later task, because Route must never call `done` before it returns.
@@ -151,16 +154,23 @@ void RequestRouter::OnTimeout() {
 
 void RequestRouter::OnRoleChanged(const State& state) {
   if (state.leader == kNoNode) return;
-  if (state.leader != leader_) {
-    // Fail the requests that were forwarded to a former leader. It may have executed them, but will not reply.
-    std::vector<uint64_t> lost;
-    for (const auto& [id, open] : open_) {
-      if (open.sent_to != kNoNode && open.sent_to != state.leader) lost.push_back(id);
-    }
-    ForEach(std::move(lost), &RequestRouter::Lose);
-    leader_ = state.leader;
+  if (std::exchange(leader_, state.leader) != state.leader) {
+    // A leader that has handed over still replies, about as fast as before.
+    handover_.Set(Patience::kLatenciesPerRequest * forward_micros_, [this] { LoseForwarded(/*is_patient=*/false); });
+    LoseForwarded(/*is_patient=*/true);
   }
   RetryWaiting();
+}
+
+void RequestRouter::LoseForwarded(bool is_patient) {
+  std::vector<uint64_t> lost;
+  for (const auto& [id, open] : open_) {
+    if (open.sent_to == kNoNode || open.sent_to == leader_) continue;
+    // Methods need a leader, and ordered commands would hold up those that follow them to the new one.
+    const bool may_wait = open.request.method.empty() && !open.request.keeps_order;
+    if (!is_patient || !may_wait || !channel_->VersionOf(open.sent_to).has_value()) lost.push_back(id);
+  }
+  ForEach(std::move(lost), &RequestRouter::Lose);
 }
 
 void RequestRouter::Lose(uint64_t id) { Fail(id, RequestError::kLeaderFailed); }
@@ -171,6 +181,7 @@ void RequestRouter::OnPeerAnswered(NodeId source, uint64_t id, const LeaderReply
   if (reply.not_leader) return Wait(id, at->second);
   const LeaderRequest& request = at->second.request;
   if (!reply.status.ok() || !request.method.empty()) return End(id, reply.status, reply.body);
+  forward_micros_ = std::max<int64_t>(0, clock_.ReadMonotonic().micros - at->second.sent_micros);
   const LeaderReply admitted =
       protocol_.AdmitReply(request.kind, reply.body, ReplyRoute::kFromLeader, request.reply_bytes_max);
   End(id, admitted.status, admitted.body);

@@ -95,6 +95,7 @@ class RequestRouter {
     NodeId sent_to;  // Names the peer that the request was forwarded to, or is kNoNode.
     bool waits = false;
     Patience patience = {};
+    int64_t sent_micros = 0;
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
@@ -110,6 +111,8 @@ class RequestRouter {
   void SetTimeout();
   void OnTimeout();
   void Retry(uint64_t id);
+  // Fails the requests that were forwarded to a former leader. If `is_patient`, it spares those that may get a reply.
+  void LoseForwarded(bool is_patient);
   void Lose(uint64_t id);
   void ForEach(std::vector<uint64_t> ids, void (RequestRouter::*work)(uint64_t));
   // Handles a request that another node has forwarded.
@@ -121,6 +124,7 @@ class RequestRouter {
   Protocol& protocol_;
   const Options options_;
   Consensus* consensus_ = nullptr;
+  const SideChannel* channel_ = nullptr;
   PeerCalls peers_;
 
   uint64_t last_id_ = 0;
@@ -132,9 +136,11 @@ class RequestRouter {
   size_t proposals_ = 0;          // Counts the proposals that this node's Raft driver has not answered yet.
   Term first_proposal_term_ = 0;  // All unanswered proposals were made in this term or a later one.
   NodeId leader_;                 // Identifies the last known leader.
+  int64_t forward_micros_ = 0;    // The last forwarded command took this long to succeed.
 
   Timer timeout_;
   Timer retry_;
+  Timer handover_;
 };
 
 }  // namespace lockstep::runtime

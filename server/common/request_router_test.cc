@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kTimeoutMicros = 1'000'000;
 
-// The fixture is a follower whose leader never replies.
+// The fixture is a follower whose leader replies only when a test says so.
 class RequestRouterTest : public testing::Test, public Consensus, public SideChannel, public RequestRouter::Protocol {
  protected:
   RequestRouterTest() { router_.Attach(*this, *this, /*start=*/1); }
@@ -32,8 +32,27 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
     return result.has_value() && result->text == StatusOfError(error).text ? timeouts : 0;
   }
 
+  // Forwards a command to node 2, which replies after `micros`. Meanwhile, `next_leader` leads.
+  bool Succeeds(int64_t micros, NodeId next_leader) {
+    follower_.leader = {2, 0};
+    router_.OnRoleChanged(follower_);
+    std::optional<RpcStatus> result;
+    router_.Route({}, nullptr, [&result](const RpcStatus& status, const SharedBytes&) { result = status; });
+    follower_.leader = next_leader;
+    router_.OnRoleChanged(follower_);
+    clock_.Advance(micros);
+    PeerCalls leader(
+        clock_, clock_, kTimeoutMicros,
+        {.on_request = [&leader](const auto&, const PeerCalls::Source& source) { leader.Reply(source, {}); }});
+    leader.Attach(*this, /*start=*/2);
+    leader.Receive({1, 0}, std::exchange(sent_, {}));
+    router_.ReceiveFromPeer({2, 0}, sent_);
+    return result.value().ok();
+  }
+
   State follower_;
   Headway headway_;
+  std::optional<uint32_t> peers_version_ = 1;
 
  private:
   static RpcStatus StatusOfError(RequestError error) {
@@ -48,12 +67,14 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
   absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
   const State& state() const override { return follower_; }
   Headway headway() const override { return headway_; }
-  void Send(NodeId, std::string) override {}
+  void Send(NodeId, std::string bytes) override { sent_ = std::move(bytes); }
+  std::optional<uint32_t> VersionOf(NodeId) const override { return peers_version_; }
   SharedBytes EncodeCommand(const LeaderRequest&) override { return {}; }
   LeaderReply AdmitReply(uint32_t, SharedBytes, RequestRouter::ReplyRoute, uint64_t) override { return {}; }
   std::optional<LeaderReply> RefuseForwarded(uint32_t) override { return std::nullopt; }
   void CallForwarded(const LeaderRequest&, RequestRouter::CallDone) override {}
 
+  std::string sent_;
   MemoryClock clock_;
   RequestRouter router_{clock_, clock_, *this, {.timeout_micros = kTimeoutMicros, .status_of = StatusOfError}};
 };
@@ -83,6 +104,15 @@ TEST_F(RequestRouterTest, ARequestWaitsAsLongAsEntriesTake) {
   EXPECT_EQ(CountTimeouts(0, RequestError::kTimeout), 5);
   headway_.latency_micros = kTimeoutMicros / 5;
   EXPECT_EQ(CountTimeouts(0, RequestError::kTimeout), 1);
+}
+
+TEST_F(RequestRouterTest, AFormerLeaderMayReplyWhileItIsConnectedAndAboutAsFastAsBefore) {
+  const int64_t latency = kTimeoutMicros / 100;
+  ASSERT_TRUE(Succeeds(latency, {2, 0}));
+  EXPECT_FALSE(Succeeds(5 * latency, {3, 0}));
+  EXPECT_TRUE(Succeeds(3 * latency, {3, 0}));
+  peers_version_.reset();
+  EXPECT_FALSE(Succeeds(latency, {3, 0}));
 }
 
 TEST_F(RequestRouterTest, ALongRequestWaitsNoLongerForALeader) {
