@@ -78,7 +78,10 @@ class Http1Session::Reply final : public HttpReply {
     if (session_ != nullptr) session_->AcceptWebSocket();
   }
   std::optional<std::string> TakeMessage() override {
-    return session_ == nullptr ? std::nullopt : session_->TakeMessage();
+    return session_ == nullptr ? std::nullopt : session_->TakeMessage(/*is_sole=*/false);
+  }
+  std::optional<std::string> TakeSoleMessage() override {
+    return session_ == nullptr ? std::nullopt : session_->TakeMessage(/*is_sole=*/true);
   }
 
   void Progress() { TellProgress(); }
@@ -107,6 +110,7 @@ Http1Session::Http1Session(HttpService& service, std::shared_ptr<MemoryHolder> h
                UpdateCharge();
                wants_send_();
              }),
+      unreserved_(holder_, Account::kRequests),
       output_(holder_, Account::kResponses) {}
 
 Http1Session::~Http1Session() {
@@ -213,6 +217,7 @@ void Http1Session::Refuse(const absl::Status& why) {
 void Http1Session::Respond(HttpResponse response) {
   const bool more = response.more;
   if (websocket_ != nullptr) {
+    sole_message_bytes_ = 0;
     const bool continues = std::exchange(is_within_message_, response.is_partial);
     const WebSocketOpcode opcode = continues ? WebSocketOpcode::kContinuation : WebSocketOpcode::kText;
     if (!response.body.empty()) out_.Append(WebSocketFrameHeader(opcode, response.body.size(), !response.is_partial));
@@ -273,7 +278,7 @@ void Http1Session::UpdateCharge() {
   size_t arriving = 0;
   if (parser_ != nullptr) arriving = parser_->message().body.capacity();
   if (websocket_ != nullptr && !message_.has_value()) arriving = websocket_->capacity();
-  if (closing_) reserved_bytes_ = 0;
+  if (closing_) reserved_bytes_ = sole_message_bytes_ = 0;
   if (arriving <= MemoryBudget::kAllowanceBytes / 2) {
     input_.StopWaiting();
     input_.OnReceived();
@@ -281,7 +286,9 @@ void Http1Session::UpdateCharge() {
              reserved_bytes_ == 0 && input_.Reserve(bytes)) {
     reserved_bytes_ = bytes;
   }
-  input_.Set(in_.capacity() + std::max(reserved_bytes_, arriving + (message_.has_value() ? message_->capacity() : 0)));
+  input_.Set(std::max(reserved_bytes_, std::min(sole_message_bytes_, input_.bytes())));
+  const size_t held = sole_message_bytes_ + arriving + (message_.has_value() ? message_->capacity() : 0);
+  unreserved_.Set(in_.capacity() + held - std::min(held, input_.bytes()));
   output_.Set(out_.capacity());
 }
 
@@ -322,10 +329,11 @@ bool Http1Session::ReadWebSocket() {
   return true;
 }
 
-std::optional<std::string> Http1Session::TakeMessage() {
+std::optional<std::string> Http1Session::TakeMessage(bool is_sole) {
   if (!message_.has_value()) return std::nullopt;
   std::optional<std::string> message = std::exchange(message_, std::nullopt);
   reserved_bytes_ = 0;
+  if (is_sole) sole_message_bytes_ = message->size();
   UpdateCharge();
   // Produce continues with the input.
   wants_send_();

@@ -72,7 +72,7 @@ class Http1Session {
   void AcceptWebSocket();
   // Returns true if it made progress.
   bool ReadWebSocket();
-  std::optional<std::string> TakeMessage();
+  std::optional<std::string> TakeMessage(bool is_sole);
   void CloseWebSocket(WebSocketCloseCode code, std::string_view reason);
 
   HttpService& service_;
@@ -80,9 +80,11 @@ class Http1Session {
   const bool encrypted_;
   const std::function<void()> wants_send_;
   MemoryCharge input_;
+  MemoryCharge unreserved_;  // Counts the other input, because whatever `input_` frees shrinks its reservation.
   MemoryCharge output_;
-  size_t body_bytes_ = 0;      // This bounds the body that is arriving.
-  size_t reserved_bytes_ = 0;  // A large request keeps this much until its response begins.
+  size_t body_bytes_ = 0;          // This bounds the body that is arriving.
+  size_t reserved_bytes_ = 0;      // A large request keeps this much until its response begins.
+  size_t sole_message_bytes_ = 0;  // The request of a WebSocket keeps this much until then.
   std::string in_;
   size_t in_read_ = 0;  // The bytes of in_ that have been parsed.
   SendQueue out_;

@@ -55,6 +55,8 @@ class HttpReply {
   // Returns the next message from a WebSocket's client, if one has arrived; `progressed` announces it. The connection
   // reads no further until the message is taken.
   virtual std::optional<std::string> TakeMessage() { return std::nullopt; }
+  // Works like TakeMessage for a call's only request. Like a body, that stays charged until the response begins.
+  virtual std::optional<std::string> TakeSoleMessage() { return TakeMessage(); }
 
   // Until the last piece, `progressed` is called when what was said has left, and `gone` if the client goes away.
   void Listen(std::function<void()> progressed, std::function<void()> gone) {

@@ -791,6 +791,32 @@ TEST_F(HttpServerTest, ABodyThatDoesNotFitIsLeftWithItsClientUntilItDoes) {
   }
 }
 
+TEST_F(HttpServerTest, ALargeRequestKeepsItsReservationUntilItsResponse) {
+  const std::string post = "POST /later HTTP/1.1\r\nHost: x\r\nContent-Length: 40000\r\n\r\n";
+  for (const bool is_websocket : {false, true}) {
+    HttpService limited{clock, clock, methods, service.pages, {.buffer_bytes_max = 300'000}, {}};
+    HttpServer small(limited);
+    TestPipe first(small), second(small);
+    first.Write(!is_websocket ? post
+                              : "GET /later HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+                                "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n");
+    clock.Advance(1000);
+    if (is_websocket) {
+      page->AcceptWebSocket();
+      first.Write(std::string("\x81\xfe\x9c\x40\0\0\0\0", 8));  // This announces a text of 40,000 bytes.
+    }
+    for (const size_t bytes : {12'000, 28'000}) first.Write(std::string(bytes, 'x'));
+    clock.Advance(1000);
+    ASSERT_EQ(page->TakeSoleMessage().has_value(), is_websocket);
+    second.Write(post + std::string(12'000, 'x'));
+    clock.Advance(1000);
+    EXPECT_TRUE(second.is_read_paused()) << is_websocket;
+    page->Respond({.body = "done"});
+    clock.Advance(1000);
+    EXPECT_FALSE(second.is_read_paused()) << is_websocket;
+  }
+}
+
 TEST_F(HttpServerTest, LargeRequestsOfOneConnectionWaitInTheClientAndAreAllServed) {
   HttpService limited{clock, clock, methods, nullptr, {.buffer_bytes_max = 8 << 20}, {}};
   HttpServer small(limited);

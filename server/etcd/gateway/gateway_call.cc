@@ -60,7 +60,7 @@ void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
 }
 
 void GatewayCall::UpdateCharge() {
-  const bool is_body_charged = !is_websocket_ && !has_written_ && !is_closed_;
+  const bool is_body_charged = (!is_websocket_ || !method_.client_streaming()) && !has_written_ && !is_closed_;
   input_.Set(sizeof(GatewayCall) + kServiceBytes + metadata_.token.size() +
              (is_body_charged ? 0 : requests_.capacity() + request_bytes_));
   output_.Set(responses_.capacity() + response_sizes_.size() * kResponseOverheadBytes);
@@ -125,7 +125,8 @@ void GatewayCall::DeliverRequests() {
       Deliver(requests_.Pop());
       if (requests_.empty()) std::exchange(requests_, {});
     } else if (expects_input_) {
-      std::optional<std::string> message = reply_->TakeMessage();
+      std::optional<std::string> message =
+          method_.client_streaming() ? reply_->TakeMessage() : reply_->TakeSoleMessage();
       if (!message.has_value()) break;
       expects_input_ = method_.client_streaming();
       ParseRequests(*std::move(message));
