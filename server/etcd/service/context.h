@@ -87,7 +87,7 @@ struct ServiceContext {
   GarbageCollector collection;
   Access access;
   Quota quota{*this};
-  ReservationLine parsing{options.memory, Account::kWork};
+  ReservationLine parsing{scheduler, options, Account::kWork};
 
  private:
   std::string identity_;  // The header's first fields, encoded.

@@ -63,7 +63,7 @@ class KvService {
   AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   // A reply cannot wait once its write is in the log, so transactions with large replies wait here for their room.
-  ReservationLine large_txns_{context_.options.memory, Account::kResponses};
+  ReservationLine large_txns_{context_.scheduler, context_.options, Account::kResponses};
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 

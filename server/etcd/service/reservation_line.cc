@@ -1,6 +1,9 @@
 #include "server/etcd/service/reservation_line.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "server/etcd/service/errors.h"
 
 namespace lockstep::runtime {
 
@@ -19,6 +22,20 @@ void ReservationLine::Await(std::shared_ptr<RpcControl> call, std::string_view r
   }
   waiters_.push_back({std::move(call), std::string(request), bytes, std::move(start)});
   if (waiters_.size() == 1) StartWaiters();
+  if (!poll_.is_set()) Poll(/*held_bytes=*/SIZE_MAX, /*stalled_micros=*/0);
+}
+
+void ReservationLine::Poll(size_t held_bytes, int64_t stalled_micros) {
+  const size_t held = memory_->held(account_);
+  if (held < held_bytes || memory_->room(account_) > 0 || held < memory_->limits().bytes[account_] / 2)
+    stalled_micros = 0;
+  if (stalled_micros >= options_.request_timeout_micros) {
+    for (const Waiter& waiter : std::exchange(waiters_, {})) waiter.call->Finish(UnreadResponses(held));
+  }
+  std::erase_if(waiters_, [](const Waiter& waiter) { return waiter.call->ended(); });
+  if (waiters_.empty()) return next_room_.reset();
+  const int64_t micros = options_.election_timeout_micros / 4 + 1;
+  poll_.Set(micros, [=, this] { Poll(held, stalled_micros + micros); });
 }
 
 void ReservationLine::StartWaiters() {

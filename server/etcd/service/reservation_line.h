@@ -6,14 +6,15 @@
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RESERVATION_LINE_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "runtime/limits/memory_budget.h"
+#include "server/etcd/service/options.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -22,10 +23,12 @@ class ReservationLine {
  public:
   using Start = std::function<void(std::string_view request, std::shared_ptr<MemoryCharge> room)>;
 
-  ReservationLine(std::shared_ptr<MemoryBudget> memory, Account account)
-      : memory_(std::move(memory)), account_(account) {}
+  // `scheduler` and `options` must outlive the line.
+  ReservationLine(Scheduler& scheduler, const ServiceOptions& options, Account account)
+      : options_(options), memory_(options.memory), account_(account), poll_(scheduler) {}
 
-  // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first.
+  // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first. The call fails if
+  // unread responses fill the account, and their clients have freed nothing for a request's timeout.
   void Await(std::shared_ptr<RpcControl> call, std::string_view request, size_t bytes, Start start);
 
  private:
@@ -37,11 +40,16 @@ class ReservationLine {
   };
 
   void StartWaiters();
+  // Drops the waiters that have ended or must fail, because each holds other memory. The last poll saw `held_bytes` of
+  // unread responses, which had not shrunk for `stalled_micros`.
+  void Poll(size_t held_bytes, int64_t stalled_micros);
 
+  const ServiceOptions& options_;
   const std::shared_ptr<MemoryBudget> memory_;
   const Account account_;
   std::deque<Waiter> waiters_;
   std::shared_ptr<MemoryCharge> next_room_;  // This waits in the budget for the first waiter.
+  Timer poll_;
 };
 
 }  // namespace lockstep::runtime

@@ -178,8 +178,7 @@ void ResponseBudget::Poll() {
     if (building.response.call->ended() || !(waits_for_budget || WaitsForConnection(building))) {
       Resume(id);
     } else if (waits_for_budget && gives_up) {
-      End(id, Overloaded(absl::StrCat("clients have yet to receive ", memory_->held(Account::kResponses),
-                                      " bytes of responses; try again later, or read the keys in pages")));
+      End(id, UnreadResponses(memory_->held(Account::kResponses)));
     } else {
       paused_.push_back(id);
       if (waits_for_budget) demand_.MayProduce();

@@ -226,6 +226,24 @@ TEST_F(ResponseBudgetTest, ABurstOfTransactionsWaitsForRoomForItsReplies) {
   EXPECT_TRUE(calls.empty());
 }
 
+TEST_F(ResponseBudgetTest, ATransactionThatWaitsBehindUnreadResponsesEndsAndFreesItsMemory) {
+  Start();
+  const std::shared_ptr<MemoryBudget> memory = cluster.services(leader).memory();
+  MemoryCharge unread(std::make_shared<MemoryHolder>(memory, nullptr), Account::kResponses);
+  unread.Set(kLimit);
+  TxnRequest txn = PutAndRead(0);
+  for (int i = 0; i < 40; ++i) txn.add_success()->mutable_request_range()->set_key("k1");
+  const std::shared_ptr<MemoryRpc> call = cluster.Begin(leader, kTxn);
+  call->Write(txn.SerializeAsString());
+  cluster.clock().Advance(cluster.options.election_timeout_micros);
+  ASSERT_GT(memory->used(Account::kWork), 0U);
+  call->Cancel();
+  cluster.clock().Advance(cluster.options.election_timeout_micros);
+  EXPECT_EQ(memory->used(Account::kWork), 0U);
+  EXPECT_EQ(memory->waiting(), 0U);
+  EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("have yet to receive"));
+}
+
 TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   Start();
   auto stalled = BeginReads(2);
