@@ -4,7 +4,8 @@ set -euo pipefail
 fuzz="$PWD/examples/jobs/fuzz" jobs="$PWD/examples/jobs/jobs"
 cd "$TEST_TMPDIR"
 
-for shard in 0 1; do "$fuzz" fuzz --seeds=60 --jobs=1 --shard="$shard/2"; done
+# A job moves in about one run of 25.
+for shard in 0 1; do "$fuzz" fuzz --seeds=140 --jobs=1 --shard="$shard/2"; done
 "$fuzz" merge --counters shard-*.result >out
 grep -E 'AJobMovesToAnotherWorker +[1-9]' out
 status=0
