@@ -89,10 +89,12 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   // Changes of members and of users also wait for the other members' versions and progress.
   awaits_cluster |= open.method.starts_with("/etcdserverpb.Cluster/") || open.method.starts_with("/etcdserverpb.Auth/");
   const Scenario& scenario = world_.scenario;
-  open.debt.micros += scenario.election_timeout_micros;
-  if ((open.audit->is_local() || !awaits_cluster) && !AwaitsOtherClients(*services_.memory(), open.method)) {
-    ++open.debt.unhindered_checks;
-  }
+  const bool awaits_clients = AwaitsOtherClients(*services_.memory(), open.method);
+  // A call that waits for memory does not time out while the other clients free it.
+  const size_t unread = services_.memory()->held(runtime::Account::kResponses);
+  const bool is_draining = std::exchange(open.debt.unread_bytes, unread) > unread;
+  open.debt.micros = awaits_clients && is_draining ? 0 : open.debt.micros + scenario.election_timeout_micros;
+  if ((open.audit->is_local() || !awaits_cluster) && !awaits_clients) ++open.debt.unhindered_checks;
   open.debt.latency_micros = std::max(open.debt.latency_micros, headway().latency_micros);
   if (open.debt.unhindered_checks > kUnhinderedChecksMax ||
       open.debt.micros > kClientTimeoutsMax * (scenario.request_timeout_micros + open.debt.latency_micros)) {

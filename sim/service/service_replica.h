@@ -71,6 +71,7 @@ class ServiceReplica final : public Replica,
     std::string text;
     int64_t micros = 0;
     int64_t unhindered_checks = 0;
+    size_t unread_bytes = 0;     // At the last check, clients had yet to receive this much.
     int64_t latency_micros = 0;  // This is the longest that entries have taken meanwhile.
   };
   struct Open {
