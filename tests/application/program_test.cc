@@ -217,7 +217,7 @@ TEST(ProgramTest, ACallToAResourceHasEveryOutcome) {
       return Require(std::ranges::all_of(outcomes, is_true), "");
     });
   };
-  EXPECT_THAT(Fuzz(deploy, {.seeds = 100, .jobs = 1}), Passes());
+  EXPECT_THAT(Fuzz(deploy, {.seeds = 300, .jobs = 1}), Passes());
 }
 
 TEST(ProgramTest, AnAbortIsACrashOnlyIfItIsDeliberate) {

@@ -143,10 +143,11 @@ LeaderReply Submitter::AdmitReply(uint32_t raw_kind, SharedBytes bytes, RequestR
 std::optional<LeaderReply> Submitter::RefuseForwarded(uint32_t kind) {
   const RpcStatus refusal = forwarded_check_ ? forwarded_check_(static_cast<CommandKind>(kind)) : RpcStatus();
   if (refusal.ok()) return std::nullopt;
-  // A new leader may not have applied the entry that allows the command yet, so the follower retries.
-  return LeaderReply{.not_leader = consensus_ == nullptr || !log_clock_.is_running(consensus_->state()),
-                     .status = refusal,
-                     .body = {}};
+  // A leader that is new, or whose disk is slow, may not have applied the entry that allows the command yet, so the
+  // follower retries.
+  const bool is_current = consensus_ != nullptr && log_clock_.is_running(consensus_->state()) &&
+                          consensus_->state().applied_index == consensus_->state().commit_index;
+  return LeaderReply{.not_leader = !is_current, .status = refusal, .body = {}};
 }
 
 void Submitter::CallForwarded(const LeaderRequest& request, CallDone done) {
