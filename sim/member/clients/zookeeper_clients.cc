@@ -240,6 +240,11 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
     const zk::WriteStream* client = nullptr;
     for (const std::string_view peer : peers) {
       const zk::WriteStream* const stream = ledger.FindStream(peer.substr(0, peer.find(':')));
+      // A client that has closed its session needs no lease, and may take its time to read that response.
+      if (stream != nullptr && !stream->applied.empty() &&
+          stream->sent[stream->applied.size() - 1].op == znodes::OpCode::kCloseSession) {
+        continue;
+      }
       if (client == nullptr || (stream != nullptr && stream->timeout_millis < client->timeout_millis)) client = stream;
     }
     const int64_t millis =
