@@ -135,7 +135,8 @@ void WriteAheadLog::BeginNextSegment() {
   tail_ = EncodeSegmentHeader({salt_, number, options_.identity}, file_bytes);
   tainted_ = false;
   Write();
-  // A batch that waits for a larger segment lets the next one grow too, so that one's segment is allocated ahead.
+  // While an oversized batch waits for its segment, the next batch grows as large. Its segment is therefore allocated
+  // now, or else every later batch would wait too.
   const uint64_t usual = RoundUpToBlock(options_.segment_bytes);
   pool_->Allocate(usual, bytes <= usual || bytes > UINT32_MAX / 4 ? usual : RoundUpToBlock(2 * bytes));
 }
