@@ -14,9 +14,10 @@ using runtime::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", Method::Effect::kRead};
 
-// If the first attempt of a call has no response after this long, and a retry is safe, the call is retried on the next
-// endpoint. This time doubles with each attempt.
-constexpr int64_t kFirstAttemptMicros = 1'000'000;
+// If an attempt has no response after twice the time that the method's last one took, and a retry is safe, the call is
+// retried on the next endpoint. These are the bounds of that time for a call's first attempt.
+constexpr int64_t kPatienceMinMicros = 1'000'000;
+constexpr int64_t kPatienceMaxMicros = 60'000'000;
 constexpr int64_t kFirstBackoffMicros = 5'000;
 constexpr int kBackoffDoublingsMax = 5;
 constexpr int64_t kJitterPeriodMicros = 61;
@@ -58,6 +59,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
     const int64_t now = caller_.now();
     if (now >= deadline_) return Expire();
     response_.reset();
+    attempt_began_micros_ = now;
     // An in-process server may halt within Open, which then throws. The outcome is unknown in that case.
     const bool may_have_run_before = std::exchange(may_have_run_, true);
     rpc_ = caller_.Open({.method = method_.name,
@@ -94,7 +96,10 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   void OnMessage(std::string_view message) override { response_ = message; }
 
   void OnEnded(const RpcStatus& status) override {
-    if (status.ok() && response_.has_value()) return End({absl::OkStatus(), Outcome::kOk});
+    if (status.ok() && response_.has_value()) {
+      caller_.SetPatience(method_, 2 * (caller_.now() - attempt_began_micros_));
+      return End({absl::OkStatus(), Outcome::kOk});
+    }
     if (status.ok()) return Fail(absl::InternalError("the server has ended the call without a response"));
     // Unlike etcd, the in-process server never applies a write that it answers with kNoSpace.
     const bool lacks_space = caller_.endpoints_->is_local() && IsError(status.text, kvsm::Error::kNoSpace);
@@ -123,6 +128,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   }
 
   void AbandonAttempt() {
+    caller_.SetPatience(method_, std::max(caller_.PatienceFor(method_), 2 * (caller_.now() - attempt_began_micros_)));
     may_have_run_ = may_have_run_ || rpc_->may_have_run();
     rpc_.reset();
     caller_.endpoints_->ReportFailure(attempts_.endpoint);
@@ -154,7 +160,8 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   const CallDone done_;
   Attempts attempts_;
   size_t followers_asked_ = 0;
-  int64_t attempt_micros_ = kFirstAttemptMicros;
+  int64_t attempt_micros_ = caller_.PatienceFor(method_);
+  int64_t attempt_began_micros_ = 0;
   std::optional<decltype(Caller::alarms_)::iterator> alarm_;
   std::unique_ptr<runtime::OpenRpc> rpc_;  // The pointer is null between attempts.
   std::optional<std::string> response_;
@@ -202,6 +209,22 @@ void Caller::OnAlarm() {
 
 // ---- Attempts.
 
+int64_t Caller::StepDeadline() const {
+  int64_t micros = kStepMicros;
+  for (const auto& [method, patience] : patience_) micros = std::max(micros, patience);
+  return now() + micros;
+}
+
+int64_t Caller::PatienceFor(const Method& method) const {
+  const auto at = patience_.find(method.name);
+  return at == patience_.end() ? kPatienceMinMicros : at->second;
+}
+
+void Caller::SetPatience(const Method& method, int64_t micros) {
+  micros = std::clamp(micros, kPatienceMinMicros, kPatienceMaxMicros);
+  if (micros != PatienceFor(method)) patience_[std::string(method.name)] = micros;
+}
+
 std::unique_ptr<runtime::OpenRpc> Caller::Open(runtime::RpcRequest request, Attempts& attempts,
                                                runtime::RpcHandler& handler) {
   if (request.method != kAuthenticate.name) request.token = token_;
@@ -237,7 +260,7 @@ void Caller::LogIn(size_t refusals) {
   etcdserverpb::AuthenticateRequest request;
   request.set_name(credentials_.user);
   request.set_password(credentials_.password);
-  Call(kAuthenticate, request.SerializeAsString(), now() + kStepMicros,
+  Call(kAuthenticate, request.SerializeAsString(), StepDeadline(),
        [this, refusals](const Failure& failure, std::string_view bytes) {
          absl::Status status = failure.status;
          if (refusals < other_passwords_.size() && IsError(std::string(status.message()), kvsm::Error::kAuthFailed)) {

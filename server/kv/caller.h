@@ -28,7 +28,7 @@ namespace lockstep::kv::internal {
 
 // This deadline lies thousands of years ahead, and arithmetic with it does not overflow.
 inline constexpr int64_t kNever = int64_t{1} << 58;
-// Each internal RPC, such as a login or one step of acquiring a lock, has this timeout.
+// Each internal RPC, such as a login or one step of acquiring a lock, has at least this timeout.
 inline constexpr int64_t kStepMicros = 5'000'000;
 
 template <typename T>
@@ -98,6 +98,9 @@ class Caller {
 
   // Sends one message and expects one response.
   void Call(const Method& method, std::string request, int64_t deadline, CallDone done);
+
+  // Returns the deadline for an internal RPC that starts now. It is later while the servers are slow to respond.
+  int64_t StepDeadline() const;
 
   // Declares that the password of `user` may become `password` at any moment.
   void ExpectPassword(const std::string& user, const std::string& password);
@@ -170,6 +173,9 @@ class Caller {
   void AwaitIdle(int polls, std::function<void()> done);
   void LogIn(size_t refusals);
   void RetryLater(int failures, Retry retry);
+  // Returns how long an attempt of `method` waits for its response before the next endpoint is tried.
+  int64_t PatienceFor(const Method& method) const;
+  void SetPatience(const Method& method, int64_t micros);
   void SetAlarm();
   void OnAlarm();
 
@@ -183,7 +189,8 @@ class Caller {
   std::string token_;
   uint64_t token_generation_ = 0;
   std::vector<Retry> awaiting_login_;
-  absl::Status shutdown_;  // The status is OK until Shutdown or Close is called.
+  std::map<std::string, int64_t, std::less<>> patience_;  // Holds PatienceFor the methods that have been slow.
+  absl::Status shutdown_;                                 // The status is OK until Shutdown or Close is called.
   bool is_closed_ = false;
   uint64_t last_number_ = 0;
   // One timer serves all calls. This set has one entry for each open call: the time of its next timeout, and its id.

@@ -116,6 +116,31 @@ TEST_F(CallerTest, ACancelledWriteIsUnknownOnceItHasBeenSent) {
   EXPECT_EQ(requests_.size(), 2u);
 }
 
+TEST_F(CallerTest, RepeatedStepsSucceedHoweverSlowlyTheServerResponds) {
+  constexpr Method kSlow{"/etcdserverpb.KV/Txn", Method::Effect::kRepeatable};
+  int64_t delay_micros = 0;
+  int attempts = 0;
+  methods_.Add(std::string(kSlow.name), runtime::RpcUnary([&](std::string_view, std::shared_ptr<RpcCall> call) {
+                 ++attempts;
+                 clock_.RunAfter(delay_micros, [call = std::move(call)] { call->Reply(""); });
+               }));
+  const auto step = [&] {
+    bool is_ok = false;
+    attempts = 0;
+    caller_->Call(kSlow, "", caller_->StepDeadline(),
+                  [&](const Failure& failure, std::string_view) { is_ok = failure.status.ok(); });
+    clock_.Advance(100'000'000);
+    return is_ok;
+  };
+  for (const int64_t micros : {3'000'000, 15'000'000, 1000}) {
+    delay_micros = micros;
+    for (int i = 0; i < 3; ++i) step();
+    EXPECT_TRUE(step()) << micros;
+    EXPECT_EQ(attempts, 1) << micros;
+  }
+  EXPECT_EQ(caller_->StepDeadline(), caller_->now() + kStepMicros);
+}
+
 TEST_F(CallerTest, AWriteIsSentAgainOnlyAfterARefusal) {
   using kvsm::Error;
   struct Case {

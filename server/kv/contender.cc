@@ -19,7 +19,7 @@ bool MayHaveChanged(const absl::Status& watched) { return watched.ok() || absl::
 // Deletes a contender's key, which is never created again. After a failure, it goes on in the background for as long as
 // the cluster does not answer or the client keeps the key's lease alive.
 void DeleteKey(Caller& caller, const Ownership& owned, int64_t deadline, Done<Empty> done) {
-  const auto again = [&caller, owned] { DeleteKey(caller, owned, caller.now() + kStepMicros, [](const auto&) {}); };
+  const auto again = [&caller, owned] { DeleteKey(caller, owned, caller.StepDeadline(), [](const auto&) {}); };
   RepeatableTxn(caller, {.then = {DeleteOp{owned.key}}}, deadline,
                 [&caller, again, lease = owned.lease, done = std::move(done)](const Result<TxnResponse>& deleted) {
                   if (deleted.ok()) return done(Empty());
@@ -63,7 +63,7 @@ void Contender::Start() {
 
 void Contender::Grant() {
   const int64_t now = caller_.now();
-  GrantLease(caller_, request_.ttl_seconds, now + kStepMicros,
+  GrantLease(caller_, request_.ttl_seconds, caller_.StepDeadline(),
              lifetime_.Guard([this, now](const Result<LeaseInfo>& lease) {
                if (!lease.ok()) return OnStepFailed(lease.status(), &Contender::Grant);
                ownership_.lease = own_lease_ = lease->id;
@@ -81,7 +81,7 @@ void Contender::Enter() {
   Transaction txn{.when = {Compare::Missing(key)},
                   .then = {PutOp{key, request_.value, {.lease = ownership_.lease}}},
                   .otherwise = {RangeOp{key}}};
-  RepeatableTxn(caller_, std::move(txn), caller_.now() + kStepMicros,
+  RepeatableTxn(caller_, std::move(txn), caller_.StepDeadline(),
                 lease_lifetime_.Guard([this](const Result<TxnResponse>& response) {
                   if (absl::IsNotFound(response.status())) return OnKeyLost(response.status());
                   if (!response.ok()) return OnStepFailed(response.status(), &Contender::Enter);
@@ -101,7 +101,7 @@ void Contender::MoveToSharedLease() {
   must_delete_key_ = true;
   Transaction txn{.when = {ownership_.Guard(), Compare::Lease(ownership_.key, Relation::kEqual, own_lease_)},
                   .then = {PutOp{ownership_.key, request_.value, {.lease = ownership_.lease}}}};
-  RepeatableTxn(caller_, std::move(txn), caller_.now() + kStepMicros,
+  RepeatableTxn(caller_, std::move(txn), caller_.StepDeadline(),
                 lease_lifetime_.Guard([this](const Result<TxnResponse>& response) {
                   if (!response.ok()) return OnStepFailed(response.status(), &Contender::MoveToSharedLease);
                   // If a condition was false, an earlier attempt has moved the key, or Check finds that it is gone.
@@ -118,7 +118,7 @@ void Contender::Check() {
                              .descending = true,
                              .keys_only = true,
                              .max_create_revision = ownership_.token - 1}};
-  Txn(caller_, {.when = {ownership_.Guard()}, .then = {predecessor}}, caller_.now() + kStepMicros,
+  Txn(caller_, {.when = {ownership_.Guard()}, .then = {predecessor}}, caller_.StepDeadline(),
       lease_lifetime_.Guard([this](const Result<TxnResponse>& response) {
         response.ok() ? OnChecked(*response) : OnStepFailed(response.status(), &Contender::Check);
       }));
@@ -164,12 +164,12 @@ void Contender::DropLease() {
   if (keeper_ != nullptr) std::exchange(keeper_, nullptr)->Abort(absl::CancelledError("the lease is not needed"));
   RevokeOwnLease();
   if (!std::exchange(must_delete_key_, false)) return;
-  DeleteKey(caller_, ownership_, caller_.now() + kStepMicros, [](const Result<Empty>&) {});
+  DeleteKey(caller_, ownership_, caller_.StepDeadline(), [](const Result<Empty>&) {});
 }
 
 void Contender::RevokeOwnLease() {
   if (own_lease_ == 0) return;
-  RevokeLease(caller_, std::exchange(own_lease_, 0), caller_.now() + kStepMicros, [](const Result<Empty>&) {});
+  RevokeLease(caller_, std::exchange(own_lease_, 0), caller_.StepDeadline(), [](const Result<Empty>&) {});
 }
 
 void Contender::OnAborted(const absl::Status& why) {
@@ -225,7 +225,7 @@ void LeaderWaiter::Start() {
 }
 
 void LeaderWaiter::Check() {
-  Leader(caller_, name_, caller_.now() + kStepMicros, lifetime_.Guard([this](Result<GetResponse> leader) {
+  Leader(caller_, name_, caller_.StepDeadline(), lifetime_.Guard([this](Result<GetResponse> leader) {
     if (!leader.ok()) return absl::IsDeadlineExceeded(leader.status()) ? Check() : Abort(leader.status());
     if (leader->record.has_value() && leader->record->mod_revision != known_revision_) {
       Retire();
