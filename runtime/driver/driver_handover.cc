@@ -84,7 +84,7 @@ void Driver::HandOverIfUnfit() {
   if (!stalls_.is_stalled() && !stays_blocked && !fails_follower && !has_lost_lease) return;
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
-  if (successor == kNoNode || now < next_handover_micros_) return;
+  if (successor == kNoNode || now < next_handover_micros_ || pace_->AwaitsTransferTarget(now)) return;
   // A single command may have stalled the state machine of every member. This minimum interval between transfers keeps
   // the members from passing leadership around in a tight loop.
   constexpr int64_t kElectionTimeoutsBetweenHandovers = 10;

@@ -51,6 +51,7 @@ bool IsAsSlowAsLeader(const Progress& progress, const State& leader) {
 void Pace::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   const int64_t now = input.now.micros;
   TakeEvent(now, input.event, state);
+  NodeId target = kNoNode;
   for (const Effect& effect : effects) {
     if (const auto* const timer = std::get_if<effect::SetTimer>(&effect)) {
       if (timer->timer == effect::Timer::kQuorumCheck) quorum_check_set_micros_ = now;
@@ -59,6 +60,7 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
       takes_part_ = yields_ = defers_ = false;
     } else if (const auto* const send = std::get_if<effect::Send>(&effect)) {
       takes_part_ = takes_part_ || GrantsVote(*send);
+      if (std::holds_alternative<TimeoutNow>(send->message.body)) target = send->message.dest;
     } else if (const auto* const vote = std::get_if<effect::SaveVote>(&effect)) {
       if (!write_.has_value()) write_ = {vote->write_id, now};
     } else if (const auto* const append = std::get_if<effect::AppendLog>(&effect)) {
@@ -84,6 +86,21 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
     commit_.reset();
   }
   if (!commit_.has_value() && has_new_entry) commit_ = {state.log.last_index(), now};
+  TimeFollowers(now, state, has_new_entry);
+  if (target != kNoNode) target_due_micros_ = now + 2 * followers_[target].store_micros;
+}
+
+void Pace::TimeFollowers(int64_t now, const State& leader, bool has_new_entry) {
+  for (const Peer& peer : leader.leading.peers) {
+    Follower& follower = followers_[peer.id];
+    if (follower.entry.has_value() && peer.progress.match_index >= follower.entry->position) {
+      Measure(follower.store_micros, now - follower.entry->since_micros);
+      follower.entry.reset();
+    }
+    if (!follower.entry.has_value() && has_new_entry) follower.entry = {leader.log.last_index(), now};
+  }
+  if (followers_.size() == leader.leading.peers.size()) return;
+  std::erase_if(followers_, [&](const auto& each) { return FindPeer(leader.leading.peers, each.first) == nullptr; });
 }
 
 void Pace::TakeEvent(int64_t now, const Event& event, const State& state) {
@@ -132,6 +149,8 @@ void Pace::TakeRole(int64_t now, const effect::RoleChanged& changed) {
   // A follower cannot measure the quorum, and must not keep an estimate that nothing would correct.
   if (changed.role == Role::kFollower && changed.leader != kNoNode) quorum_micros_ = 0;
   commit_ = apply_ = std::nullopt;
+  for (auto& [id, follower] : followers_) follower.entry.reset();
+  target_due_micros_ = INT64_MIN;
   apply_micros_.reset();
   role_ = changed.role;
   term_ = changed.term;

@@ -44,6 +44,10 @@ class Pace {
   // so on a link whose round trip exceeds the heartbeat interval, the rounds must be further apart.
   int64_t HeartbeatDelay(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
 
+  // Returns true while the target of this leader's last transfer may still be storing its own vote. It is silent until
+  // then, and a second target would split the vote with it.
+  bool AwaitsTransferTarget(int64_t now_micros) const { return now_micros < target_due_micros_; }
+
   // Returns Headway::latency_micros. Until an entry of the current leader has been timed, it is that of two writes.
   int64_t latency_micros() const { return apply_micros_.value_or(2 * write_micros_); }
 
@@ -54,6 +58,12 @@ class Pace {
     int64_t since_micros = 0;
   };
 
+  struct Follower {
+    std::optional<Probe> entry;
+    int64_t store_micros = 0;  // The follower took this long to acknowledge the last timed entry.
+  };
+
+  void TimeFollowers(int64_t now, const State& leader, bool has_new_entry);
   void TakeEvent(int64_t now, const Event& event, const State& state);
   void TakeVote(int64_t now, Term term, const State& state);
   void TakeRole(int64_t now, const effect::RoleChanged& changed);
@@ -69,6 +79,8 @@ class Pace {
   std::optional<Probe> write_;
   std::optional<Probe> apply_;
   std::optional<Probe> commit_;
+  std::map<NodeId, Follower> followers_;
+  int64_t target_due_micros_ = INT64_MIN;
 
   int64_t election_timer_set_micros_ = 0;
   int64_t quorum_check_set_micros_ = 0;

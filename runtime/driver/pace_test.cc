@@ -144,6 +144,21 @@ TEST(PaceTest, LeadershipMovesOverALinkThatIsLongerThanTheElectionTimeout) {
   EXPECT_EQ(target.current_term, term + 1);
 }
 
+TEST(PaceTest, ALeaderWithALeaseWaitsForATargetWhoseSyncOutlastsTheTransfer) {
+  PacedCluster cluster(3);
+  cluster.options.core.lease_micros = kTimeoutMicros * 9 / 10;
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  cluster.clock().Advance(kTimeoutMicros);
+  cluster.disk(cluster.After(leader)).delay = 5 * kTimeoutMicros;
+  ASSERT_EQ(cluster.Propose(leader, "key=value").status, absl::OkStatus());
+  cluster.clock().Advance(20 * kTimeoutMicros);
+  const State& target = cluster.driver(cluster.After(leader)).state();
+  ASSERT_TRUE(cluster.driver(leader).TransferLeadership(target.id, [](const Answer&) {}).ok());
+  cluster.clock().Advance(6 * kTimeoutMicros);
+  EXPECT_EQ(target.role, Role::kLeader);
+}
+
 TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
   PacedCluster cluster(3);
   cluster.StartAll();
