@@ -104,6 +104,18 @@ std::optional<Configuration> MemberClients::InUse() const {
 bool MemberClients::LeadersLast() const {
   const Options& options = world_.scenario.options;
   if (options.pre_vote && options.check_quorum) return true;
+  for (const Server& candidate : servers_) {
+    if (!candidate.running() || candidate.state().role != Role::kCandidate) continue;
+    const auto is_disturbed = [&stale = candidate.state()](const Server& server) {
+      return server.running() && server.state().leader == kNoNode &&
+             server.state().current_term == stale.current_term && server.state().commit_index > stale.log.last_index();
+    };
+    if (std::any_of(servers_.begin(), servers_.end(), is_disturbed)) disturbed_term_ = candidate.state().current_term;
+  }
+  const auto succeeds_deposed = [this](const Server& server) {
+    return server.leads() && server.state().current_term - 1 == disturbed_term_;
+  };
+  if (std::any_of(servers_.begin(), servers_.end(), succeeds_deposed)) return false;
   const std::optional<Configuration> in_use = InUse();
   return !in_use.has_value() || std::all_of(servers_.begin(), servers_.end(), [&](const Server& server) {
     return !server.running() || in_use->IsMember(server.id());

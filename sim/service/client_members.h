@@ -31,7 +31,7 @@ class MemberClients final : public MemberPlans {
   // Describes the membership change that is still incomplete, or returns an empty string.
   std::string Waits() const;
   // Returns true if leaders can be expected to stay in office long enough to expire leases. Without PreVote and
-  // CheckQuorum, a removed server that does not know of its removal may keep deposing leaders.
+  // CheckQuorum, a server that hears no leader may keep deposing them, whether it is removed or cut off.
   bool LeadersLast() const;
 
  private:
@@ -59,6 +59,8 @@ class MemberClients final : public MemberPlans {
   Judge& judge_;
   ClientCalls& calls_;
   std::vector<Plan> plans_;
+  // This is the last term that a candidate which could not win was seen to force on the others.
+  mutable std::optional<Term> disturbed_term_;
   uint64_t last_url_ = 0;
 };
 
