@@ -45,10 +45,6 @@ void Judge::OnApplied(NodeId node, const runtime::Command& command, std::string_
   if (ledger_.size() == before) return;
   const Ledger::Entry& entry = ledger_.at(ledger_.size());
   world_.digest.Add(uint64_t{0xd0} << 56 ^ static_cast<uint64_t>(entry.revision) << 24 ^ entry.index);
-  if (kvsm::proto::SetClusterVersion set;
-      entry.kind == kvsm::CommandKind::kSetClusterVersion && set.ParseFromString(entry.body)) {
-    cluster_version_ = set.version();
-  }
   for (const int64_t lease : ledger_.just_expired()) {
     Reached(ServiceGoal::kExpired);
     CheckNotEarly(lease);

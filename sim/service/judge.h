@@ -21,6 +21,7 @@
 #ifndef LOCKSTEP_SIM_SERVICE_JUDGE_H_
 #define LOCKSTEP_SIM_SERVICE_JUDGE_H_
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -101,8 +102,9 @@ class Judge {
     return proposals_failed_ + (ledger_.size() == 0 ? 0 : ledger_.at(ledger_.size()).term);
   }
   const Ledger& ledger() const { return ledger_; }
-  // Returns the cluster version after the last command that any node has applied, or 0 if no command has set it.
+  // Returns the highest cluster version that a leader has proposed, or 0.
   uint32_t cluster_version() const { return cluster_version_; }
+  void OnVersionProposed(uint32_t version) { cluster_version_ = std::max(cluster_version_, version); }
   void Reached(ServiceGoal goal) { ++world_.counters.service[static_cast<size_t>(goal)]; }
   // `own`: no other request has these bytes, so that the command is recognised in the log.
   Asked Ask(uint32_t server, std::string request, bool own = false);

@@ -113,6 +113,20 @@ void ServiceReplica::CheckVersion(const runtime::Command& command) {
                            " at index ", command.index));
 }
 
+void ServiceReplica::CheckProposedVersion(std::string_view command) {
+  const auto decoded = kvsm::DecodeCommand(command);
+  if (state().role != Role::kLeader || !decoded.has_value()) return;
+  kvsm::proto::SetClusterVersion set;
+  if (decoded->kind != kvsm::CommandKind::kSetClusterVersion || !set.ParseFromString(std::string(decoded->body)))
+    return;
+  judge_.OnVersionProposed(set.version());
+  for (const NodeId member : state().configuration().Members()) {
+    if (VersionOf(member).value_or(set.version()) >= set.version()) continue;
+    return world_.Fail("ClusterVersionProp", host_.node,
+                       absl::StrCat("proposes version ", set.version(), ", which node ", ToString(member), " lacks"));
+  }
+}
+
 std::optional<uint32_t> ServiceReplica::VersionOf(NodeId peer) const {
   return peers_ == nullptr ? std::nullopt : peers_->ApplicationVersionOf(peer);
 }
@@ -174,6 +188,7 @@ void ServiceReplica::Detach() {
 
 absl::StatusOr<RequestId> ServiceReplica::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
   has_proposed_ = true;
+  CheckProposedVersion(command.view());
   return driver_->Propose(std::move(command), std::move(done));
 }
 

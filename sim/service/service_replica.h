@@ -103,6 +103,7 @@ class ServiceReplica final : public Replica,
 
   runtime::ServiceOptions MakeOptions(const Habits& habits);
   void CheckVersion(const runtime::Command& command);
+  void CheckProposedVersion(std::string_view command);
   std::pair<uint64_t, bool> AuthPosition() const;
 
   // Handles the held packets, one in each turn, after `turns` other turns.

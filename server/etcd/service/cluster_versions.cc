@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "core/check.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
 #include "runtime/payload.h"
@@ -25,13 +26,17 @@ RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
                        current, ": upgrade and start every member, or remove those that are gone")};
 }
 
-// Returns the lowest cluster version that a peer must support to apply what `envelope` carries. The sender's state,
-// which is at least as new as its snapshot, has `state_version`.
-uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version) {
-  if (std::holds_alternative<InstallSnapshot>(envelope.message.body)) return state_version;
+// Returns the lowest cluster version that a peer must support to apply the snapshot in `envelope`, or its entries
+// after `index`. The sender's state, which is at least as new as its snapshot, has `state_version`.
+uint32_t VersionNeededFor(const Envelope& envelope, uint32_t state_version, Index index) {
+  const auto* const append = std::get_if<AppendEntries>(&envelope.message.body);
+  if (append == nullptr) return state_version;
   uint32_t needed = kvsm::kClusterVersionFirst;
-  for (const Payload& payload : envelope.payloads) {
-    const auto command = kvsm::DecodeCommand(payload.bytes.view());
+  auto payload = envelope.payloads.rbegin();
+  for (Index at = append->last_index(); at > std::max(index, append->previous.index); --at) {
+    if (append->entries[at - append->previous.index - 1].kind != EntryKind::kCommand) continue;
+    LOCKSTEP_CHECK(payload != envelope.payloads.rend());
+    const auto command = kvsm::DecodeCommand((payload++)->bytes.view());
     if (!command.has_value()) continue;
     needed = std::max(needed, kvsm::RequiredVersion(command->kind));
     kvsm::proto::SetClusterVersion set;
@@ -84,13 +89,18 @@ void ClusterVersions::Register(ServiceMethods& methods) {
               }));
 }
 
-// A member can be elected before it has replayed its log, and so before it knows which peers to refuse. Until then, it
-// sends no peer what that peer would skip.
+// A member refuses peers only by the entries that it has applied, and only once it has caught up. Of all other entries,
+// it sends no peer one that the peer would skip.
 void ClusterVersions::Attach() {
   context_.channel->FilterMessages([this](const Envelope& envelope) {
-    const uint32_t supported = context_.channel->VersionOf(envelope.message.dest).value_or(kvsm::kClusterVersionFirst);
-    return supported >= kvsm::kClusterVersionMax || envelope.payloads.empty() ||
-           supported >= VersionNeededFor(envelope, context_.keys().cluster_version());
+    if (envelope.payloads.empty()) return true;
+    const uint32_t current = context_.keys().cluster_version();
+    const bool is_enforced = required_ == current;
+    const uint32_t supported =
+        context_.channel->VersionOf(envelope.message.dest).value_or(std::max(required_, kvsm::kClusterVersionFirst));
+    return supported >= kvsm::kClusterVersionMax ||
+           supported >=
+               VersionNeededFor(envelope, current, is_enforced ? context_.consensus->state().applied_index : 0);
   });
 }
 
@@ -102,8 +112,8 @@ void ClusterVersions::Update() {
   const std::pair<uint32_t, bool> current(context_.keys().cluster_version(), context_.keys().is_downgraded());
   if (std::exchange(announced_, current) == current) return;
   announce_.Set(0, [this] {
-    context_.channel->RequireVersion(announced_.first);
-    context_.channel->FilterMessages(nullptr);
+    required_ = announced_.first;
+    context_.channel->RequireVersion(required_);
     // The releases before znodes skip the entries that set the version.
     if (announced_.second && announced_.first >= kvsm::kClusterVersionZnodes) {
       return ReportDowngradeAfterSnapshot(context_, announce_, announced_.first,

@@ -51,6 +51,7 @@ class ClusterVersions {
   ServiceContext& context_;
   // Holds the cluster version and the downgrade flag that were last passed to the SideChannel and the ServiceObserver.
   std::pair<uint32_t, bool> announced_;
+  uint32_t required_ = 0;  // The SideChannel refuses the peers that do not support this version.
   bool is_proposing_ = false;
   Timer announce_;
   Timer raise_;
