@@ -88,6 +88,8 @@ struct ServiceContext {
   Access access;
   Quota quota{*this};
   ReservationLine parsing{scheduler, options, Account::kWork};
+  // A reply cannot wait once its write is in the log, so transactions with large replies wait here for their room.
+  ReservationLine large_txns{scheduler, options, Account::kResponses};
 
  private:
   std::string identity_;  // The header's first fields, encoded.

@@ -62,8 +62,6 @@ class KvService {
   // Serializable reads have their own queue, so that they are served without a leader.
   AdmissionQueue local_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
   AdmissionQueue fresh_reads_ = MakeAdmissionQueue(context_.clock, context_.scheduler, context_.options);
-  // A reply cannot wait once its write is in the log, so transactions with large replies wait here for their room.
-  ReservationLine large_txns_{context_.scheduler, context_.options, Account::kResponses};
   etcdserverpb::PutRequest put_;  // Kept for its space.
 };
 

@@ -30,6 +30,9 @@ class ReservationLine {
   // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first. The call fails if
   // unread responses fill the account, and their clients have freed nothing for a request's timeout.
   void Await(std::shared_ptr<RpcControl> call, std::string_view request, size_t bytes, Start start);
+  // Records that some call has timed out. The calls that wait now fail once they have waited for a request's timeout.
+  // Otherwise, a member without a quorum would let them time out one after the other.
+  void OnCallTimedOut() { ++timeouts_; }
 
  private:
   struct Waiter {
@@ -37,6 +40,8 @@ class ReservationLine {
     std::string request;
     size_t bytes = 0;
     Start start;
+    uint64_t earlier_timeouts = 0;
+    int64_t waited_micros = 0;
   };
 
   void StartWaiters();
@@ -49,6 +54,7 @@ class ReservationLine {
   const Account account_;
   std::deque<Waiter> waiters_;
   std::shared_ptr<MemoryCharge> next_room_;  // This waits in the budget for the first waiter.
+  uint64_t timeouts_ = 0;
   Timer poll_;
 };
 

@@ -419,6 +419,20 @@ TEST_F(ResponseBudgetTest, RequestsReserveTheMemoryThatTheyTakeWhenParsed) {
   EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("more than 209715 fields"));
 }
 
+TEST_F(ResponseBudgetTest, WithoutAQuorumLargeRequestsDoNotTimeOutOneAfterTheOther) {
+  cluster.options.txn_operations_max = 1'000'000;
+  Start();
+  cluster.Stop(leader);
+  cluster.Stop(6 - leader - follower);
+  TxnRequest txn = PutAndRead(0);
+  while (txn.failure_size() < 50'000) txn.add_failure()->mutable_request_range()->set_key("k");
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 8; ++i) calls.emplace_back(cluster.Begin(follower, kTxn))->Write(txn.SerializeAsString());
+  cluster.clock().Advance(3 * cluster.options.request_timeout_micros);
+  for (const auto& call : calls) EXPECT_FALSE(call->status().value_or(RpcStatus()).ok());
+  EXPECT_THAT(calls.back()->status().value_or(RpcStatus()).text, HasSubstr("try another member"));
+}
+
 TEST_F(ResponseBudgetTest, ALongListWaitsForTheBudgetAndCountsAgainstIt) {
   constexpr char kRoleList[] = "/etcdserverpb.Auth/RoleList";
   Start();

@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "runtime/protos/descriptors.h"
 #include "server/etcd/service/context.h"
+#include "server/etcd/service/errors.h"
 #include "server/etcd/service/parsed_request.h"
 
 namespace lockstep::runtime {
@@ -28,6 +29,15 @@ const google::protobuf::Descriptor& RequestTypeOf(std::string_view name) {
 
 ServiceCall::ServiceCall(ServiceContext& context, std::shared_ptr<RpcCall> call, size_t request_bytes)
     : context_(context), call_(std::move(call)), short_bytes_max_(kShortBytes + 2 * request_bytes) {}
+
+void ServiceCall::Finish(RpcStatus status) {
+  if (!status.ok() &&
+      (status == EtcdStatusOf(RequestError::kTimeout) || status == EtcdStatusOf(RequestError::kNoLeader))) {
+    context_.parsing.OnCallTimedOut();
+    context_.large_txns.OnCallTimedOut();
+  }
+  call_->Finish(std::move(status));
+}
 
 bool ServiceCall::RequireShort(size_t bytes) {
   if (bytes > short_bytes_max_) Finish(context_.responses.TooLarge());

@@ -33,7 +33,7 @@ class ServiceCall final : public RpcControl {
   bool ended() const override { return call_->ended(); }
   size_t unsent_bytes() const override { return call_->unsent_bytes(); }
   bool HasRoomFor(size_t bytes) const override { return call_->HasRoomFor(bytes); }
-  void Finish(RpcStatus status) override { call_->Finish(std::move(status)); }
+  void Finish(RpcStatus status) override;
   void OnWait() override { call_->OnWait(); }
   void OnWaitEnded(bool has_started) override { call_->OnWaitEnded(has_started); }
   void OnLasting() override { call_->OnLasting(); }
