@@ -15,11 +15,14 @@ constexpr const char* kStaleNames[] = {"keys",      "keys.gone",   kRestoreDirec
                                        "has-users", "member.json", "has-log",         "removed"};
 constexpr int kStaleDirectoriesMax = 1000;
 
-absl::StatusOr<std::string> ChooseStaleDirectory(MemberEnvironment& env, const std::string& data_dir) {
+// Returns the first unused name. It syncs the used directories, because a crash may have interrupted a move into one.
+absl::StatusOr<std::string> ChooseStaleDirectory(MemberEnvironment& env, Files& files, const std::string& data_dir) {
   for (int number = 1; number <= kStaleDirectoriesMax; ++number) {
-    const auto is_used = env.HasContent(absl::StrCat(data_dir, "/stale-", number));
+    std::string name = absl::StrCat("stale-", number);
+    const auto is_used = env.HasContent(absl::StrCat(data_dir, "/", name));
     if (!is_used.ok()) return is_used.status();
-    if (!*is_used) return absl::StrCat("stale-", number);
+    if (!*is_used) return name;
+    if (absl::Status status = files.SyncDirectory(name); !status.ok()) return status;
   }
   return absl::FailedPreconditionError(data_dir + " has too many directories stale-*: delete some");
 }
@@ -36,9 +39,9 @@ absl::Status MoveStaleFilesAside(MemberEnvironment& env, const std::string& data
   const auto opened = env.OpenDirectory(data_dir);
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
+  const auto aside = ChooseStaleDirectory(env, files, data_dir);
+  if (!aside.ok()) return aside.status();
   if (!names.empty()) {
-    const auto aside = ChooseStaleDirectory(env, data_dir);
-    if (!aside.ok()) return aside.status();
     log.Warn(
         "member/ was deleted or replaced, so the former member's other files are moved aside: keep them as long as you "
         "keep that member/",

@@ -12,6 +12,7 @@
 #include "server/member/join.h"
 #include "server/member/member_data.h"
 #include "server/member/member_file.h"
+#include "server/member/stale_files.h"
 #include "sim/member/goals.h"
 #include "sim/member/process.h"
 #include "sim/rare_moments.h"
@@ -134,6 +135,24 @@ TEST(MemberSimulationTest, AnotherMembersDirectoryIsRecognizedByASecondPeerUrl) 
   ASSERT_TRUE(runtime::CheckOwnDirectory(settings, record).ok());
   record.other_addresses[{1, 0}] = {"1:1"};
   EXPECT_TRUE(absl::IsFailedPrecondition(runtime::CheckOwnDirectory(settings, record)));
+}
+
+TEST(MemberSimulationTest, AnInterruptedMoveOfStaleFilesIsMadeDurable) {
+  const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
+  Choices zeros = Choices::Replay({});
+  World world(scenario, zeros, nullptr, {});
+  Context context(world);
+  const auto disk = std::make_shared<runtime::MemoryDisk>();
+  Process process(context, 1, disk);
+  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", {.cluster_id = 7, .self = {1, 0}, .name = "m1"}).ok());
+  const std::unique_ptr<runtime::Files> files = process.OpenDirectory("data").value();
+  ASSERT_TRUE(files->MakeDirectory("stale-1").ok() && files->Rename("member.json", "stale-1/member.json").ok());
+
+  ASSERT_TRUE(runtime::MoveStaleFilesAside(process, "data", runtime::LogLines(runtime::LogLevel::kError)).ok());
+  runtime::MemoryDisk copy = disk->Clone();
+  copy.Crash([] { return false; });
+  EXPECT_FALSE(copy.Exists("data/member.json"));
+  EXPECT_TRUE(copy.Exists("data/stale-1/member.json"));
 }
 
 // This is a regression test. A process died after renaming the member file but before syncing the directory. The
