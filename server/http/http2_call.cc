@@ -63,7 +63,7 @@ void Http2Call::OnHeaders() {
   session_->Interleave(*this);
   kind_ = method_ == "POST" && content_type_.starts_with("application/grpc") ? Kind::kStream : Kind::kPage;
   UpdateCharge();
-  if (!input_.Admits(0)) {
+  if (!Admits(0)) {
     if (kind_ != Kind::kPage && service_.methods.Find(path_) != nullptr) meter_.Begin(service_, path_, metadata_);
     return RefuseRequest();
   }
@@ -129,6 +129,13 @@ void Http2Call::OnLasting() {
   meter_.OnLasting();
   LeaveSeat(/*is_answered=*/false);
   if (session_ != nullptr && !std::exchange(is_lasting_, true)) session_->CountLasting(1);
+}
+
+// Other connections may have filled the account since this one last read. If it stops reading now, the size of that one
+// read bounds its small calls.
+bool Http2Call::Admits(size_t bytes) {
+  const bool is_last_read = session_->holder()->is_congested(Account::kRequests) && !session_->wants_read();
+  return (is_last_read && HeldBytes() + bytes <= MemoryBudget::kAllowanceBytes / 4) || input_.Admits(bytes);
 }
 
 void Http2Call::RefuseRequest() {
@@ -220,7 +227,7 @@ void Http2Call::OnData(std::string_view bytes) {
   // A stream, such as that of a lease's renewals, outlasts a flood of requests on its connection.
   const bool is_renewal = kind_ == Kind::kStream && reader_.kept_bytes() + bytes.size() <= kServiceBytes;
   const bool has_room = reserved_bytes_ > 0 || is_renewal || (awaits_memory() && !session_->wants_read());
-  if (!has_room && !input_.Admits(bytes.size())) return RefuseRequest();
+  if (!has_room && !Admits(bytes.size())) return RefuseRequest();
   if (kind_ == Kind::kPage) {
     if (body_.size() + bytes.size() > service_.options.body_bytes_max) {
       std::string().swap(body_);

@@ -97,6 +97,8 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // Returns true if a request may be delivered now. Otherwise the call is deferred until OnRoom.
   bool MayDeliver();
   void BeginMessage(size_t bytes);
+  // Returns true if the call may keep its headers, and `bytes` more of its request.
+  bool Admits(size_t bytes);
   void RefuseRequest();
   void LeaveSeat(bool is_answered);
   // Records that no request is arriving any longer. What it has reserved stays so until it is freed.
@@ -135,11 +137,11 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   const RpcBegin* begin_ = nullptr;  // Set until the stream has begun.
   std::unique_ptr<RpcStream> stream_;
   GrpcMessageReader reader_;
-  std::string body_;             // Of the request for a page.
+  std::string body_;              // Of the request for a page.
   size_t body_bytes_ = SIZE_MAX;  // This is the announced size of the body.
-  size_t request_bytes_ = 0;     // The unary request that the service is working on.
-  size_t reserved_bytes_ = 0;    // The large request that is arriving has this size.
-  int64_t window_bytes_;         // The client may send this much more.
+  size_t request_bytes_ = 0;      // The unary request that the service is working on.
+  size_t reserved_bytes_ = 0;     // The large request that is arriving has this size.
+  int64_t window_bytes_;          // The client may send this much more.
   SendQueue out_;
   MemoryCharge input_;
   mutable MemoryCharge output_;

@@ -155,6 +155,24 @@ TEST_F(HttpServerTest, RefusalsThatAClientDoesNotReadHoldNoMemory) {
   EXPECT_LT(small.options.memory->used(Account::kRequests), kBufferBytes / 2);
 }
 
+TEST_F(HttpServerTest, ACallIsNotRefusedBecauseOthersHaveFilledTheAccountSinceTheLastRead) {
+  const auto memory = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(1 << 20, 0));
+  HttpService small{.clock = clock, .scheduler = clock, .methods = methods, .options = {.memory = memory}};
+  HttpServer flooded(small);
+  TestClient client(flooded);
+  for (int i = 0; i < 40; ++i) client.Call("/test.Echo/Later", "");
+  Run(client);
+  MemoryCharge others(memory, Account::kRequests);
+  others.Set(memory->room(Account::kRequests));
+  ASSERT_FALSE(client.pipe().is_read_paused());
+  client.Call("/test.Echo/Later", "");
+  Run(client);
+  EXPECT_TRUE(client.pipe().is_read_paused());
+  EXPECT_EQ(kept.size(), 41U);
+  EXPECT_EQ(memory->refusals(), 0U);
+  kept.clear();
+}
+
 TEST_F(HttpServerTest, ASmallResponseOvertakesLargeOnes) {
   TestClient client(server);
   const int32_t large = client.Call("/test.Echo/Later", "");
