@@ -95,6 +95,9 @@ RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {
       directory->refusal = absl::DataLossError(
           absl::StrCat("it is empty or an older copy: ", witness->directory, " has seen this member with newer files"));
     }
+    // Members of two histories stop each other, so they form no majority.
+    if (directory->refusal.ok() && std::ranges::count(plan.diverged, directory) != 0)
+      directory->refusal = absl::DataLossError("it has committed other entries than " + plan.newest->directory);
     const NodeId id = directory->record->self;
     if (seen.contains(id)) continue;
     seen.insert(id);
