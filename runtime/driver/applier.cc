@@ -31,10 +31,11 @@ void RunPrefetch(const std::function<void()>& work) {
 
 }  // namespace
 
-void Applier::Apply(Index first, Index last, const Log& log) {
+void Applier::Apply(Index first, Index last, const Log& log, Index committed) {
   LOCKSTEP_CHECK(idle() && first == applied_ + 1 && last >= first);
   next_ = first;
   last_ = last;
+  committed_ = std::max(last, committed);
   log_ = &log;
   if (has_applied_) {
     ApplyLater();
@@ -43,34 +44,50 @@ void Applier::Apply(Index first, Index last, const Log& log) {
   }
 }
 
-Index Applier::EndOfSlice(bool* held) const {
-  *held = cache_.Find(next_) != nullptr;
+Index Applier::EndOfSlice() const {
   uint64_t bytes = log_->At(next_).bytes;
   Index last = next_;
   while (last < last_ && last != boundary_ && last - next_ + 1 < options_.apply_commands_max) {
     bytes += log_->At(last + 1).bytes;
-    if (bytes > options_.apply_bytes_max || (cache_.Find(last + 1) != nullptr) != *held) break;
+    const bool is_at_hand = next_ <= read_through_ ? last < read_through_ : cache_.Find(last + 1) != nullptr;
+    if (bytes > options_.apply_bytes_max || !is_at_hand) break;
     ++last;
   }
   return last;
 }
 
 void Applier::ApplySlice() {
-  bool held = false;
-  const Index last = EndOfSlice(&held);
-  if (!held) {
-    host_.log.ReadInBackground(next_, last, lifetime_.Guard([this, last](absl::StatusOr<std::vector<Payload>> read) {
-      if (!read.ok()) return callbacks_.failed(read.status());
-      ApplyCommands(last, *std::move(read));
-    }));
-    return;
-  }
+  const bool is_read = next_ <= read_through_;
+  if (!is_read && cache_.Find(next_) == nullptr) return ReadAhead();
+  const Index last = EndOfSlice();
   std::vector<Payload> payloads;
   payloads.reserve(last - next_ + 1);
   for (Index index = next_; index <= last; ++index) {
-    if (log_->At(index).kind == EntryKind::kCommand) payloads.push_back(*cache_.Find(index));
+    if (log_->At(index).kind != EntryKind::kCommand) continue;
+    LOCKSTEP_CHECK(is_read != read_.empty());
+    payloads.push_back(is_read ? read_.back() : *cache_.Find(index));
+    if (is_read) read_.pop_back();
   }
+  if (last == read_through_) read_.shrink_to_fit();
   ApplyCommands(last, std::move(payloads));
+}
+
+void Applier::ReadAhead() {
+  LOCKSTEP_CHECK(read_.empty());
+  uint64_t bytes = log_->At(next_).bytes;
+  Index last = next_;
+  while (last < committed_ && cache_.Find(last + 1) == nullptr) {
+    bytes += log_->At(last + 1).bytes + sizeof(Payload);
+    if (bytes > options_.apply_bytes_max) break;
+    ++last;
+  }
+  host_.log.ReadInBackground(next_, last, lifetime_.Guard([this, last](absl::StatusOr<std::vector<Payload>> read) {
+    if (!read.ok()) return callbacks_.failed(read.status());
+    read_ = *std::move(read);
+    std::ranges::reverse(read_);
+    read_through_ = last;
+    ApplySlice();
+  }));
 }
 
 void Applier::ApplyCommands(Index last, std::vector<Payload> payloads) {

@@ -46,7 +46,8 @@ class Applier {
   void Stop() { lifetime_.End(); }
 
   // Applies [first, last], whose terms and kinds `log` tells. Requires: idle(); `log` keeps them until then.
-  void Apply(Index first, Index last, const Log& log);
+  // The entries up to `committed` are committed and durable, so they may be read ahead.
+  void Apply(Index first, Index last, const Log& log, Index committed = 0);
   // Ends a slice at `index`, unless one that reaches further has begun.
   void EndSliceAt(Index index) { boundary_ = index; }
   bool idle() const { return next_ > last_ && !committing_; }
@@ -54,6 +55,8 @@ class Applier {
   void Restored(Index index) {
     applied_ = index;
     is_marked_ = false;
+    read_.clear();
+    read_through_ = 0;
   }
   // The state machine's state is that after this entry, if it is whole.
   Index applied() const { return applied_; }
@@ -70,6 +73,9 @@ class Applier {
   };
 
   void ApplySlice();
+  // Reads up to `apply_bytes_max` of the log at once. With one read for each slice, a node that has fallen behind its
+  // cache could stay slower than its leader for ever.
+  void ReadAhead();
   void ApplyCommands(Index last, std::vector<Payload> payloads);
   void Begin(Index last, std::shared_ptr<const Batch> batch);
   void ApplySome();
@@ -83,8 +89,8 @@ class Applier {
   void Committed(const absl::Status& status);
   void GoOn();
   void ApplyLater();
-  // The end of the slice that begins at next_, and whether the cache holds all of it.
-  Index EndOfSlice(bool* held) const;
+  // The end of the slice that begins at next_, all of which is either in the cache or has been read.
+  Index EndOfSlice() const;
 
   const Host& host_;
   const DriverOptions& options_;
@@ -96,6 +102,10 @@ class Applier {
   Index next_ = 1;  // To be applied next ...
   Index last_ = 0;  // ... up to here.
   Index applied_ = 0;
+  Index committed_ = 0;
+  // Holds the payloads that have been read for the commands from `next_` to `read_through_`, the last one first.
+  std::vector<Payload> read_;
+  Index read_through_ = 0;
   Index slice_last_ = 0;
   Index boundary_ = 0;
   std::shared_ptr<const Batch> batch_ = std::make_shared<Batch>();

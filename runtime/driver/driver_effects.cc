@@ -21,7 +21,7 @@ void Driver::CarryOutAll() {
 void Driver::BeginApply() {
   if (!apply_.has_value() || snapshotter_.restoring() || !stopped_.ok()) return;
   const effect::Apply apply = *std::exchange(apply_, std::nullopt);
-  applier_.Apply(apply.first, apply.last, state_.log);
+  applier_.Apply(apply.first, apply.last, state_.log, std::min(state_.commit_index, state_.storage.durable_index));
 }
 
 // ---- Disk ----------------------------------------------------------------------------------------------

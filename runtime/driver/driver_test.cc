@@ -399,6 +399,20 @@ TEST_F(DriverTest, AFollowerFarBehindIsFedFromTheLog) {
   ExpectAllEqual();
 }
 
+TEST_F(DriverTest, EntriesOutsideTheCacheDoNotTakeOneReadForEachSlice) {
+  core.apply_entries_max = 2;
+  const uint32_t leader = Start(3);
+  const uint32_t behind = Other(leader);
+  for (int i = 0; i < 400; ++i) Put(leader, "k" + std::to_string(i), "1");
+  ASSERT_TRUE(cluster->AwaitAllApplied());
+  cluster->LosePower(behind);
+  cluster->disk(behind).delay = 50'000;
+  ASSERT_TRUE(cluster->Start(behind).ok());
+  cluster->clock().Advance(2'000'000);
+  EXPECT_GT(cluster->driver(behind).state().applied_index, 400U);
+  ExpectAllEqual();
+}
+
 // A node takes a snapshot of its own while it installs a later one: its log, which the installation has emptied, must
 // not be compacted back.
 TEST_F(DriverTest, ASnapshotTakenDuringAnInstallationCompactsNothing) {
