@@ -171,9 +171,15 @@ runtime::GroupHooks StackNode::MakeHooks() {
   runtime::GroupHooks hooks;
   hooks.wrap_snapshots = [this](runtime::SnapshotStore& store) -> runtime::SnapshotStore& {
     // A state on disk is compared whenever it is written. Its image is begun later, when the machine has gone on.
-    snapshots_ = std::make_unique<RestoreWatch>(store, [this](Index index) {
+    const auto check = [this](Index index) {
       if (durable_ == nullptr) CheckState(index);
-    });
+    };
+    // Clients rarely read from a node in the moment in which it restores a snapshot.
+    const auto read = [this] {
+      if (!begun_ || !up() || application_.codec() == nullptr || world_.scenario.requests_max <= 2) return;
+      Read(application_.codec()->EncodeQuery(0), runtime::ReadLevel::kStale, [](const auto&) {}).IgnoreError();
+    };
+    snapshots_ = std::make_unique<RestoreWatch>(store, check, read);
     return *snapshots_;
   };
   hooks.wrap_sender = [this](runtime::MessageSender& sender) -> runtime::MessageSender& {

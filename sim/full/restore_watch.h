@@ -21,9 +21,10 @@ namespace lockstep::sim {
 class RestoreWatch final : public runtime::SnapshotStore {
  public:
   // `taken` hears of the index whose state is being taken, while the state machine has that state. `store` outlives
-  // this object.
-  RestoreWatch(runtime::SnapshotStore& store, std::function<void(Index)> taken)
-      : store_(store), taken_(std::move(taken)) {}
+  // this object. `restores` is called when a restore begins.
+  RestoreWatch(
+      runtime::SnapshotStore& store, std::function<void(Index)> taken, std::function<void()> restores = [] {})
+      : store_(store), taken_(std::move(taken)), restores_(std::move(restores)) {}
 
   bool restoring() const { return restoring_; }
   // Returns true while a snapshot is being written.
@@ -31,7 +32,7 @@ class RestoreWatch final : public runtime::SnapshotStore {
   void Restored() { restoring_ = false; }
 
   absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenCurrent() override {
-    restoring_ = true;
+    if (!std::exchange(restoring_, true)) restores_();
     return store_.OpenCurrent();
   }
   const std::optional<Snapshot>& current() const override { return store_.current(); }
@@ -70,6 +71,7 @@ class RestoreWatch final : public runtime::SnapshotStore {
  private:
   runtime::SnapshotStore& store_;
   const std::function<void(Index)> taken_;
+  const std::function<void()> restores_;
   bool restoring_ = false;
   bool taking_ = false;
   LogPosition offered_;  // The last one.

@@ -240,6 +240,8 @@ TEST_F(DataLogTest, WhatTheLogRefersToNoMoreIsForgotten) {
   ASSERT_TRUE(node.Commit().ok());
   EXPECT_EQ(node.Read(4, 4), std::vector<std::string>{Text(100, 'D')});
   node.log->Truncate(3);
+  node.clock.Advance(100'000);
+  EXPECT_EQ(node.DataFiles().size(), 4u) << "the log on disk still refers to entry 4";
   ASSERT_TRUE(node.Commit().ok());
   EXPECT_EQ(node.DataFiles().size(), 3u);
   node.log->Compact({2, 1}, {0, {}});
