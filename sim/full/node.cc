@@ -176,8 +176,8 @@ runtime::GroupHooks StackNode::MakeHooks() {
     };
     // Clients rarely read from a node in the moment in which it restores a snapshot.
     const auto read = [this] {
-      if (!begun_ || !up() || application_.codec() == nullptr || world_.scenario.requests_max <= 2) return;
-      Read(application_.codec()->EncodeQuery(0), runtime::ReadLevel::kStale, [](const auto&) {}).IgnoreError();
+      if (!begun_ || !up() || !last_key_.has_value() || world_.scenario.requests_max <= 2) return;
+      Read(application_.codec()->EncodeQuery(*last_key_), runtime::ReadLevel::kStale, [](const auto&) {}).IgnoreError();
     };
     snapshots_ = std::make_unique<RestoreWatch>(store, check, read);
     return *snapshots_;
