@@ -127,8 +127,10 @@ TEST(ReportTest, LabelsShowStaleReadsWholeTransactionsExpiriesAndSides) {
 void RegisterOnce(Deployment& run) {
   run.AddClient("service", [](const auto& options) {
     const auto store = kv::Client::Connect(options).value();
-    const auto lock = store->Lock("service", {.ttl = 2s});
-    if (lock.ok()) self::Sleep(24h);
+    const auto lease = store->GrantLease(2s);
+    if (!lease.ok()) return 1;
+    const auto keeper = store->KeepAlive(lease->id);
+    if (keeper.ok() && store->Put("service/1", "", {.lease = lease->id}).ok()) self::Sleep(24h);
     return 1;
   });
   run.AddClient("bystander", [](const auto& options) -> int {

@@ -17,7 +17,9 @@ def etcdctl(member, *arguments):
 
 
 def copy(source, destination):
-    subprocess.run(['cp', '-aT', source, destination], check=True)
+    # A running member may rename a file that cp has listed.
+    if all(subprocess.run(['cp', '-aT', source, destination], check=False).returncode for _ in range(5)):
+        raise OSError(f'cannot copy {source}')
 
 
 def committed_on(member):
