@@ -63,12 +63,18 @@ TEST(StackRunTest, AComparisonDoesNotWaitForever) {
   EXPECT_EQ(Text(RunOf(DrawScenario(7073, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, a node whose state has diverged becomes the only voter before it is refused.
+TEST(StackRunTest, TheLastCopyOfTheConfigurationIsNotWiped) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(178'354'396'556, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
     if (RowOf(fault).known(Stack::kCore)) continue;
     uint64_t struck = 0;
-    for (uint64_t seed = 1; seed <= 6; ++seed) {
+    // Some faults need a scenario that only a part of the seeds draw, such as one with the client library.
+    for (uint64_t seed = 1; seed <= (struck == 0 ? 60 : 6); ++seed) {
       Scenario scenario = DrawScenario(seed, {.stack = Stack::kFull, .servers = 3, .faults = {{fault}}});
       // What breaks connections, and what ends processes, for those that strike only then.
       scenario.fault_ppm[Fault::kLoss] = 50'000;
