@@ -41,6 +41,13 @@ TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
+// With this seed, a group is destroyed during a patient client's get, while one of its servers cannot start.
+TEST(MultiSimulationTest, AGetOfAnUnreachableGroupEnds) {
+  const Scenario scenario = DrawScenario(963'879'366'778, {.stack = Stack::kMulti});
+  Choices choices = Choices::Seeded(scenario.seed);
+  EXPECT_EQ(Text(Simulate(scenario, choices)), "");
+}
+
 // The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.
 TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});

@@ -43,6 +43,10 @@ void Workload::StartPatiently() {
   Start();
 }
 
+int64_t Workload::unserved_get_micros() const {
+  return context_.tuning.object_client.read_attempts * kPatientTimeouts * context_.pace_micros();
+}
+
 void Workload::RestartProcess() {
   std::unique_ptr<ClientProcess>& process = processes_[world_.choices.Below(processes_.size())];
   process.reset();

@@ -27,6 +27,9 @@ class Workload {
   // Lets each client finish its current operation, and prevents it from beginning another.
   void Stop() { is_stopped_ = true; }
   bool is_quiet() const { return busy_clients_ == 0; }
+  bool is_stopping() const { return is_stopped_ && !is_quiet(); }
+  // Returns how long a patient client's get takes if each of its attempts times out.
+  int64_t unserved_get_micros() const;
   // Starts the clients again in new programs, whose timeouts no backlog can reach. Requires: is_quiet().
   void StartPatiently();
   // Kills a client's program, and starts it again.
