@@ -70,13 +70,18 @@ bool Holds(const Expectation& expected, const Catch& caught) {
          std::find(properties.begin(), properties.end(), caught.property) != properties.end();
 }
 
-Catch Verify(const Header& header, const Expectation& expected) {
-  return Pursue({.layer = expected.layer,
-                 .budget = expected.budget,
-                 .seconds_max = kVerifySecondsMax,
-                 .runs = header.runs,
-                 .properties = expected.properties,
-                 .disk_engine = header.disk_engine});
+// Searches for what `expected` names. The search continues after the seeds that `before` has covered.
+Catch Verify(const Header& header, const Expectation& expected, const Catch& before = {}) {
+  Catch caught = Pursue({.layer = expected.layer,
+                         .budget = expected.budget - std::min(expected.budget, before.spent),
+                         .first_seed = 1 + before.spent,
+                         .seconds_max = kVerifySecondsMax - before.seconds,
+                         .runs = header.runs,
+                         .properties = expected.properties,
+                         .disk_engine = header.disk_engine});
+  caught.spent += before.spent;
+  caught.seconds += before.seconds;
+  return caught;
 }
 
 int Verify(const Header& header) {
@@ -138,7 +143,8 @@ int PrintRow(const Header& header, uint64_t first_seed) {
     as_said = as_said && (header.missed.empty() || caught.property.empty());
     for (const Expectation& expected : header.expectations) {
       if (expected.layer != layer || Holds(expected, caught)) continue;
-      const Catch longer = Verify(header, expected);
+      const bool continues = first_seed == 1 && layer != Layer::kExplorer;
+      const Catch longer = Verify(header, expected, continues ? caught : Catch());
       as_said = as_said && Holds(expected, longer);
       if (caught.property.empty()) caught = longer;
     }
