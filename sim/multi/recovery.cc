@@ -60,8 +60,8 @@ void Recovery::Run() {
   if (world_.choices.Below(3) == 2 && !ServeWithoutServer()) return;
   workload_.Stop();
   if (!Settle() || !RefuseNamesake() || !Serve()) return;
-  if (world_.scenario.steady_load) load_.MeasureAfter();
-  if (world_.failed() || (world_.choices.Below(4) == 3 && !ServeUnderLoad()) || !CatchUpUnderLoad()) return;
+  if (world_.scenario.steady_load && !CompareLoad()) return;
+  if ((world_.choices.Below(4) == 3 && !ServeUnderLoad()) || !CatchUpUnderLoad()) return;
   if (world_.choices.Below(5) == 4) {
     if (SurviveDisaster()) context_.Reach(Goal::kRecovered);
     return;
@@ -196,6 +196,13 @@ int Recovery::BeginRound(const LoadComparison::Done& done) {
     workload_.Read(*group, 0, end);
   }
   return calls;
+}
+
+// Like every phase that writes, this one ends when all replicas have its writes. SurviveDisaster relies on that.
+bool Recovery::CompareLoad() {
+  load_.MeasureAfter();
+  Await("all replicas catch up with the load", [this] { return FindUnsettled(); });
+  return Finish("Liveness");
 }
 
 bool Recovery::ServeUnderLoad() {

@@ -44,6 +44,7 @@ class Recovery {
 
   bool ServeWithoutServer();
   bool ServeUnderLoad();
+  bool CompareLoad();
   bool CatchUpUnderLoad();
   // Slows the disk of `host` down, and returns the mean time from a write's start until its replica has stored it.
   int64_t MeasureSlowReplica(Host& host, GroupRecord& group);
