@@ -37,6 +37,7 @@ struct MemoryLink {
     std::deque<SharedBytes> arriving;      // Written by the other side, oldest first.
     size_t unsent = 0;                     // Bytes written here that have not arrived.
     size_t held = 0;                       // Counts the deliveries that wait until this side reads.
+    size_t joined = 0;                     // Counts the pending deliveries whose bytes an earlier one has brought.
     bool is_paused = false;
     bool input_ends = false;     // The other side has half-closed, which this one learns after the last byte.
     absl::Status unheard_close;  // The connection ended for this reason while this side had no handler.
@@ -207,6 +208,12 @@ absl::StatusOr<std::unique_ptr<Listener>> MemoryHost::Listen(const std::string& 
 
 void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   MemoryLink::Side& side = link->sides[to];
+  // A delivery whose bytes have arrived would bring a later write early, whose own delivery would do the same, and so
+  // on.
+  if (side.joined > 0) {
+    --side.joined;
+    return;
+  }
   if ((side.arriving.empty() && !side.input_ends) || side.host == nullptr) return;
   MemoryLink::Side& from = link->sides[1 - to];
   if (!link->cut && (side.handler == nullptr || side.is_paused)) {
@@ -227,6 +234,7 @@ void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
     return side.host->Cut(link, absl::UnavailableError("the network is cut"));
   }
   if (!side.arriving.empty() && faults.Joins()) {
+    side.joined = side.arriving.size();
     side.arriving.push_front(std::move(bytes));
     bytes = Join(side.arriving);
     side.arriving.clear();

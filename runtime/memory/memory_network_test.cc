@@ -250,5 +250,22 @@ TEST_F(MemoryNetworkTest, TheEndOfAProcessClosesItsConnections) {
   EXPECT_NE(at_a.closed, "");
 }
 
+TEST_F(MemoryNetworkTest, AWriteAfterJoinedOnesTakesItsWholeDelay) {
+  lines.delays = {500, 500, 500};
+  const auto connection = a->Connect("b:1", at_a);
+  Run();
+  lines.joins = true;
+  connection->Write({SharedBytes("one")});
+  clock.Advance(100);
+  connection->Write({SharedBytes("two")});
+  clock.Advance(400);
+  ASSERT_EQ(at_b.received, "onetwo");
+  connection->Write({SharedBytes("three")});
+  clock.Advance(499);
+  EXPECT_EQ(at_b.received, "onetwo");
+  clock.Advance(1);
+  EXPECT_EQ(at_b.received, "onetwothree");
+}
+
 }  // namespace
 }  // namespace lockstep::runtime
