@@ -132,9 +132,25 @@ void Simulation::UpgradeOutdatedServers() {
   }
 }
 
+// A leader waits for a peer that installs a snapshot for a number of quorum checks (core/stalled_peers.h). Their
+// interval follows its last commit, which a fault may have slowed. The election that follows gets half of the bound.
+void Simulation::AllowForInstallation() {
+  const Server* const leader = Leader();
+  if (leader == nullptr || Has(healthy_, leader->id().number)) return;
+  const uint64_t checks_max = uint64_t{10} * world_.scenario.options.stalled_checks_max;
+  for (const Peer& peer : leader->state().leading.peers) {
+    const uint64_t checks = peer.progress.stalled_checks;
+    if (peer.progress.mode != ProgressMode::kSnapshot || checks <= installation_checks_ || checks > checks_max)
+      continue;
+    installation_checks_ = checks;
+    deadline_ = std::max(deadline_, world_.now + world_.scenario.liveness_bound_micros / 2);
+  }
+}
+
 void Simulation::CheckProgress() {
   UpgradeOutdatedServers();
   if (world_.failed()) return;
+  if (phase_ == Phase::kRecover) AllowForInstallation();
   const std::optional<int64_t> recovered_at = clients_.first_write_at();
   if (phase_ == Phase::kRecover && recovered_at.has_value() && *recovered_at <= deadline_) {
     phase_ = Phase::kSettle;

@@ -44,6 +44,7 @@ class Simulation {
   LinkSet Break(Server& node, ServerSet healthy);
   // Restarts each healthy server whose release the cluster has left behind with the current one, as its operator must.
   void UpgradeOutdatedServers();
+  void AllowForInstallation();
   void CheckProgress();
   void ScheduleProgressCheck();
   // What is not yet as it must be in the end; empty if nothing is.
@@ -71,10 +72,11 @@ class Simulation {
   int64_t safety_end_ = world_.scenario.safety_micros;
   ServerSet healthy_ = 0;
   bool election_was_blocked_ = false;
-  Term calm_term_ = 0;           // In which somebody led when all was settled.
-  Term calm_highest_term_ = 0;   // That any server had then.
-  uint64_t calm_elections_ = 0;  // That had begun by then.
-  uint32_t target_ = 0;          // Who is to lead in the end.
+  uint64_t installation_checks_ = 0;  // AllowForInstallation has seen this many quorum checks.
+  Term calm_term_ = 0;                // In which somebody led when all was settled.
+  Term calm_highest_term_ = 0;        // That any server had then.
+  uint64_t calm_elections_ = 0;       // That had begun by then.
+  uint32_t target_ = 0;               // Who is to lead in the end.
   int64_t healed_at_ = 0;
   int64_t deadline_ = 0;
 };

@@ -68,6 +68,11 @@ TEST(StackRunTest, TheLastCopyOfTheConfigurationIsNotWiped) {
   EXPECT_EQ(Text(RunOf(DrawScenario(178'354'396'556, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, the leader's last commit is slow, and it then needs a peer whose installation never ends.
+TEST(StackRunTest, ALeaderWithASlowPaceGivesUpOnAnInstallation) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(834'905'180'010, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
