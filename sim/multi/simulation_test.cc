@@ -54,6 +54,9 @@ TEST(MultiSimulationTest, ADisasterStrikesOnlyAfterAllReplicasHaveCaughtUp) {
   EXPECT_EQ(ViolationOf(854'302'447'106), "");
 }
 
+// With this seed, a process restarts after the first write to a segment has failed, and then writes little.
+TEST(MultiSimulationTest, ASkippedSegmentCountsAsGarbage) { EXPECT_EQ(ViolationOf(363'060'357'966), ""); }
+
 // The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.
 TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});

@@ -236,7 +236,9 @@ uint32_t Committer::FirstNeededSegment() const {
 bool Committer::WantsRewriting(uint32_t oldest) const {
   if (oldest >= writer_.current_segment()) return false;
   uint64_t garbage = 0;
-  for (auto at = writer_.segments().find(oldest); at->first < writer_.current_segment(); ++at) {
+  // After a restart, segments whose writes have all failed may follow the current one. They are garbage too.
+  for (auto at = writer_.segments().find(oldest); at != writer_.segments().end(); ++at) {
+    if (at->first == writer_.current_segment()) continue;
     // Count a segment as filled up to its used size, but as at least half full; whatever of that is not live is
     // garbage. The rest is a gap left when a large request did not fit. It is not counted, because rewriting the
     // records could leave such gaps again.
