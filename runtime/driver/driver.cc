@@ -153,7 +153,9 @@ void Driver::TakeTimeouts() {
 // Sets a timer again that has ended while slow disks or links are still making progress.
 void Driver::PostponeTimeouts() {
   if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kElection)]; is_due) {
-    const int64_t delay = pace_->ElectionDelay(ReadClock().micros, drawn_election_micros_, state_);
+    const int64_t now = ReadClock().micros;
+    const int64_t delay =
+        std::max(pace_->ElectionDelay(now, drawn_election_micros_, state_), Lags() ? pace_->SuccessionDelay(now) : 0);
     LOCKSTEP_CHECK(delay >= 0);
     is_due = delay == 0;
     if (!is_due) election_timer_.Set(delay, [this] { TimeOut(effect::Timer::kElection); });

@@ -15,6 +15,8 @@ namespace {
 constexpr int64_t kEstimateGrowthMax = 4;
 constexpr int64_t kHeartbeatPollsPerTimeout = 16;
 constexpr size_t kCandidaciesMax = 32;
+// A former leader's wait has a bound, because the others may be unable to win until it has sent them its log.
+constexpr int64_t kSuccessionTimeoutsMax = 64;
 
 bool GrantsVote(const effect::Send& send) {
   const auto* const reply = std::get_if<RequestVoteReply>(&send.message.body);
@@ -87,7 +89,9 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
   }
   if (!commit_.has_value() && has_new_entry) commit_ = {state.log.last_index(), now};
   TimeFollowers(now, state, has_new_entry);
-  if (target != kNoNode) target_due_micros_ = now + 2 * followers_[target].store_micros;
+  if (target == kNoNode) return;
+  target_due_micros_ = now + 2 * followers_[target].store_micros;
+  handed_over_micros_ = now;
 }
 
 void Pace::TimeFollowers(int64_t now, const State& leader, bool has_new_entry) {
@@ -148,6 +152,12 @@ void Pace::TakeRole(int64_t now, const effect::RoleChanged& changed) {
   if (changed.role == Role::kLeader) Measure(quorum_micros_, now - role_since_micros_);
   // A follower cannot measure the quorum, and must not keep an estimate that nothing would correct.
   if (changed.role == Role::kFollower && changed.leader != kNoNode) quorum_micros_ = 0;
+  if (changed.leader != kNoNode) {
+    const bool succeeds_itself = changed.role == Role::kLeader && handed_over_micros_.has_value();
+    const int64_t waited = std::min(succession_micros_, now - handed_over_micros_.value_or(now));
+    succession_micros_ = succeeds_itself ? std::min(PatienceFor(waited), kSuccessionTimeoutsMax * floor_micros_) : 0;
+    handed_over_micros_.reset();
+  }
   commit_ = apply_ = std::nullopt;
   for (auto& [id, follower] : followers_) follower.entry.reset();
   target_due_micros_ = INT64_MIN;
@@ -174,6 +184,12 @@ int64_t Pace::ElectionDelay(int64_t now_micros, int64_t drawn_micros, const Stat
                       (yields_ ? 2 * patience : 0);
   // The delay is short, so that a newer measurement takes effect soon.
   return std::clamp<int64_t>(due - now_micros, 0, floor_micros_);
+}
+
+int64_t Pace::SuccessionDelay(int64_t now_micros) const {
+  if (role_ != Role::kFollower || !handed_over_micros_.has_value()) return 0;
+  // The delay is short, so that the node campaigns soon after it can serve again.
+  return std::clamp<int64_t>(*handed_over_micros_ + succession_micros_ - now_micros, 0, floor_micros_);
 }
 
 bool Pace::Forgoes(const Event& event) const {

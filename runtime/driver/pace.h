@@ -48,6 +48,10 @@ class Pace {
   // then, and a second target would split the vote with it.
   bool AwaitsTransferTarget(int64_t now_micros) const { return now_micros < target_due_micros_; }
 
+  // Returns how much longer a former leader that cannot serve must leave the election to the others, or 0. They may
+  // need slower voters than it does, so the time doubles whenever it has been elected as its own successor.
+  int64_t SuccessionDelay(int64_t now_micros) const;
+
   // Returns Headway::latency_micros. Until an entry of the current leader has been timed, it is that of two writes.
   int64_t latency_micros() const { return apply_micros_.value_or(2 * write_micros_); }
 
@@ -81,6 +85,9 @@ class Pace {
   std::optional<Probe> commit_;
   std::map<NodeId, Follower> followers_;
   int64_t target_due_micros_ = INT64_MIN;
+  std::optional<int64_t>
+      handed_over_micros_;  // This node told a target to campaign then, and has seen no leader since.
+  int64_t succession_micros_ = 0;
 
   int64_t election_timer_set_micros_ = 0;
   int64_t quorum_check_set_micros_ = 0;

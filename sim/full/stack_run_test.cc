@@ -73,6 +73,11 @@ TEST(StackRunTest, ALeaderWithASlowPaceGivesUpOnAnInstallation) {
   EXPECT_EQ(Text(RunOf(DrawScenario(834'905'180'010, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, only a leader that cannot apply reaches a quorum of fast disks, so it wins each race to succeed it.
+TEST(StackRunTest, ALeaderThatCannotServeLeavesTheElectionToSlowerMembers) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(290'566'451'986, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
