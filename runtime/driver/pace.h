@@ -85,9 +85,9 @@ class Pace {
   std::optional<Probe> commit_;
   std::map<NodeId, Follower> followers_;
   int64_t target_due_micros_ = INT64_MIN;
-  std::optional<int64_t>
-      handed_over_micros_;  // This node told a target to campaign then, and has seen no leader since.
-  int64_t succession_micros_ = 0;
+  // This node told a target to campaign at this time, and has seen no leader since.
+  std::optional<int64_t> handed_over_micros_;
+  int64_t succession_micros_ = 0;  // The others get this long after a handover.
 
   int64_t election_timer_set_micros_ = 0;
   int64_t quorum_check_set_micros_ = 0;

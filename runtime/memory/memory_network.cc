@@ -208,8 +208,8 @@ absl::StatusOr<std::unique_ptr<Listener>> MemoryHost::Listen(const std::string& 
 
 void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   MemoryLink::Side& side = link->sides[to];
-  // A delivery whose bytes have arrived would bring a later write early, whose own delivery would do the same, and so
-  // on.
+  // A delivery whose bytes have already arrived must do nothing. Otherwise it would bring a later write early, as would
+  // that write's own delivery.
   if (side.joined > 0) {
     --side.joined;
     return;

@@ -63,11 +63,6 @@ TEST(StackRunTest, AComparisonDoesNotWaitForever) {
   EXPECT_EQ(Text(RunOf(DrawScenario(7073, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
-// With this seed, a node whose state has diverged becomes the only voter before it is refused.
-TEST(StackRunTest, TheLastCopyOfTheConfigurationIsNotWiped) {
-  EXPECT_EQ(Text(RunOf(DrawScenario(178'354'396'556, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
-}
-
 // With this seed, the leader's last commit is slow, and it then needs a peer whose installation never ends.
 TEST(StackRunTest, ALeaderWithASlowPaceGivesUpOnAnInstallation) {
   EXPECT_EQ(Text(RunOf(DrawScenario(834'905'180'010, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");

@@ -58,7 +58,7 @@ void Recovery::AwaitEndOfRelapse() {
 // round trip. So a repair gets more time, once, in proportion to the logs that are left when the usual bound ends.
 bool Recovery::FinishRepair(const char* property, int64_t relapse_micros) {
   RunSteps(relapse_micros + world_.scenario.liveness_bound_micros);
-  // While a server is down, a client cannot know that a group has been destroyed.
+  // While a server is down, a client cannot know that a group has been destroyed, so a get uses all its attempts.
   if (workload_.is_stopping()) RunSteps(workload_.unserved_get_micros());
   Index entries = 0;
   for (const GroupRecord* group : context_.OpenGroups()) {

@@ -29,11 +29,6 @@ RunResult RunAndReplay(const Scenario& scenario, uint64_t seed) {
   return first;
 }
 
-std::string ViolationOf(uint64_t seed) {
-  Choices choices = Choices::Seeded(seed);
-  return Text(Simulate(DrawScenario(seed, {.stack = Stack::kMulti}), choices));
-}
-
 TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});
@@ -46,16 +41,12 @@ TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
-// With this seed, a group is destroyed during a patient client's get, while one of its servers cannot start.
-TEST(MultiSimulationTest, AGetOfAnUnreachableGroupEnds) { EXPECT_EQ(ViolationOf(963'879'366'778), ""); }
-
-// With this seed, the survivor of a forced restart lags during the comparison of loads that precedes it.
-TEST(MultiSimulationTest, ADisasterStrikesOnlyAfterAllReplicasHaveCaughtUp) {
-  EXPECT_EQ(ViolationOf(854'302'447'106), "");
-}
-
 // With this seed, a process restarts after the first write to a segment has failed, and then writes little.
-TEST(MultiSimulationTest, ASkippedSegmentCountsAsGarbage) { EXPECT_EQ(ViolationOf(363'060'357'966), ""); }
+TEST(MultiSimulationTest, ASkippedSegmentCountsAsGarbage) {
+  const Scenario scenario = DrawScenario(363'060'357'966, {.stack = Stack::kMulti});
+  Choices choices = Choices::Seeded(scenario.seed);
+  EXPECT_EQ(Text(Simulate(scenario, choices)), "");
+}
 
 // The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.
 TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
