@@ -1,4 +1,6 @@
 // If a majority's disks and links work, at any steady speed, the cluster serves with the timeouts of fast hardware.
+#include "runtime/driver/pace.h"
+
 #include <gtest/gtest.h>
 
 #include <string>
@@ -224,6 +226,48 @@ TEST(PaceTest, ALeaderOnSlowDisksStepsDownSoonWhenItIsCutOff) {
   cluster.cut_off = {leader};
   cluster.clock().Advance(4 * kTimeoutMicros);
   EXPECT_NE(cluster.driver(leader).state().role, Role::kLeader);
+}
+
+class SuccessionTest : public testing::Test {
+ protected:
+  static constexpr NodeId kSelf{1, 0};
+  static constexpr NodeId kTarget{2, 0};
+
+  void Step(const Effect& effect) {
+    EffectSink effects;
+    effects.Add(effect);
+    pace_.OnStep({.now = {.micros = now_micros_}}, state_, effects);
+  }
+  void Become(Role role, NodeId leader) {
+    state_.role = role;
+    Step(effect::RoleChanged{role, ++state_.current_term, leader});
+  }
+
+  // Lets the node lead and hand over, and returns for how many timeouts it then leaves the election to the others.
+  int64_t LeadAndHandOver() {
+    Become(Role::kLeader, kSelf);
+    Step(effect::Send{{kSelf, kTarget, state_.current_term, TimeoutNow{}}});
+    Become(Role::kFollower, kNoNode);
+    int64_t timeouts = 0;
+    for (; timeouts < 1000 && pace_.SuccessionDelay(now_micros_) > 0; ++timeouts) now_micros_ += kTimeoutMicros;
+    return timeouts;
+  }
+
+ private:
+  Pace pace_{kTimeoutMicros};
+  State state_;
+  int64_t now_micros_ = 0;
+};
+
+TEST_F(SuccessionTest, ALeaderThatSucceedsItselfWaitsTwiceAsLongUpToABound) {
+  for (const int64_t timeouts : {0, 1, 2, 4, 8, 16, 32, 64, 64}) EXPECT_EQ(LeadAndHandOver(), timeouts);
+}
+
+TEST_F(SuccessionTest, AnotherLeaderResetsTheWait) {
+  LeadAndHandOver();
+  ASSERT_GT(LeadAndHandOver(), 0);
+  Become(Role::kFollower, kTarget);
+  EXPECT_EQ(LeadAndHandOver(), 0);
 }
 
 }  // namespace

@@ -24,6 +24,10 @@ constexpr uint64_t kTestSegmentBytes = 8192;
 class SwitchedFaults final : public DiskFaults {
  public:
   absl::Status OnSync(const std::string&) override { return sync; }
+  absl::Status OnWrite(const std::string&, uint64_t, size_t) override {
+    return is_awaited ? absl::OkStatus() : frame_write;
+  }
+  void SetAwaited(bool awaited) override { is_awaited = awaited; }
   absl::Status OnRead(const std::string&, uint64_t offset, std::span<char> bytes) override {
     if (good_reads-- == 0 && damaged_offset - offset < bytes.size()) bytes[damaged_offset - offset] ^= 1;
     return absl::OkStatus();
@@ -32,6 +36,8 @@ class SwitchedFaults final : public DiskFaults {
   int64_t DelayMicros() override { return 100; }
 
   absl::Status sync;
+  absl::Status frame_write;  // This error spares the allocation of segments.
+  bool is_awaited = true;
   int64_t good_reads = -1;  // After this many reads, one is damaged at `damaged_offset`.
   uint64_t damaged_offset = 0;
   uint64_t capacity = UINT64_MAX;
@@ -244,6 +250,25 @@ TEST_F(SharedLogTest, AnIdleGroupPinsNoSegment) {
   EXPECT_EQ(log_->stats().live_bytes, stats.live_bytes);
   EXPECT_EQ(log_->Find(1).live_bytes + log_->Find(2).live_bytes, stats.live_bytes);
   EXPECT_EQ(stores_[1]->Read(1, last_[1]).value().at(0).bytes.view(), std::string(400, 'b'));
+}
+
+TEST_F(SharedLogTest, SegmentsWhoseWritesHaveAllFailedCountAsGarbageAfterARestart) {
+  ASSERT_TRUE(Create(1).ok());
+  Fill(1, 2, true);
+  Settle();
+  ASSERT_TRUE(disk_.Exists(SegmentPath(1)));
+  faults_.frame_write = absl::InternalError("I/O error");
+  for (int failure = 0; failure < 8; ++failure) {
+    ASSERT_FALSE(Append(1, 10).ok());
+    clock_.Advance(1000);
+  }
+  Close();
+  faults_.frame_write = absl::OkStatus();
+  disk_.Crash([] { return false; });
+  ASSERT_TRUE(Reopen().ok());
+  ASSERT_TRUE(Append(1, 10).ok());
+  Settle();
+  EXPECT_FALSE(disk_.Exists(SegmentPath(1)));
 }
 
 TEST_F(SharedLogTest, AnEntryLargerThanASegmentIsRewritten) {
