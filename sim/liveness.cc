@@ -140,8 +140,10 @@ void Simulation::AllowForInstallation() {
   const uint64_t checks_max = uint64_t{10} * world_.scenario.options.stalled_checks_max;
   for (const Peer& peer : leader->state().leading.peers) {
     const uint64_t checks = peer.progress.stalled_checks;
-    if (peer.progress.mode != ProgressMode::kSnapshot || checks <= installation_checks_ || checks > checks_max)
-      continue;
+    const OutgoingSnapshot& outgoing = peer.progress.snapshot;
+    const bool installs = peer.progress.mode == ProgressMode::kSnapshot &&
+                          outgoing.snapshot.bytes - outgoing.offset <= leader->state().options.snapshot_chunk_bytes;
+    if (!installs || checks <= installation_checks_ || checks > checks_max) continue;
     installation_checks_ = checks;
     deadline_ = std::max(deadline_, world_.now + world_.scenario.liveness_bound_micros / 2);
   }

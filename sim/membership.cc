@@ -53,6 +53,12 @@ bool HasQuorumInLogs(const Servers& servers, ServerSet members, Index committed)
       return entry.index < committed || HasQuorum(servers, members, entry.configuration);
     });
   };
+  // A majority has stored the committed configuration. If no log has it any more, that majority is lost.
+  const auto has_committed = [committed](const Server& server) {
+    return server.durable_log().configuration().index >= committed ||
+           (server.state().id == server.id() && server.state().log.configuration().index >= committed);
+  };
+  if (std::none_of(servers.begin(), servers.end(), has_committed)) return false;
   // What a process had in memory when it ended may be on its disk, though nobody was told.
   return std::all_of(servers.begin(), servers.end(), [&](const Server& server) {
     const bool same_life = server.state().id == server.id();

@@ -166,11 +166,6 @@ void Atlas::ReplaceRefused() {
     const Index committed = world_.monitor.committed_configuration_index();
     const bool had_quorum =
         HasQuorumEverywhere(servers_, FirstServers(static_cast<uint32_t>(servers_.size())), committed);
-    // The last log with the committed configuration stays, because nothing else shows that the majority is lost.
-    const auto has_copy = [node, committed](const StackNode* other) {
-      return other != node && other->durable_log().configuration().index >= committed;
-    };
-    if (!had_quorum && std::none_of(nodes_.begin(), nodes_.end(), has_copy)) continue;
     world_.Inject(Fault::kWipe, FaultPhase::kOnce, node->id());
     node->Wipe();
     if (had_quorum) CheckCopies(*node);

@@ -38,14 +38,12 @@ void Workload::Start() {
 
 void Workload::StartPatiently() {
   client::MultiCallerOptions options = context_.tuning.caller;
-  options.caller.default_timeout_micros = kPatientTimeouts * context_.pace_micros();
+  options.caller.default_timeout_micros = timeout_micros_ = kPatientTimeouts * context_.pace_micros();
   for (auto& process : processes_) process = std::make_unique<ClientProcess>(context_, options);
   Start();
 }
 
-int64_t Workload::unserved_get_micros() const {
-  return context_.tuning.object_client.read_attempts * kPatientTimeouts * context_.pace_micros();
-}
+int64_t Workload::unserved_get_micros() const { return context_.tuning.object_client.read_attempts * timeout_micros_; }
 
 void Workload::RestartProcess() {
   std::unique_ptr<ClientProcess>& process = processes_[world_.choices.Below(processes_.size())];

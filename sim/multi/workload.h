@@ -28,7 +28,7 @@ class Workload {
   void Stop() { is_stopped_ = true; }
   bool is_quiet() const { return busy_clients_ == 0; }
   bool is_stopping() const { return is_stopped_ && !is_quiet(); }
-  // Returns how long a patient client's get takes if each of its attempts times out.
+  // Returns how long a get takes if each of its attempts times out.
   int64_t unserved_get_micros() const;
   // Starts the clients again in new programs, whose timeouts no backlog can reach. Requires: is_quiet().
   void StartPatiently();
@@ -69,6 +69,7 @@ class Workload {
   uint32_t next_client_ =
       clients_;  // Each call of Read, Write or DeleteObject takes a new client number from this counter.
   uint32_t busy_clients_ = 0;
+  int64_t timeout_micros_ = context_.tuning.caller.caller.default_timeout_micros;  // No client waits longer for a call.
   bool is_stopped_ = false;
   std::vector<std::unique_ptr<ClientProcess>> processes_;
   std::map<size_t, ClientProcess> lasting_processes_;
