@@ -116,7 +116,7 @@ TEST_F(CatchUpThrottleTest, ATransferToTheLaggardPausesNoWrites) {
   absl::Status status;
   const auto done = [&status](const Answer& answer) { status = answer.status; };
   ASSERT_TRUE(cluster_.driver(leader_).TransferLeadership({laggard_, 0}, done).ok());
-  WriteFor(4 * kElectionMicros);
+  WriteFor(7 * kElectionMicros);
   EXPECT_TRUE(absl::IsDeadlineExceeded(status)) << status;
 }
 

@@ -17,10 +17,9 @@ absl::StatusOr<RequestId> Driver::TransferLeadership(NodeId target, AnswerDone d
   held_transfers_.push_back({*id, target, state_.commit_index});
   ReleaseHeldTransfers();
   if (held_transfers_.empty()) return id;
-  // A target that responds gets as long as the core would give it.
-  const int64_t timeout = options_.election_timeout_micros;
-  host_.scheduler.RunAfter(peer_activity_.IsResponsive(target) ? 2 * (timeout + 2 * pace_->latency_micros()) : timeout,
-                           lifetime_.Guard([this, id = *id] { ExpireHeldTransfer(id); }));
+  host_.scheduler.RunAfter(
+      peer_activity_.IsResponsive(target) ? pace_->TargetLagMicrosMax() : options_.election_timeout_micros,
+      lifetime_.Guard([this, id = *id] { ExpireHeldTransfer(id); }));
   return id;
 }
 

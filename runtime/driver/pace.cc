@@ -23,6 +23,18 @@ bool GrantsVote(const effect::Send& send) {
   return reply != nullptr && reply->granted;
 }
 
+bool IsFromTransferTarget(const Event& event) {
+  const auto* const receive = std::get_if<input::Receive>(&event);
+  const auto* const request = receive != nullptr ? std::get_if<RequestVote>(&receive->message.body) : nullptr;
+  return request != nullptr && request->leader_transfer;
+}
+
+// Returns true if the core has accepted `event` as the start of a transfer.
+bool BeginsTransfer(const Event& event, const State& state) {
+  const auto* const request = std::get_if<input::TransferLeadership>(&event);
+  return request != nullptr && state.transfer.has_value() && state.transfer->request_id == request->request_id;
+}
+
 // Returns true if `message` is from another candidate, or pre-candidate, of the same term, with a later log, or an
 // equal log and a lower id.
 bool IsBetterRival(const Message& message, const State& state) {
@@ -59,9 +71,12 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
       if (timer->timer == effect::Timer::kQuorumCheck) quorum_check_set_micros_ = now;
       if (timer->timer != effect::Timer::kElection) continue;
       election_timer_set_micros_ = now;
-      takes_part_ = yields_ = defers_ = false;
+      takes_part_ = yields_ = defers_ = elects_target_ = false;
     } else if (const auto* const send = std::get_if<effect::Send>(&effect)) {
-      takes_part_ = takes_part_ || GrantsVote(*send);
+      if (GrantsVote(*send)) {
+        takes_part_ = true;
+        elects_target_ = IsFromTransferTarget(input.event);
+      }
       if (std::holds_alternative<TimeoutNow>(send->message.body)) target = send->message.dest;
     } else if (const auto* const vote = std::get_if<effect::SaveVote>(&effect)) {
       if (!write_.has_value()) write_ = {vote->write_id, now};
@@ -89,10 +104,12 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
   }
   if (!commit_.has_value() && has_new_entry) commit_ = {state.log.last_index(), now};
   TimeFollowers(now, state, has_new_entry);
-  if (target == kNoNode) return;
-  target_due_micros_ = now + 2 * followers_[target].store_micros;
-  handed_over_micros_ = now;
+  if (target != kNoNode) handed_over_micros_ = now;
+  if (BeginsTransfer(input.event, state)) target = state.transfer->target;
+  if (target != kNoNode) target_due_micros_ = now + 2 * followers_[target].store_micros;
 }
+
+int64_t Pace::TargetLagMicrosMax() const { return 2 * floor_micros_ + std::max(4 * latency_micros(), UntimedMicros()); }
 
 void Pace::TimeFollowers(int64_t now, const State& leader, bool has_new_entry) {
   for (const Peer& peer : leader.leading.peers) {
@@ -171,11 +188,15 @@ void Pace::Measure(int64_t& estimate, int64_t sample) const {
   estimate = std::clamp<int64_t>(sample, 0, kEstimateGrowthMax * std::max(estimate, floor_micros_));
 }
 
+int64_t Pace::UntimedMicros() const { return kEstimateGrowthMax * floor_micros_; }
+
 int64_t Pace::PatienceFor(int64_t micros) const { return std::max(floor_micros_, 2 * micros); }
 
 int64_t Pace::ElectionDelay(int64_t now_micros, int64_t drawn_micros, const State& state) const {
   // An election takes two writes in a row: the candidate's vote, and then a voter's.
-  const int64_t patience = PatienceFor(std::max(quorum_micros_, 2 * write_micros_));
+  int64_t patience = PatienceFor(std::max(quorum_micros_, 2 * write_micros_));
+  // A target gets one attempt, on links that only the leader has timed.
+  if (elects_target_ || state.candidacy.leader_transfer) patience = std::max(patience, UntimedMicros());
   if (!takes_part_ || state.leader != kNoNode || (patience == floor_micros_ && !yields_)) return 0;
   // The random part of the timer is stretched too, or else the next candidates would split the vote.
   const double stretch = static_cast<double>(patience) / static_cast<double>(floor_micros_);
@@ -216,10 +237,16 @@ bool Pace::PostponesQuorumCheck(int64_t now_micros, const State& leader, const P
   const bool is_early = patience > floor_micros_ && now_micros - quorum_check_set_micros_ < patience;
   // A new leader's first heartbeats may still be on their way.
   if (is_early && quorum_check_set_micros_ == role_since_micros_) return true;
-  if (!is_early && !leader.storage.waiting) return false;
-  const auto responds = [&](const Peer& peer) { return activity.HasRespondedWithin(peer.id, floor_micros_); };
+  const bool awaits_target = leader.transfer.has_value() && AwaitsTransferTarget(now_micros);
+  const bool cuts_transfer_short = awaits_target && leader.transfer->aged;
+  if (!is_early && !cuts_transfer_short && !leader.storage.waiting) return false;
+  const auto responds = [&](const Peer& peer) {
+    // A target is silent while it stores its own vote.
+    if (awaits_target && leader.transfer->timeout_now_sent && peer.id == leader.transfer->target) return true;
+    return activity.HasRespondedWithin(peer.id, floor_micros_);
+  };
   if (!FormQuorum(leader, /*with_leader=*/true, responds)) return false;
-  if (is_early) return true;
+  if (is_early || cuts_transfer_short) return true;
   // The leader's disk has completed no write since the last check. The core then hands over if the other voters can
   // form a quorum. A peer that does not respond may be healthy, and reachable by another leader.
   const auto may_do_better = [&](const Peer& peer) {

@@ -36,16 +36,19 @@ class Pace {
   // term.
   bool Forgoes(const Event& event) const;
 
-  // Returns true if a leader's quorum check must wait, because the quorum may still be at work, or because the leader
-  // would give up over its disk although no other member would do better.
+  // Returns true if a leader's quorum check must wait, because the quorum or the target of a transfer may still be at
+  // work, or because the leader would give up over its disk although no other member would do better.
   bool PostponesQuorumCheck(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
 
   // Returns how much longer a leader's next heartbeat must wait. Only the answers to the latest round extend a lease,
   // so on a link whose round trip exceeds the heartbeat interval, the rounds must be further apart.
   int64_t HeartbeatDelay(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
 
-  // Returns true while the target of this leader's last transfer may still be storing its own vote. It is silent until
-  // then, and a second target would split the vote with it.
+  // Returns how far the target of a transfer may be behind the quorum. Writes pause for as long while it catches up.
+  int64_t TargetLagMicrosMax() const;
+
+  // Returns true while the target of this leader's last transfer may still be storing the last entries or its own vote.
+  // A new entry would then cost it the election, and a second target would split the vote with it.
   bool AwaitsTransferTarget(int64_t now_micros) const { return now_micros < target_due_micros_; }
 
   // Returns how much longer a former leader that cannot serve must leave the election to the others, or 0. They may
@@ -72,6 +75,8 @@ class Pace {
   void TakeVote(int64_t now, Term term, const State& state);
   void TakeRole(int64_t now, const effect::RoleChanged& changed);
   void Measure(int64_t& estimate, int64_t sample) const;
+  // Returns the time allowed for something that has not been timed, which is the most that a first sample can count.
+  int64_t UntimedMicros() const;
   int64_t PatienceFor(int64_t micros) const;
 
   const int64_t floor_micros_;
@@ -98,6 +103,8 @@ class Pace {
   bool yields_ = false;      // The node has split the vote with a rival, which shall try again first.
   bool defers_ = false;      // The node forgoes its pre-votes until its election timer is set again.
   Term deferred_for_ = 0;    // It last did so for this election term.
+  // The node has voted for the target of a transfer since its election timer was set.
+  bool elects_target_ = false;
   // A vote for a term in (late_after_, late_through_] shows that a candidacy was given up too early.
   Term late_after_ = 0;
   Term late_through_ = 0;

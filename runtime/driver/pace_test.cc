@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -70,6 +71,37 @@ TEST_P(PaceGridTest, ServesFromTheStartAndAfterALeadersCrash) {
 INSTANTIATE_TEST_SUITE_P(Speeds, PaceGridTest,
                          testing::Combine(testing::Values(1, 2, 3, 5), testing::Values(1, 220, 700, 3000),
                                           testing::Values(0, 140, 600)));
+
+// The parameters are the number of voters, and the milliseconds of the target's sync and round trip.
+using SlowTargetTest = testing::TestWithParam<std::tuple<uint32_t, int64_t, int64_t>>;
+
+TEST_P(SlowTargetTest, ATransferUnderLoadTakesOneElection) {
+  const auto [size, sync_millis, round_trip_millis] = GetParam();
+  PacedCluster cluster(size);
+  cluster.StartAll();
+  const uint32_t first = cluster.AwaitLeader();
+  Driver& leader = cluster.driver(first);
+  const State& target = cluster.driver(cluster.After(first)).state();
+  cluster.disk(target.id.number).delay = sync_millis * 1000;
+  cluster.distance_micros[target.id.number] = round_trip_millis * 1000 / 2;
+  std::optional<absl::Status> result;
+  const auto write_until_answered = [&] {
+    for (int i = 0; i < 500 && !result.has_value(); ++i) {
+      leader.Propose(SharedBytes("key=value"), [](const Answer&) {}).IgnoreError();
+      cluster.clock().Advance(40'000);
+    }
+  };
+  write_until_answered();
+  const Term term = leader.state().current_term;
+  ASSERT_TRUE(leader.TransferLeadership(target.id, [&](const Answer& answer) { result = answer.status; }).ok());
+  write_until_answered();
+  EXPECT_EQ(result, absl::OkStatus());
+  EXPECT_EQ(leader.state().current_term, term + 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Speeds, SlowTargetTest,
+                         testing::Combine(testing::Values(2, 3, 5), testing::Values(1, 200, 400),
+                                          testing::Values(0, 300, 600)));
 
 TEST(PaceTest, ALeaderKeepsItsLeaseOnALinkThatIsLongerThanTheHeartbeatInterval) {
   PacedCluster cluster(3);

@@ -103,7 +103,8 @@ void MemoryCluster::Deliver(const Envelope& envelope) {
   ++messages[KindName(message.body)];
   std::string bytes;
   for (const SharedBytes& part : EncodeMessage(envelope)) bytes += part.view();
-  clock_.RunAfter(kMessageMicros + link_micros,
+  const int64_t distance = distance_micros[message.source.number] + distance_micros[message.dest.number];
+  clock_.RunAfter(kMessageMicros + link_micros + distance,
                   [this, bytes = std::move(bytes), source = message.source.number, dest = message.dest.number] {
                     const auto at = nodes_.find(dest);
                     if (at == nodes_.end() || at->second->driver == nullptr) return;

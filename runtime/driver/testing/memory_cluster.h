@@ -84,6 +84,7 @@ class MemoryCluster {
   std::map<uint32_t, DriverObserver*> observers;  // Maps a node to the observer that it gets when it starts.
   std::set<uint32_t> cut_off;                     // The messages of these nodes are lost.
   int64_t link_micros = 0;                        // Every message takes this much longer than on a local network.
+  std::map<uint32_t, int64_t> distance_micros;    // A message to or from such a node takes this much longer still.
   std::map<std::string, int> messages;            // Counts the messages sent, by kind.
 
  private:
