@@ -155,22 +155,37 @@ void RequestRouter::OnTimeout() {
 void RequestRouter::OnRoleChanged(const State& state) {
   if (state.leader == kNoNode) return;
   if (std::exchange(leader_, state.leader) != state.leader) {
-    // A leader that has handed over still replies, about as fast as before.
-    handover_.Set(Patience::kLatenciesPerRequest * forward_micros_, [this] { LoseForwarded(/*is_patient=*/false); });
-    LoseForwarded(/*is_patient=*/true);
+    AwaitFormerLeader(state.log.last_index(), clock_.ReadMonotonic().micros);
   }
   RetryWaiting();
 }
 
-void RequestRouter::LoseForwarded(bool is_patient) {
+// A leader that has handed over still replies: about as fast as before, or as this node applies the same entries.
+void RequestRouter::AwaitFormerLeader(Index last, int64_t since_micros) {
+  if (!LoseForwarded(/*is_patient=*/true)) return;
+  const State& state = consensus_->state();
+  if (state.applied_index < std::min(last, state.log.last_index())) {
+    return handover_.Set(kRetryMicros, [this, last, since_micros] { AwaitFormerLeader(last, since_micros); });
+  }
+  const int64_t latency = std::max(forward_micros_, clock_.ReadMonotonic().micros - since_micros);
+  handover_.Set(Patience::kLatenciesPerRequest * latency, [this] { LoseForwarded(/*is_patient=*/false); });
+}
+
+bool RequestRouter::LoseForwarded(bool is_patient) {
+  bool has_spared = false;
   std::vector<uint64_t> lost;
   for (const auto& [id, open] : open_) {
     if (open.sent_to == kNoNode || open.sent_to == leader_) continue;
     // Methods need a leader, and ordered commands would hold up those that follow them to the new one.
     const bool may_wait = open.request.method.empty() && !open.request.keeps_order;
-    if (!is_patient || !may_wait || !channel_->VersionOf(open.sent_to).has_value()) lost.push_back(id);
+    if (is_patient && may_wait && channel_->VersionOf(open.sent_to).has_value()) {
+      has_spared = true;
+    } else {
+      lost.push_back(id);
+    }
   }
   ForEach(std::move(lost), &RequestRouter::Lose);
+  return has_spared;
 }
 
 void RequestRouter::Lose(uint64_t id) { Fail(id, RequestError::kLeaderFailed); }

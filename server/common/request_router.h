@@ -111,8 +111,11 @@ class RequestRouter {
   void SetTimeout();
   void OnTimeout();
   void Retry(uint64_t id);
+  // Waits for the replies of a leader that was replaced at `since_micros`, when this node's log ended at `last`.
+  void AwaitFormerLeader(Index last, int64_t since_micros);
   // Fails the requests that were forwarded to a former leader. If `is_patient`, it spares those that may get a reply.
-  void LoseForwarded(bool is_patient);
+  // Returns true if it has spared any.
+  bool LoseForwarded(bool is_patient);
   void Lose(uint64_t id);
   void ForEach(std::vector<uint64_t> ids, void (RequestRouter::*work)(uint64_t));
   // Handles a request that another node has forwarded.

@@ -50,6 +50,7 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
     return result.value().ok();
   }
 
+  MemoryClock clock_;
   State follower_;
   Headway headway_;
   std::optional<uint32_t> peers_version_ = 1;
@@ -75,7 +76,6 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
   void CallForwarded(const LeaderRequest&, RequestRouter::CallDone) override {}
 
   std::string sent_;
-  MemoryClock clock_;
   RequestRouter router_{clock_, clock_, *this, {.timeout_micros = kTimeoutMicros, .status_of = StatusOfError}};
 };
 
@@ -113,6 +113,15 @@ TEST_F(RequestRouterTest, AFormerLeaderMayReplyWhileItIsConnectedAndAboutAsFastA
   EXPECT_TRUE(Succeeds(3 * latency, {3, 0}));
   peers_version_.reset();
   EXPECT_FALSE(Succeeds(latency, {3, 0}));
+}
+
+TEST_F(RequestRouterTest, AFormerLeaderMayTakeAboutAsLongAsThisNodeToApplyItsEntries) {
+  const int64_t backlog = kTimeoutMicros / 10;
+  for (const int64_t factor : {8, 3}) {
+    follower_.log.Append({1, 0, EntryKind::kNoOp});
+    clock_.RunAfter(backlog, [this] { ++follower_.applied_index; });
+    EXPECT_EQ(Succeeds(factor * backlog, {3, 0}), factor == 3) << factor;
+  }
 }
 
 TEST_F(RequestRouterTest, ALongRequestWaitsNoLongerForALeader) {

@@ -339,8 +339,7 @@ void Daemon::Shutdown(std::function<void()> done) {
   publication_.Stop();
   parts_->members.Stop();
   parts_->compaction.Stop();
-  const auto go_on = [this, done = std::move(done), told = std::make_shared<bool>(false)] {
-    if (std::exchange(*told, true)) return;
+  const auto stop_serving = [this, done = std::move(done)] {
     clients_.Shutdown();
     if (zookeeper_ != nullptr) zookeeper_->Shutdown();
     // Members that have not heard of the new leader yet may still pass requests on: they are told.
@@ -348,11 +347,26 @@ void Daemon::Shutdown(std::function<void()> done) {
       Drain(done, env_.clock().ReadMonotonic().micros + kDrainMicros);
     }));
   };
+  const bool leads = node_->state().role == Role::kLeader;
+  const auto go_on = [this, stop_serving, leads, told = std::make_shared<bool>(false)] {
+    if (std::exchange(*told, true)) return;
+    // Only a leader can answer the writes that it has committed, also those that other members have forwarded.
+    AwaitApplied(leads ? node_->state().commit_index : 0, env_.clock().ReadMonotonic().micros, stop_serving);
+  };
   node_->HandOver(lifetime_.Guard([this, go_on](const Answer& answer) {
     if (!answer.status.ok()) log_.Info("leadership stays", {{"why", std::string(answer.status.message())}});
     go_on();
   }));
   env_.scheduler().RunAfter(kHandOverMicros, lifetime_.Guard([go_on] { go_on(); }));
+}
+
+void Daemon::AwaitApplied(Index index, int64_t progress_micros, const std::function<void()>& done) {
+  const Index applied = node_->state().applied_index;
+  if (applied >= index || env_.clock().ReadMonotonic().micros - progress_micros >= kHandOverMicros) return done();
+  env_.scheduler().RunAfter(kDrainStepMicros, lifetime_.Guard([this, index, progress_micros, applied, done] {
+    const bool has_progressed = node_->state().applied_index > applied;
+    AwaitApplied(index, has_progressed ? env_.clock().ReadMonotonic().micros : progress_micros, done);
+  }));
 }
 
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {

@@ -56,7 +56,8 @@ class Daemon final : private SideChannel {
                                                        std::function<void(const absl::Status&)> stopped);
   ~Daemon() override;
 
-  // Hands leadership over, lets the calls under way end, and tells `done`; all within a few seconds.
+  // Hands leadership over, lets the calls under way end, and tells `done`; all within a few seconds, plus the time
+  // in which a leader applies what it has committed.
   void Shutdown(std::function<void()> done);
 
   const MemberRecord& record() const { return book_.record(); }
@@ -90,6 +91,8 @@ class Daemon final : private SideChannel {
   void OnLogRemembered(const absl::Status& status);
   void AnnounceReadiness();
   void OnPublished();
+  // Calls `done` once `index` is applied, or applying has stalled. It last advanced at `progress_micros`.
+  void AwaitApplied(Index index, int64_t progress_micros, const std::function<void()>& done);
   void Drain(std::function<void()> done, int64_t until_micros);
   // What runs long work on a thread of its own.
   JsonGateway::Aside Aside(const std::unique_ptr<Executor>& executor);
