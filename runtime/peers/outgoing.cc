@@ -150,7 +150,7 @@ void Outgoing::Test() {
 void Outgoing::TakeReply(const Frame& frame) {
   const auto reply = DecodeHelloReply(frame);
   if (!reply.ok()) return End(reply.status());
-  if (reply->version == 0) return End(absl::PermissionDeniedError(reply->reason));
+  if (reply->version == 0) return End(absl::PermissionDeniedError("the peer says: " + reply->reason));
   if (reply->version < options_.hello.version_min || reply->version > options_.hello.version_max) {
     return End(absl::InvalidArgumentError(absl::StrCat("the peer chose version ", reply->version)));
   }

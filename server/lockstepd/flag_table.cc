@@ -36,7 +36,7 @@ constexpr auto kFlags = std::to_array<Flag>({
      "has, and has lost its disk, acknowledged writes may be lost without any error."},
     {"force-new-cluster", kSwitch, "false",
      "Start a new single-member cluster from this member's data, after a majority is permanently lost. Writes that "
-     "only the lost members had are lost. It takes effect once; later starts ignore it."},
+     "only the lost members had are lost. It is then ignored until after a start without it."},
     {"heartbeat-interval", kNumber, "50", "Milliseconds between a leader's heartbeats."},
     {"election-timeout", kNumber, "250",
      "Milliseconds without a leader before a member starts an election. Each wait is randomized between 1 and 1.5 "

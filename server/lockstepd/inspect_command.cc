@@ -46,7 +46,8 @@ void Describe(const Inspection& found) {
   Say(found.directory);
   if (found.record.has_value()) {
     Say("  member ", found.record->name, " (", HexId(found.record->self), ") of cluster ",
-        absl::Hex(found.record->cluster_id));
+        absl::Hex(found.record->cluster_id),
+        found.members.learners.contains(found.record->self) ? ", without a vote" : "");
   }
   if (found.has_data)
     Say("  in term ", found.term, ", with entries up to ", found.last.index, " of term ", found.last.term);
@@ -120,6 +121,7 @@ void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all
   }
   Say("  Continue as a new cluster, without the writes that ", plan.newest->directory,
       " lacks. Keep all former members stopped.");
+  Say("  Writes pause from the addition of a second voter until it runs. To avoid that, add a learner and promote it.");
   for (const RecoveryStep& step : plan.forced) SayStep(step, plan.newest);
 }
 

@@ -1,6 +1,7 @@
 #include "server/member/monitoring/node_monitor.h"
 
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "server/member/networks.h"
@@ -24,11 +25,14 @@ NodeMonitor::NodeMonitor(MemberEnvironment& env, const Settings& settings, const
 void NodeMonitor::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   latency_.OnStep(input, state, effects);
   snapshots_.OnStep(input, effects);
+  if (const auto* const transfer = std::get_if<input::TransferLeadership>(&input.event)) {
+    log_.Info("transferring leadership", {{"to", ToString(transfer->target)}});
+  }
 }
 
 void NodeMonitor::OnRoleChanged(const effect::RoleChanged& changed) {
-  if (changed.leader != leader_ && changed.leader != kNoNode) {
-    ++leader_changes_;
+  if (changed.leader != kNoNode && std::exchange(leader_term_, changed.term) != changed.term) {
+    if (changed.leader != leader_) ++leader_changes_;
     log_.Info("leader", {{"leader", ToString(changed.leader)}, {"term", absl::StrCat(changed.term)}});
   }
   if (changed.leader != kNoNode) leader_ = changed.leader;

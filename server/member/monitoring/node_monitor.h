@@ -64,6 +64,7 @@ class NodeMonitor final : public NodeObserver {
   LatencyMonitor latency_;
   SnapshotMonitor snapshots_;
   NodeId leader_;  // Identifies the last known leader.
+  Term leader_term_ = 0;
   uint64_t leader_changes_ = 0;
   uint64_t refused_ = 0;
   bool slows_writes_ = false;
