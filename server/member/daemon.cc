@@ -361,10 +361,12 @@ void Daemon::Shutdown(std::function<void()> done) {
 }
 
 void Daemon::AwaitApplied(Index index, int64_t progress_micros, const std::function<void()>& done) {
-  const Index applied = node_->state().applied_index;
-  if (applied >= index || env_.clock().ReadMonotonic().micros - progress_micros >= kHandOverMicros) return done();
+  const bool is_stalled = env_.clock().ReadMonotonic().micros - progress_micros >= kHandOverMicros;
+  if (node_->state().applied_index >= index || is_stalled) return done();
+  // The applied index cannot show progress, because it advances in batches.
+  const uint64_t applied = timed_machine_.commands();
   env_.scheduler().RunAfter(kDrainStepMicros, lifetime_.Guard([this, index, progress_micros, applied, done] {
-    const bool has_progressed = node_->state().applied_index > applied;
+    const bool has_progressed = timed_machine_.commands() > applied;
     AwaitApplied(index, has_progressed ? env_.clock().ReadMonotonic().micros : progress_micros, done);
   }));
 }

@@ -71,6 +71,9 @@ await_ready 1
 await_ready 2
 etcdctl put greeting hello
 
+page 'Stop a member, or move the leader' >moved
+grep -q "transferred from .* to $(member "$P2")" moved || fail "leadership has not moved: $(cat moved)"
+
 page 'Monitoring' >signs
 [[ $(grep -cE '^(etcd|lockstep)_[a-z_]+ 1$' signs) == 2 ]] || fail "the member does not look healthy: $(cat signs)"
 

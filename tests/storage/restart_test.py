@@ -1,17 +1,39 @@
 #!/usr/bin/env -S python3 -B
-"""Members that restart with another engine, beside a stale peer, or on the files of a release."""
+"""Members that stop with a backlog, or restart with another engine, beside a stale peer, or on the files of a release."""
+import json
 import pathlib
 import tarfile
 import time
+import timeit
 import unittest
 
-from members import BEYOND_THE_LOG, MemberTest, wait_for
+from members import BEYOND_THE_LOG, MemberTest, encode, wait_for
 
 TESTDATA = pathlib.Path(__file__).parent / 'testdata'
 RELEASED_CONTENTS = {f'key{number:05}': f'value {number}'.encode() for number in range(BEYOND_THE_LOG + 500)}
 
 
 class RestartTest(MemberTest):
+    def test_a_leader_answers_its_committed_writes_before_it_stops(self):
+        member = self.member('memory').start()
+        member.fill(5000)
+        scan = {'key': encode('key'), 'range_end': encode('kez'), 'result': 'GREATER', 'target': 'VERSION'}
+        costly = json.dumps({'compare': [scan] * 100, 'success': [{'request_put': {'key': encode('done')}}]})
+
+        def committed():
+            return int(member.must('maintenance/status')['raftIndex'])
+        # The backlog should outlast the half second that other calls get, but not a request's timeout.
+        seconds = min(timeit.repeat(lambda: member.request('/v3/kv/txn', costly), number=1))
+        connections = [member.http_connection() for _ in range(min(100, 1 + int(1.2 / seconds)))]
+        last = committed() + len(connections)
+        for connection in connections:
+            self.addCleanup(connection.close)
+            connection.request('POST', '/v3/kv/txn', costly)
+        wait_for(lambda: committed() >= last, 'the transactions to be committed')
+        member.stop()
+        for connection in connections:
+            self.assertIs(json.load(connection.getresponse()).get('succeeded'), True)
+
     def test_a_member_that_switches_to_memory_during_a_transfer_catches_up(self):
         members = [self.member('disk', number, [1, 2, 3]) for number in (1, 2, 3)]
         leader = self.start_all(members)
