@@ -2,6 +2,7 @@
 """Members that stop with a backlog, or restart with another engine, beside a stale peer, or on the files of a release."""
 import json
 import pathlib
+import signal
 import tarfile
 import time
 import timeit
@@ -16,7 +17,8 @@ RELEASED_CONTENTS = {f'key{number:05}': f'value {number}'.encode() for number in
 class RestartTest(MemberTest):
     def test_a_leader_answers_its_committed_writes_before_it_stops(self):
         member = self.member('memory').start()
-        member.fill(5000)
+        for batch in range(300):
+            member.must('kv/txn', success=[{'request_put': {'key': encode(f'key{batch}.{n}')}} for n in range(100)])
         scan = {'key': encode('key'), 'range_end': encode('kez'), 'result': 'GREATER', 'target': 'VERSION'}
         costly = json.dumps({'compare': [scan] * 100, 'success': [{'request_put': {'key': encode('done')}}]})
 
@@ -24,11 +26,16 @@ class RestartTest(MemberTest):
             return int(member.must('maintenance/status')['raftIndex'])
         # The backlog should outlast the half second that other calls get, but not a request's timeout.
         seconds = min(timeit.repeat(lambda: member.request('/v3/kv/txn', costly), number=1))
-        connections = [member.http_connection() for _ in range(min(100, 1 + int(1.2 / seconds)))]
+        connections = [member.http_connection() for _ in range(min(100, 1 + int(1.5 / seconds)))]
         last = committed() + len(connections)
         for connection in connections:
             self.addCleanup(connection.close)
+            connection.request('GET', '/version')
+            connection.getresponse().read()
+        member.process.send_signal(signal.SIGSTOP)
+        for connection in connections:
             connection.request('POST', '/v3/kv/txn', costly)
+        member.process.send_signal(signal.SIGCONT)
         wait_for(lambda: committed() >= last, 'the transactions to be committed')
         member.stop()
         for connection in connections:
