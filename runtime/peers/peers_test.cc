@@ -154,7 +154,7 @@ TEST_F(PeersTest, APeerBelowTheRequiredVersionIsCutOffInBothDirections) {
   EXPECT_EQ(exchange(), 0u);
   EXPECT_EQ(one.peers->ApplicationVersionOf({2, 0}), std::nullopt);
   EXPECT_EQ(two->peers->trouble({1, 0}).message(),
-            "node 2 supports cluster version 2, but the cluster is at version 3: upgrade that node");
+            "the peer says: node 2 supports cluster version 2, but the cluster is at version 3: upgrade that node");
 
   two.reset();
   two = std::make_unique<Node>(clock, network, NodeId{2, 0}, 42, 3);
@@ -559,7 +559,7 @@ TEST_F(PeersTest, ACertificateBearsItsNodesName) {
   lines.certificate_names = {{"1", "lockstep-node-3"}, {"2", "lockstep-node-2"}};
   one.peers->Send(Beat(1));
   clock.Advance(1'000'000);
-  EXPECT_EQ(one.trouble, "node 2: the certificate is of lockstep-node-3, not of lockstep-node-1");
+  EXPECT_EQ(one.trouble, "node 2: the peer says: the certificate is of lockstep-node-3, not of lockstep-node-1");
   lines.certificate_names = {{"1", "lockstep-node-1"}, {"2", "lockstep-node-3"}};
   one.peers->Send(Beat(2));
   clock.Advance(1'000'000);
