@@ -43,6 +43,8 @@ void AutoCompaction::LimitRevisions() {
 
 void AutoCompaction::CompactTo(int64_t revision) {
   if (!leads_() || revision <= machine_.state()->compact_revision()) return;
+  // The store would refuse the command, and it would be proposed again at every check.
+  if (machine_.state()->HasAlarm(etcdserverpb::CORRUPT)) return;
   log_.Info("compacting", {{"revision", absl::StrCat(revision)}});
   compact_(revision);
 }

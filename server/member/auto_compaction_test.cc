@@ -109,6 +109,22 @@ TEST_F(AutoCompactionTest, OnlyTheLeaderCompacts) {
   EXPECT_EQ(compacted_, Revisions({4}));
 }
 
+TEST_F(AutoCompactionTest, ACompactionWaitsUntilTheCorruptAlarmIsDisarmed) {
+  settings_.compaction_revisions = 2;
+  Put(5);
+  etcdserverpb::AlarmRequest alarm;
+  alarm.set_memberid(1);
+  alarm.set_alarm(etcdserverpb::CORRUPT);
+  alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  Apply(kvsm::CommandKind::kAlarm, alarm.SerializeAsString());
+  compaction_.Begin();
+  EXPECT_EQ(compacted_, Revisions());
+  alarm.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+  Apply(kvsm::CommandKind::kAlarm, alarm.SerializeAsString());
+  clock_.Advance(5 * kMinute);
+  EXPECT_EQ(compacted_, Revisions({4}));
+}
+
 TEST_F(AutoCompactionTest, WithoutARetentionAllStays) {
   Put(5);
   compaction_.Begin();
