@@ -79,6 +79,13 @@ bool IsStuckOnLostObjects(const Survey& survey, const ReplicaReport& newest) {
   return !newest.lost_keys.empty() && !survey.HasMajority(newest, /*last_index_min=*/newest.applied_index);
 }
 
+// Returns true if the group needs a voter that lags behind `newest`, which wins every election but cannot send its log.
+bool IsStuckOnUnreadableEntries(const Survey& survey, const ReplicaReport& newest) {
+  const auto counts_some = [](const auto& metric) { return metric.first == "unreadable_entries" && metric.second > 0; };
+  return std::ranges::any_of(newest.metrics, counts_some) &&
+         !survey.HasMajority(newest, /*last_index_min=*/newest.last_index);
+}
+
 // Describes the voters of `newest` that have failed. Their files may hold later entries, and may be repairable.
 std::string DescribeFailedVoters(const Survey& survey, const ReplicaReport* newest) {
   std::string text;
@@ -99,6 +106,12 @@ Decision AwaitLeader(const Survey& survey) {
                 {Remedy::Action::kRestore});
   }
   if (newest != nullptr && survey.HasMajority(*newest)) {
+    if (IsStuckOnUnreadableEntries(survey, *newest)) {
+      return Wait(absl::StrCat("waiting for a chunk that the log of process ", newest->id.number,
+                               " needs; start the other voters, or put its pack file back. If both are lost, stop that "
+                               "process and force a restart"),
+                  {Remedy::Action::kRepairFiles, newest->id.number});
+    }
     if (!IsStuckOnLostObjects(survey, *newest)) return Wait("waiting for a leader");
     return Wait("waiting for a voter that lacks lost objects; start the other voters, or force a restart",
                 {Remedy::Action::kForceRestart});

@@ -150,9 +150,11 @@ bool ChunkFetcher::RepairLogged(const DataReference& entry, const Repaired& done
 
 void ChunkFetcher::TryLogged(const DataReference& entry, int refusals) {
   Repair(entry, [this, entry, refusals](const absl::StatusOr<SharedBytes>& result) {
+    awaited_.erase(KeyOf(entry));
     if (result.ok() || !is_in_log_(entry.position)) return Notify(logged_repairs_, entry, result);
     const int refused = absl::IsDataLoss(result.status()) ? refusals + 1 : 0;
     if (refused < kRefusalsMax) {
+      awaited_.insert(KeyOf(entry));
       host_.scheduler.RunAfter(host_.options.maintenance_micros,
                                host_.lifetime.Guard([this, entry, refused] { TryLogged(entry, refused); }));
       return;

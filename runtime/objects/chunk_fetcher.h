@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,8 @@ class ChunkFetcher {
   uint64_t fetched_bytes() const { return fetched_bytes_; }
   // Counts the fetched chunks that were not for a snapshot.
   uint64_t repaired_chunks() const { return repaired_chunks_; }
+  // Counts the entries for which RepairLogged has asked all peers in vain, and is still trying.
+  uint64_t awaited_entries() const { return awaited_.size(); }
 
  private:
   struct Job;
@@ -61,6 +64,7 @@ class ChunkFetcher {
   const std::function<bool(LogPosition)> is_in_log_;
   Waiters repairs_;
   Waiters logged_repairs_;
+  std::set<std::pair<Index, Term>> awaited_;
   // Identifies an entry that the Raft log still needs, but of which no replica has an intact copy.
   std::optional<DataReference> lost_;
   uint64_t fetched_chunks_ = 0;

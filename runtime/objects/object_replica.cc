@@ -139,7 +139,8 @@ class AssembledReplica final : public ObjectReplica {
             .repaired_chunks = fetcher_.repaired_chunks(),
             .lost_objects = scrubber_.has_value() ? scrubber_->lost().count : 0,
             .lost_keys = scrubber_.has_value() ? scrubber_->lost().keys : std::vector<std::string>(),
-            .disk = watch_.status()};
+            .disk = watch_.status(),
+            .unreadable_entries = fetcher_.awaited_entries()};
   }
 
   MachineReport Report() const override {

@@ -43,6 +43,8 @@ struct ObjectStatus {
   uint64_t lost_objects = 0;
   std::vector<std::string> lost_keys;  // Holds the first 1,000 of their keys.
   absl::Status disk;                   // Holds an error while the data disk hangs.
+  // Counts the log entries that must be applied or sent, but whose chunks no replica that responds has supplied.
+  uint64_t unreadable_entries = 0;
 };
 
 // A class that wraps an ObjectReplica must forward all methods of ReplicaMachine. A class that wraps the result of

@@ -333,6 +333,8 @@ TEST_F(ObjectReplicaTest, AReplicaStopsOnlyOnceItKnowsThatAnEntryOfItsLogIsLost)
   Start(3);
   Settle();
   EXPECT_EQ(At(3).status(kGroup)->node.stopped, absl::OkStatus());
+  const absl::Status health = At(3).status(kGroup)->machine.health;
+  EXPECT_TRUE(absl::StrContains(health.message(), "the log needs a chunk")) << health;
   ProcessAt(2).disks.Resume("groups/7-0");
   Settle();
   EXPECT_TRUE(absl::IsDataLoss(At(3).status(kGroup)->node.stopped));

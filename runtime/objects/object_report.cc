@@ -24,6 +24,10 @@ absl::Status HealthOf(const ObjectStatus& status, const ObjectOptions& options) 
                     is_certain ? "put each again, or delete it" : "bring the other replicas back");
     return {status.repair.code(), text};
   }
+  if (status.unreadable_entries > 0) {
+    return absl::UnavailableError(
+        "the log needs a chunk that no replica that responds has: bring the other replicas back");
+  }
   if (status.full_process != 0) {
     return absl::ResourceExhaustedError(
         absl::StrCat("the data disk of process ", status.full_process, " is full: delete objects or add space"));
@@ -57,6 +61,8 @@ MachineReport ReportOf(const ObjectStatus& status, const ObjectOptions& options)
       {"missing_chunks", "The chunks that wait to be fetched or repaired.", packs.missing_entries},
       {"repaired_chunks_total", "The chunks that were repaired from a peer.", status.repaired_chunks},
       {"lost_objects", "The objects with a chunk that no replica has supplied.", status.lost_objects},
+      // Administrative commands read this metric too (client/admin/plans.cc).
+      {"unreadable_entries", "The needed log entries whose chunks no replica has supplied.", status.unreadable_entries},
   };
   return report;
 }

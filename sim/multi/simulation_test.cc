@@ -48,6 +48,13 @@ TEST(MultiSimulationTest, ASkippedSegmentCountsAsGarbage) {
   EXPECT_EQ(Text(Simulate(scenario, choices)), "");
 }
 
+// With this seed, one voter is lost, another loses a chunk of its log, and the third lacks that entry.
+TEST(MultiSimulationTest, AdviceLeadsPastAnUnreadableEntry) {
+  const Scenario scenario = DrawScenario(369'328'165'348, {.stack = Stack::kMulti});
+  Choices choices = Choices::Seeded(scenario.seed);
+  EXPECT_EQ(Text(Simulate(scenario, choices)), "");
+}
+
 // The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.
 TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
