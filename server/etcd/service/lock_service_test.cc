@@ -204,6 +204,15 @@ TEST_P(SharedLeaseTest, TheLastCancelledCallDeletesTheKey) {
   }
 }
 
+TEST_P(SharedLeaseTest, ACallThatIsCancelledWhileItsKeyIsWrittenDeletesIt) {
+  // The disks are so slow that the member notices the cancellation before the write ends.
+  for (uint32_t node = 1; node <= 3; ++node) cluster.cluster().disk(node).delay = 300'000;
+  Enter(second_node(), lease, /*micros=*/1000)->Cancel();
+  ASSERT_TRUE(cluster.clock().RunUntil([this] { return Exists(lease); }));
+  cluster.clock().Advance(5'000'000);
+  EXPECT_FALSE(Exists(lease));
+}
+
 TEST_P(SharedLeaseTest, AHolderThatCallsAgainAndCancelsKeepsItsKey) {
   const auto waiter = Enter(leader, lease);
   Enter(second_node(), holder, 0)->Cancel();
