@@ -68,6 +68,7 @@ class ZooKeeperClients::Parts {
     uint64_t process = 0;
     uint64_t restores = 0;
     int64_t applied_micros = 0;
+    int64_t in_time_micros = 0;  // The last check that found no connection past its deadline ran then.
     bool had_stale_clients = false;
   };
 
@@ -228,9 +229,11 @@ void ZooKeeperClients::Parts::Visit() {
 // Checks that a member which applies no commands, and so cannot renew its lease, closes its sessions' connections. It
 // must do so within the lease period plus the grace period `cut_off_millis`, or two thirds of the session timeout.
 // A member that applies its entries slowly gets three times their latency more.
-// A quarter of a lease period is added, because the member notices each deadline only at a timer's next tick.
+// It then has a quarter of a lease period, because it notices a deadline only at a timer's next tick. That also holds
+// if the deadline moves into the past, because a change of the leader resets the latency.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
-  check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
+  constexpr int64_t kCheckMicros = 100'000;
+  check_timer_.Set(kCheckMicros, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;
   for (const Host* host : fleet_.Select(HasPort)) {
     Progress& progress = progress_[host->number()];
@@ -250,14 +253,16 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
     const int64_t millis =
         std::max(options.lease_millis + options.cut_off_millis, client == nullptr ? 0 : client->timeout_millis * 2 / 3);
     const int64_t latency_micros = host->server()->daemon()->group().headway().latency_micros;
-    const int64_t cut_off_micros =
-        ((millis + options.lease_millis / 4) * 1000 + 3 * latency_micros) * 1'000'000 / (1'000'000 - zk_.drift_ppm_max);
+    const auto with_drift = [this](int64_t micros) { return micros * 1'000'000 / (1'000'000 - zk_.drift_ppm_max); };
+    const int64_t tick_micros = with_drift(options.lease_millis / 4 * 1000);
+    const int64_t cut_off_micros = with_drift(millis * 1000 + 3 * latency_micros) + tick_micros;
     const int64_t idle_micros = world_.now - std::max(progress.applied_micros, host->process()->tasks().paused_until());
     const bool has_stale_clients = client != nullptr && idle_micros > cut_off_micros * 2 / 3;
     if (std::exchange(progress.had_stale_clients, has_stale_clients) && !has_stale_clients) {
       zk_.Reach(zk::Goal::kCutOffDropped);
     }
-    if (!has_stale_clients || idle_micros <= cut_off_micros) continue;
+    if (client == nullptr || idle_micros <= cut_off_micros - tick_micros) progress.in_time_micros = world_.now;
+    if (idle_micros <= cut_off_micros || world_.now - progress.in_time_micros <= kCheckMicros + tick_micros) continue;
     world_.Fail(
         "CutOffMemberDrops", {host->number(), 0},
         absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", client->address));
