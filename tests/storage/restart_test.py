@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Members that stop with a backlog, or restart with another engine, beside a stale peer, or on the files of a release."""
+"""Members that stop with a backlog, or restart with another engine, beside a stale peer, or on a release's files."""
 import json
 import pathlib
 import signal
