@@ -54,12 +54,16 @@ bool ListsAll(std::string_view word) { return word == "dump" || word == "wchc" |
 
 bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
 
-// Estimates the variable part of the response to a read.
-size_t EstimateResponse(const znodes::State& state, const znodes::Operation& read) {
-  constexpr size_t kBytesPerChild = 64;
-  if (read.op != OpCode::kGetData && read.op != OpCode::kGetChildren && read.op != OpCode::kGetChildren2) return 0;
-  const znodes::Stat stat = state.Find(read.path).value_or(znodes::NodeInfo()).stat;
-  return read.op == OpCode::kGetData ? stat.data_length : stat.child_count * kBytesPerChild;
+// Estimates the variable part of the response to a read. Above kLargeBytes, the estimate is only a lower bound.
+size_t EstimateResponse(const znodes::State& state, const znodes::Operation& read, znodes::SessionId session) {
+  if (read.op == OpCode::kGetData) return state.Find(read.path).value_or(znodes::NodeInfo()).stat.data_length;
+  if (read.op != OpCode::kGetChildren && read.op != OpCode::kGetChildren2 && read.op != OpCode::kGetEphemerals)
+    return 0;
+  // Names can have any length, so only a trial shows the size of a listing. A queued login may yet permit the read.
+  const znodes::Id super{"super", ""};
+  std::string listing;
+  const bool is_large = state.Read(read, session, {&super, 1}, kLargeBytes, listing) == Error::kMarshallingError;
+  return is_large ? kLargeBytes + 1 : listing.size();
 }
 
 }  // namespace
@@ -201,8 +205,11 @@ void ClientConnection::OnRequest(std::string_view frame) {
   const znodes::State* const state = context_.replica.state();
   const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_short(runtime::Account::kResponses);
   if (may_wait && queued.refusal == Error::kOk && state != nullptr && !IsInTransaction()) {
-    queued.response_bytes = EstimateResponse(*state, request);
-    for (const znodes::Operation& step : request.steps) queued.response_bytes += EstimateResponse(*state, step);
+    queued.response_bytes = EstimateResponse(*state, request, session_.session);
+    for (const znodes::Operation& step : request.steps) {
+      if (queued.response_bytes <= kLargeBytes)
+        queued.response_bytes += EstimateResponse(*state, step, session_.session);
+    }
   }
   if (is_read_only() && queued.refusal == Error::kOk && NeedsMajority(queued.op)) queued.refusal = Error::kNotReadOnly;
   queued.has_sasl_acl = HasSaslAcl(request) || std::ranges::any_of(request.steps, HasSaslAcl);

@@ -375,6 +375,18 @@ class EveryCallTest(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(len(readers)) as pool:
             self.assertEqual(list(pool.map(read, readers)), [10] * len(readers))
 
+    def test_listings_of_a_few_long_names_wait_for_room(self) -> None:
+        readers = [self.enterContext(self.open_session()) for _ in range(30)]
+        self.assertEqual(readers[0].call(Op.CREATE, '/big').error, 0)
+        for number in range(300):
+            self.assertEqual(readers[0].call(Op.CREATE, f'/big/{number}{NAME}').error, 0)
+        for reader in readers:
+            reader.send_bytes(reader.encode(Request(Op.GET_CHILDREN, '/big')))
+        wait_for(self.member.is_idle, 'the member has done what it can')
+        held = re.findall(rb'memory_bytes{account="responses"} (\S+)', self.member.fetch('/metrics')[1])
+        if CAP:
+            self.assertLess(float(held[0]), 40 << 20)  # This is the account, and one response beyond it.
+
     def test_a_large_zookeeper_transaction_reaches_every_watcher(self) -> None:
         watchers = [self.enterContext(self.open_session()) for _ in range(300)]
         for watcher in watchers:
