@@ -21,6 +21,17 @@ constexpr Method kWatch{"/etcdserverpb.Watch/Watch", "/v3/watch", Method::Kind::
 constexpr const char* kSecret = "secret";
 constexpr int64_t kProbeMicros = 150'000;
 
+// Sends a grant until it succeeds, or until a new cluster exists, which may not have inherited its user or role.
+template <typename Response, typename Request>
+void SendGrant(const Context& context, Procedure& procedure, const Method& method, const Request& grant) {
+  const size_t clusters = context.clusters.size();
+  procedure.RetryOnMember(method.json_path,
+                          [&context, &procedure, method, grant, clusters](const Host& host, Procedure::Done done) {
+                            if (context.clusters.size() != clusters) return done(true);
+                            procedure.Call<Response>(host, method, grant, Error::kNone, std::move(done));
+                          });
+}
+
 }  // namespace
 
 void AuthClients::Change() {
@@ -73,7 +84,7 @@ void AuthClients::AddUser(const std::string& name) {
   etcdserverpb::AuthUserGrantRoleRequest grant;
   grant.set_user(name);
   grant.set_role(name);
-  procedure_.Send<etcdserverpb::AuthUserGrantRoleResponse>(kUserGrantRole, grant, Error::kNone);
+  SendGrant<etcdserverpb::AuthUserGrantRoleResponse>(context_, procedure_, kUserGrantRole, grant);
 }
 
 void AuthClients::Grant(const std::string& role, const std::string& begin, const std::string& end) {
@@ -82,7 +93,7 @@ void AuthClients::Grant(const std::string& role, const std::string& begin, const
   grant.mutable_perm()->set_permtype(authpb::Permission::READWRITE);
   grant.mutable_perm()->set_key(begin);
   grant.mutable_perm()->set_range_end(end);
-  procedure_.Send<etcdserverpb::AuthRoleGrantPermissionResponse>(kGrantPermission, grant, Error::kNone);
+  SendGrant<etcdserverpb::AuthRoleGrantPermissionResponse>(context_, procedure_, kGrantPermission, grant);
 }
 
 void AuthClients::ProbeRegularly() {
