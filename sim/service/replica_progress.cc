@@ -108,6 +108,9 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
 // Counts the time for which this member has led without a backlog, since each lease's last renewal.
 void ServiceReplica::CheckLeasesExpire() {
   if (state().role != Role::kLeader || state().applied_index != state().log.last_index()) return;
+  // A leader that has been replaced without knowing it confirms no reads, so they can take all places for requests.
+  const bool is_replaced = world_.monitor.committed_index() > state().log.last_index();
+  if (is_replaced && driver_->open_requests() >= world_.scenario.requests_max) return;
   const int64_t interval = world_.scenario.election_timeout_micros;
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {
