@@ -11,7 +11,6 @@
 #include "core/check.h"
 #include "kvsm/znodes/jute.h"
 #include "server/zookeeper/four_letter_words.h"
-#include "server/zookeeper/local_requests.h"
 
 namespace lockstep::zookeeper {
 namespace {
@@ -53,18 +52,6 @@ bool HasSaslAcl(const znodes::Operation& operation) {
 bool ListsAll(std::string_view word) { return word == "dump" || word == "wchc" || word == "wchp"; }
 
 bool NeedsMajority(OpCode op) { return znodes::IsWrite(op) || op == OpCode::kSync || op == OpCode::kReconfig; }
-
-// Estimates the variable part of the response to a read. Above kLargeBytes, the estimate is only a lower bound.
-size_t EstimateResponse(const znodes::State& state, const znodes::Operation& read, znodes::SessionId session) {
-  if (read.op == OpCode::kGetData) return state.Find(read.path).value_or(znodes::NodeInfo()).stat.data_length;
-  if (read.op != OpCode::kGetChildren && read.op != OpCode::kGetChildren2 && read.op != OpCode::kGetEphemerals)
-    return 0;
-  // Names can have any length, so only a trial shows the size of a listing. A queued login may yet permit the read.
-  const znodes::Id super{"super", ""};
-  std::string listing;
-  const bool is_large = state.Read(read, session, {&super, 1}, kLargeBytes, listing) == Error::kMarshallingError;
-  return is_large ? kLargeBytes + 1 : listing.size();
-}
 
 }  // namespace
 
@@ -202,15 +189,6 @@ void ClientConnection::OnRequest(std::string_view frame) {
     return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
   }
   if (queued.op == OpCode::kSasl) queued.body = in.rest();  // CanExecute needs the token.
-  const znodes::State* const state = context_.replica.state();
-  const bool may_wait = stage_ != Stage::kServing || !queue_.empty() || channel_.is_short(runtime::Account::kResponses);
-  if (may_wait && queued.refusal == Error::kOk && state != nullptr && !IsInTransaction()) {
-    queued.response_bytes = EstimateResponse(*state, request, session_.session);
-    for (const znodes::Operation& step : request.steps) {
-      if (queued.response_bytes <= kLargeBytes)
-        queued.response_bytes += EstimateResponse(*state, step, session_.session);
-    }
-  }
   if (is_read_only() && queued.refusal == Error::kOk && NeedsMajority(queued.op)) queued.refusal = Error::kNotReadOnly;
   queued.has_sasl_acl = HasSaslAcl(request) || std::ranges::any_of(request.steps, HasSaslAcl);
   if (queued.op == OpCode::kPing) queued.xid = znodes::kPingXid;
@@ -219,7 +197,8 @@ void ClientConnection::OnRequest(std::string_view frame) {
     AwaitFresh();
   }
   // Fast path: a read with no request queued before it is executed directly from the frame, without a copy.
-  if (stage_ == Stage::kServing && queue_.empty() && !queued.is_write() && CanExecute(queued)) {
+  if (stage_ == Stage::kServing && queue_.empty() && !queued.is_write() && CanExecute(queued) &&
+      HasRoomFor(queued, request)) {
     return Execute(queued, request);
   }
   if (queued.refusal == Error::kOk) queued.body = in.rest();
@@ -266,6 +245,7 @@ void ClientConnection::Advance() {
     if (!queue_.has_submitted() && !CanExecute(queued)) break;
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
+    if (!queue_.has_submitted() && !HasRoomFor(queued, request)) break;
     Execute(queued, request);
     queue_.Pop();
   }
@@ -276,9 +256,14 @@ void ClientConnection::Advance() {
 
 void ClientConnection::SubmitWrites() {
   const auto admit = [this](const QueuedRequest& write, size_t bytes) { return AdmitWrite(write, bytes); };
-  queue_.SubmitWrites(
-      last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
-      {.may_pass_reads = !channel_.is_backed_up() && !channel_.is_short(runtime::Account::kResponses), .admit = admit});
+  const auto estimate = [this](const QueuedRequest& read) -> size_t {
+    znodes::Request request;
+    if (read.refusal != Error::kOk || znodes::DecodeRequest(read.op, read.body, request) != Error::kOk) return 0;
+    return EstimateResponse(request, requester(), *context_.replica.state(), RequestQueue::kPassedBytesMax);
+  };
+  const bool has_room = !channel_.is_backed_up() && !channel_.is_short(runtime::Account::kResponses);
+  queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); },
+                      {.may_pass_reads = has_room && !IsInTransaction(), .admit = admit, .estimate = estimate});
 }
 
 runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
@@ -314,23 +299,38 @@ bool ClientConnection::LacksLogin(const QueuedRequest& request) const {
 bool ClientConnection::CanExecute(const QueuedRequest& request) {
   if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
   if (channel_.is_backed_up()) return false;
-  if (request.response_bytes > kLargeBytes && !channel_.MayProduce()) return false;
   if (request.op == OpCode::kSasl && !PrepareSasl(request)) return false;
   if (request.op == OpCode::kPing || !IsInTransaction()) return true;
   context_.owner.ResumeAfterTransaction(id_);
   return false;
 }
 
+bool ClientConnection::HasRoomFor(const QueuedRequest& queued, const znodes::Request& request) {
+  // The estimate costs a second read, which a connection that holds little may skip while the server has memory.
+  if (channel_.charged_bytes() <= runtime::MemoryBudget::kAllowanceBytes &&
+      !channel_.is_short(runtime::Account::kResponses))
+    return true;
+  return queued.refusal != Error::kOk ||
+         EstimateResponse(request, requester(), *context_.replica.state(), kLargeBytes) <= kLargeBytes ||
+         channel_.MayProduce();
+}
+
+bool ClientConnection::is_local_session() const { return is_read_only() && session_.password == kReadOnlyPassword; }
+
+Requester ClientConnection::requester() const {
+  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(),
+          context_.options.response_bytes_max};
+}
+
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
   const znodes::State& state = *context_.replica.state();
   CountResponse(queued);
-  const bool is_local_session = is_read_only() && session_.password == kReadOnlyPassword;
   if (LacksLogin(queued)) {
     Respond(queued.xid, 0, Error::kAuthRequired);
     Drain(absl::UnauthenticatedError("the client has not logged in as --zookeeper-enforce-auth-schemes requires"));
   } else if (queued.op == OpCode::kCloseSession) {
     // Only a read-only connection answers this request itself.
-    Respond(queued.xid, state.zxid(), is_local_session ? Error::kOk : Error::kNotReadOnly);
+    Respond(queued.xid, state.zxid(), is_local_session() ? Error::kOk : Error::kNotReadOnly);
     Drain(absl::OkStatus());
   } else if (queued.refusal == Error::kUnimplemented) {
     Respond(queued.xid, kUnknownZxid, queued.refusal);
@@ -344,9 +344,7 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
   } else if (queued.op == OpCode::kAuth) {
     Login(queued.xid, request);
   } else {
-    const Requester requester{id_, is_local_session ? 0 : session_.session, credentials_.identities(),
-                              context_.options.response_bytes_max};
-    if (!ExecuteLocally(queued.xid, request, requester, state, context_.watches, channel_.queue())) {
+    if (!ExecuteLocally(queued.xid, request, requester(), state, context_.watches, channel_.queue())) {
       return Close(absl::ResourceExhaustedError(
           "the client's watches exceed the memory limit for watches; raise --max-watch-bytes"));
     }

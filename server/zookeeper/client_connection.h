@@ -23,6 +23,7 @@
 #include "server/zookeeper/credentials.h"
 #include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/frames.h"
+#include "server/zookeeper/local_requests.h"
 #include "server/zookeeper/request_queue.h"
 #include "server/zookeeper/traffic.h"
 
@@ -107,6 +108,11 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   bool CanExecute(const QueuedRequest& request);
   // Returns false until the part of a SASL step that may block has run.
   bool PrepareSasl(const QueuedRequest& queued);
+  // Returns true if the server has memory for the response to a request that CanExecute has accepted.
+  bool HasRoomFor(const QueuedRequest& queued, const znodes::Request& request);
+  // Returns true if the session was opened in read-only mode, so that the cluster does not know it.
+  bool is_local_session() const;
+  Requester requester() const;
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
   void Login(int32_t xid, const znodes::Request& request);
   void StepSasl(int32_t xid, const znodes::Request& request);

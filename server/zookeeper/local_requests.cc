@@ -202,4 +202,23 @@ bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester
   return Execution(requester, state, watches, out).Run(xid, request);
 }
 
+size_t EstimateResponse(const znodes::Request& request, const Requester& requester, const znodes::State& state,
+                        size_t bytes_max) {
+  const auto estimate = [&](const znodes::Operation& read) -> size_t {
+    if (read.op == OpCode::kGetData) return state.Find(read.path).value_or(znodes::NodeInfo()).stat.data_length;
+    if (read.op != OpCode::kGetChildren && read.op != OpCode::kGetChildren2 && read.op != OpCode::kGetEphemerals &&
+        read.op != OpCode::kGetAcl)
+      return 0;
+    // Names can have any length, so only a trial shows the size of a list.
+    std::string list;
+    const Error error = state.Read(read, requester.session, requester.identities, bytes_max, list);
+    return error == Error::kMarshallingError ? bytes_max + 1 : list.size();
+  };
+  size_t bytes = estimate(request);
+  for (const znodes::Operation& step : request.steps) {
+    if (bytes <= bytes_max) bytes += estimate(step);
+  }
+  return bytes;
+}
+
 }  // namespace lockstep::zookeeper

@@ -30,6 +30,11 @@ struct Requester {
 bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,
                     WatchTable& watches, OutputQueue& out);
 
+// Estimates the size of the data and names in the response to `request`. A result above `bytes_max` is a lower bound.
+// Requires: `state` is readable, unless the request is a ping.
+size_t EstimateResponse(const znodes::Request& request, const Requester& requester, const znodes::State& state,
+                        size_t bytes_max);
+
 }  // namespace lockstep::zookeeper
 
 #endif  // LOCKSTEP_SERVER_ZOOKEEPER_LOCAL_REQUESTS_H_

@@ -33,7 +33,7 @@ void RequestQueue::Pop() {
   if (submitted_ > 0) {
     --submitted_;
     if (!front().is_write()) --passed_reads_;
-    passed_bytes_ -= front().is_write() ? 0 : front().response_bytes;
+    passed_bytes_ -= front().response_bytes.value_or(0);
   }
   bytes_ -= QueuedBytes(front());
   requests_.pop_front();
@@ -48,10 +48,10 @@ void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit, Window w
       // write is applied, the connection answers it and runs the reads queued behind it. So the read still runs before
       // the later write is applied.
       const bool is_passable = submitted_ > 0 && window.may_pass_reads && !BlocksLaterWrites(request, last_fresh_sync);
-      passed_bytes += request.response_bytes;
-      if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax ||
-          passed_bytes_ + passed_bytes > kPassedBytesMax)
-        return;
+      if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
+      if (!request.response_bytes.has_value()) request.response_bytes = window.estimate(request);
+      passed_bytes += *request.response_bytes;
+      if (passed_bytes_ + passed_bytes > kPassedBytesMax) return;
       continue;
     }
     request.turn = window.admit(request, request.body.size() + passed_bytes);

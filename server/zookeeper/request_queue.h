@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 
 #include "absl/functional/function_ref.h"
@@ -29,8 +30,8 @@ struct QueuedRequest {
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
   bool has_sasl_acl = false;
-  size_t response_bytes = 0;           // For a read, this is an estimate from the time of its arrival.
-  runtime::AdmissionQueue::Turn turn;  // A write has its turn from its submission until it is answered.
+  std::optional<size_t> response_bytes;  // A read gets this estimate before a write passes it.
+  runtime::AdmissionQueue::Turn turn;    // A write has its turn from its submission until it is answered.
 
   bool is_write() const;
 };
@@ -44,6 +45,8 @@ class RequestQueue {
     bool may_pass_reads;
     // Returns null if `write` must wait. `bytes` counts its body, and the responses to the reads that it passes.
     absl::FunctionRef<runtime::AdmissionQueue::Turn(const QueuedRequest& write, size_t bytes)> admit;
+    // Returns the size of the response to `read`. It is called only if `may_pass_reads`.
+    absl::FunctionRef<size_t(const QueuedRequest& read)> estimate;
   };
 
   bool empty() const { return requests_.empty(); }

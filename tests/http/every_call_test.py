@@ -376,12 +376,18 @@ class EveryCallTest(unittest.TestCase):
             self.assertEqual(list(pool.map(read, readers)), [10] * len(readers))
 
     def test_listings_of_a_few_long_names_wait_for_room(self) -> None:
+        self.assert_listings_wait_for_room([Request(Op.GET_CHILDREN, '/big')])
+
+    def test_listings_between_writes_wait_for_room(self) -> None:
+        self.assert_listings_wait_for_room([Request(Op.SET_DATA, '/big'), Request(Op.GET_CHILDREN, '/big')] * 2)
+
+    def assert_listings_wait_for_room(self, requests: list[Request]) -> None:
         readers = [self.enterContext(self.open_session()) for _ in range(30)]
         self.assertEqual(readers[0].call(Op.CREATE, '/big').error, 0)
         for number in range(300):
             self.assertEqual(readers[0].call(Op.CREATE, f'/big/{number}{NAME}').error, 0)
         for reader in readers:
-            reader.send_bytes(reader.encode(Request(Op.GET_CHILDREN, '/big')))
+            reader.send_bytes(b''.join(map(reader.encode, requests)))
         wait_for(self.member.is_idle, 'the member has done what it can')
         held = re.findall(rb'memory_bytes{account="responses"} (\S+)', self.member.fetch('/metrics')[1])
         if CAP:
