@@ -104,6 +104,9 @@ void SayStep(const RecoveryStep& step, const Inspection* peer) {
                  "etcdctl member remove ", HexId(step.member));
     case RecoveryStep::Action::kJoin:
       return SayJoin(*step.directory, step.is_learner, peer);
+    case RecoveryStep::Action::kPromote:
+      return Say("    etcdctl member promote $(etcdctl member list | grep -F ",
+                 ShellWord(", " + PeerUrlOf(*step.directory) + ","), " | cut -d, -f1)");
   }
 }
 
@@ -121,7 +124,7 @@ void SayForcedStart(const RecoveryPlan& plan, const std::vector<Inspection>& all
   }
   Say("  Continue as a new cluster, without the writes that ", plan.newest->directory,
       " lacks. Keep all former members stopped.");
-  Say("  Writes pause from the addition of a second voter until it runs. To avoid that, add a learner and promote it.");
+  Say("  Repeat a command that etcdctl reports as failed: a new member needs time to catch up.");
   for (const RecoveryStep& step : plan.forced) SayStep(step, plan.newest);
 }
 

@@ -60,11 +60,21 @@ void AddSteps(RecoveryPlan& plan) {
   if (plan.newest == nullptr) return;
   if (plan.newest->record->was_forced) plan.forced.push_back({kStartAndStop, plan.newest});
   plan.forced.push_back({kForce, plan.newest});
+  // A second voter would stop all writes until it runs, so voters join as learners. Those that stay learners come last,
+  // because a cluster accepts only a few.
+  std::vector<RecoveryStep> learners;
   for (const auto* members : {&plan.usable, &plan.unusable}) {
     for (const Inspection* member : *members) {
-      if (member->record->self != plan.newest->record->self) plan.forced.push_back(join(member));
+      if (member->record->self == plan.newest->record->self) continue;
+      if (const RecoveryStep step = join(member); step.is_learner) {
+        learners.push_back(step);
+      } else {
+        plan.forced.push_back({.action = kJoin, .directory = member, .is_learner = true});
+        plan.forced.push_back({kPromote, member});
+      }
     }
   }
+  plan.forced.insert(plan.forced.end(), learners.begin(), learners.end());
 }
 
 RecoveryPlan PlanCluster(std::vector<Inspection*>& directories) {

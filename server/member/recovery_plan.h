@@ -16,12 +16,13 @@ struct RecoveryStep {
     kForce,
     kRemove,  // Without a directory, this applies only if the member's data is lost.
     kJoin,    // Move `member/` away, add the server to the cluster, and start it as a new member.
+    kPromote,
   };
 
   Action action = Action::kStart;
   const Inspection* directory = nullptr;
   NodeId member;            // Only kRemove uses this field.
-  bool is_learner = false;  // With kJoin, a former learner or observer must not become a voter.
+  bool is_learner = false;  // Only kJoin uses this field.
 };
 
 // The pointers refer to the inspections from which the plan was made. Each of those has a member file.

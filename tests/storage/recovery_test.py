@@ -1,5 +1,6 @@
 #!/usr/bin/env -S python3 -B
 """etcd's runbooks work, and the commands that `lockstepd inspect` prints bring a cluster back."""
+import os
 import re
 import shlex
 import shutil
@@ -47,7 +48,8 @@ class RecoveryTest(MemberTest):
 
     def follow(self, advice, members):
         """Runs the commands in `advice`, and nothing else."""
-        for words in (shlex.split(line) for line in advice.splitlines() if line.startswith('    ')):
+        for line in (line for line in advice.splitlines() if line.startswith('    ')):
+            words = shlex.split(line)
             if words[0] == 'lockstepd':
                 member = next(member for member in members if f'--name={member.name}' in words)
                 member.flags = words[2:]
@@ -55,7 +57,10 @@ class RecoveryTest(MemberTest):
             elif words[0] == 'etcdctl':
                 running = [member for member in members if member.is_running()]
                 self.assertTrue(all(member.settle() for member in running), advice)
-                wait_for(lambda: etcdctl(running[0], *words[1:]).returncode == 0, shlex.join(words))
+                environments = [{**os.environ, 'ETCDCTL_ENDPOINTS': f'{HOST}:{member.port}'} for member in running]
+                wait_for(lambda: any(subprocess.call(line, shell=True, env=each) == 0 for each in environments), line)
+                # No step may take the quorum away.
+                wait_for(lambda: any(etcdctl(member, 'del', 'none').returncode == 0 for member in running), 'a write')
             else:
                 subprocess.run(words, check=True)
 

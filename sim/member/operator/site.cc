@@ -247,11 +247,12 @@ class MemberSite final : public careless::Site {
     return AwaitReady(host);
   }
 
-  bool Replace(SiteHost& host) {
-    const auto former = std::make_shared<uint64_t>();
-    const auto find = [former, url = PeerUrl(host.number())](const etcdserverpb::MemberListResponse& list) {
+  // Returns the ID of the member with the URL of `host`, 0 if there is none, and nothing if the call fails.
+  std::optional<uint64_t> FindMember(const SiteHost& host) {
+    const auto found = std::make_shared<uint64_t>();
+    const auto find = [found, url = PeerUrl(host.number())](const etcdserverpb::MemberListResponse& list) {
       for (const etcdserverpb::Member& member : list.members()) {
-        if (std::ranges::count(member.peerurls(), url) != 0) *former = member.id();
+        if (std::ranges::count(member.peerurls(), url) != 0) *found = member.id();
       }
     };
     etcdserverpb::MemberListRequest request;
@@ -259,7 +260,19 @@ class MemberSite final : public careless::Site {
     const auto list = [&](const Completion& done) {
       Call<etcdserverpb::MemberListResponse>("Cluster/MemberList", request, find, done);
     };
-    return Await(list).ok() && (*former == 0 || Remove(*former)) && AddAndJoin(host, "");
+    return Insist(list) ? std::optional(*found) : std::nullopt;
+  }
+
+  bool Promote(const SiteHost& host) {
+    const std::optional<uint64_t> learner = FindMember(host);
+    return learner.has_value() && Insist([&](const Completion& done) {
+             Change<etcdserverpb::MemberPromoteRequest>("Cluster/MemberPromote", *learner, done);
+           });
+  }
+
+  bool Replace(SiteHost& host) {
+    const std::optional<uint64_t> former = FindMember(host);
+    return former.has_value() && (*former == 0 || Remove(*former)) && AddAndJoin(host, "");
   }
 
   // Replaces the members that CORRUPT alarms name, or all but one if they name none, and disarms the alarms. Only a
@@ -354,6 +367,7 @@ class MemberSite final : public careless::Site {
     using enum runtime::RecoveryStep::Action;
     if (step.action == kRemove) return Remove(runtime::MemberOf(step.member));
     SiteHost& host = HomeOf(*step.directory);
+    if (step.action == kPromote) return Promote(host);
     if (step.action == kJoin) return AddAndJoin(host, kNodeDirectory, step.is_learner);
     Say(absl::StrCat("starts server ", host.number(), step.action == kForce ? " with --force-new-cluster" : ""));
     if (host.line().initial_cluster.empty()) host.line().initial_cluster = {host.number()};
