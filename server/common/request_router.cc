@@ -8,6 +8,9 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kRetryMicros = 20'000;
+// A replaced leader that stays connected has at least this fraction of the timeout to reply, because its disk may just
+// have slowed down. If that disk hangs instead, the rest of the timeout is left for the client's next attempt.
+constexpr int64_t kHandoverDivisor = 3;
 
 }  // namespace
 
@@ -51,6 +54,7 @@ void RequestRouter::Try(uint64_t id) {
     if (leader == kNoNode) return Wait(id, open);
     open.sent_to = leader;
     open.sent_micros = clock_.ReadMonotonic().micros;
+    open.losses = channel_->CountLosses(leader);
     return peers_.SendRequest(leader, id, request);
   }
   // Call the RPC method in a later task, because Route must never call `done` before it returns.
@@ -155,20 +159,22 @@ void RequestRouter::OnTimeout() {
 void RequestRouter::OnRoleChanged(const State& state) {
   if (state.leader == kNoNode) return;
   if (std::exchange(leader_, state.leader) != state.leader) {
-    AwaitFormerLeader(state.log.last_index(), clock_.ReadMonotonic().micros);
+    AwaitFormerLeader(state.log.last_index(), clock_.ReadMonotonic().micros, /*applying_micros=*/0);
   }
   RetryWaiting();
 }
 
 // A leader that has handed over still replies: about as fast as before, or as this node applies the same entries.
-void RequestRouter::AwaitFormerLeader(Index last, int64_t since_micros) {
-  if (!LoseForwarded(/*is_patient=*/true)) return;
+void RequestRouter::AwaitFormerLeader(Index last, int64_t since_micros, int64_t applying_micros) {
+  if (consensus_ == nullptr) return;
+  const int64_t elapsed = clock_.ReadMonotonic().micros - since_micros;
   const State& state = consensus_->state();
-  if (state.applied_index < std::min(last, state.log.last_index())) {
-    return handover_.Set(kRetryMicros, [this, last, since_micros] { AwaitFormerLeader(last, since_micros); });
-  }
-  const int64_t latency = std::max(forward_micros_, clock_.ReadMonotonic().micros - since_micros);
-  handover_.Set(Patience::kLatenciesPerRequest * latency, [this] { LoseForwarded(/*is_patient=*/false); });
+  if (state.applied_index < std::min(last, state.log.last_index())) applying_micros = elapsed;
+  const int64_t expected = Patience::kLatenciesPerRequest * std::max(forward_micros_, applying_micros);
+  if (!LoseForwarded(/*is_patient=*/elapsed - applying_micros <
+                     std::max(expected, options_.timeout_micros / kHandoverDivisor)))
+    return;
+  handover_.Set(kRetryMicros, [=, this] { AwaitFormerLeader(last, since_micros, applying_micros); });
 }
 
 bool RequestRouter::LoseForwarded(bool is_patient) {
@@ -178,7 +184,8 @@ bool RequestRouter::LoseForwarded(bool is_patient) {
     if (open.sent_to == kNoNode || open.sent_to == leader_) continue;
     // Methods need a leader, and ordered commands would hold up those that follow them to the new one.
     const bool may_wait = open.request.method.empty() && !open.request.keeps_order;
-    if (is_patient && may_wait && channel_->VersionOf(open.sent_to).has_value()) {
+    if (is_patient && may_wait && channel_->VersionOf(open.sent_to).has_value() &&
+        channel_->CountLosses(open.sent_to) == open.losses) {
       has_spared = true;
     } else {
       lost.push_back(id);

@@ -96,6 +96,7 @@ class RequestRouter {
     bool waits = false;
     Patience patience = {};
     int64_t sent_micros = 0;
+    uint64_t losses = 0;  // The link to `sent_to` had counted this many losses at `sent_micros`.
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
@@ -112,7 +113,8 @@ class RequestRouter {
   void OnTimeout();
   void Retry(uint64_t id);
   // Waits for the replies of a leader that was replaced at `since_micros`, when this node's log ended at `last`.
-  void AwaitFormerLeader(Index last, int64_t since_micros);
+  // This node has spent `applying_micros` on those entries so far.
+  void AwaitFormerLeader(Index last, int64_t since_micros, int64_t applying_micros);
   // Fails the requests that were forwarded to a former leader. If `is_patient`, it spares those that may get a reply.
   // Returns true if it has spared any.
   bool LoseForwarded(bool is_patient);

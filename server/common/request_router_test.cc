@@ -11,6 +11,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kTimeoutMicros = 1'000'000;
+constexpr int64_t kHandoverMicros = kTimeoutMicros / 3;
 
 // The fixture is a follower whose leader replies only when a test says so.
 class RequestRouterTest : public testing::Test, public Consensus, public SideChannel, public RequestRouter::Protocol {
@@ -54,6 +55,7 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
   State follower_;
   Headway headway_;
   std::optional<uint32_t> peers_version_ = 1;
+  uint64_t losses_ = 1;
 
  private:
   static RpcStatus StatusOfError(RequestError error) {
@@ -70,6 +72,7 @@ class RequestRouterTest : public testing::Test, public Consensus, public SideCha
   Headway headway() const override { return headway_; }
   void Send(NodeId, std::string bytes) override { sent_ = std::move(bytes); }
   std::optional<uint32_t> VersionOf(NodeId) const override { return peers_version_; }
+  uint64_t CountLosses(NodeId) const override { return losses_; }
   SharedBytes EncodeCommand(const LeaderRequest&) override { return {}; }
   LeaderReply AdmitReply(uint32_t, SharedBytes, RequestRouter::ReplyRoute, uint64_t) override { return {}; }
   std::optional<LeaderReply> RefuseForwarded(uint32_t) override { return std::nullopt; }
@@ -107,7 +110,7 @@ TEST_F(RequestRouterTest, ARequestWaitsAsLongAsEntriesTake) {
 }
 
 TEST_F(RequestRouterTest, AFormerLeaderMayReplyWhileItIsConnectedAndAboutAsFastAsBefore) {
-  const int64_t latency = kTimeoutMicros / 100;
+  const int64_t latency = kHandoverMicros / 2;
   ASSERT_TRUE(Succeeds(latency, {2, 0}));
   EXPECT_FALSE(Succeeds(5 * latency, {3, 0}));
   EXPECT_TRUE(Succeeds(3 * latency, {3, 0}));
@@ -115,12 +118,19 @@ TEST_F(RequestRouterTest, AFormerLeaderMayReplyWhileItIsConnectedAndAboutAsFastA
   EXPECT_FALSE(Succeeds(latency, {3, 0}));
 }
 
+TEST_F(RequestRouterTest, AFormerLeaderThatHasSlowedDownMayReplyUntilItsConnectionIsLost) {
+  EXPECT_FALSE(Succeeds(2 * kHandoverMicros, {3, 0}));
+  EXPECT_TRUE(Succeeds(kHandoverMicros - 1, {3, 0}));
+  clock_.RunAfter(kHandoverMicros / 2, [this] { ++losses_; });
+  EXPECT_FALSE(Succeeds(kHandoverMicros - 1, {3, 0}));
+}
+
 TEST_F(RequestRouterTest, AFormerLeaderMayTakeAboutAsLongAsThisNodeToApplyItsEntries) {
-  const int64_t backlog = kTimeoutMicros / 10;
-  for (const int64_t factor : {8, 3}) {
+  const int64_t backlog = kTimeoutMicros / 7;
+  for (const int64_t factor : {6, 4}) {
     follower_.log.Append({1, 0, EntryKind::kNoOp});
     clock_.RunAfter(backlog, [this] { ++follower_.applied_index; });
-    EXPECT_EQ(Succeeds(factor * backlog, {3, 0}), factor == 3) << factor;
+    EXPECT_EQ(Succeeds(factor * backlog, {3, 0}), factor == 4) << factor;
   }
 }
 

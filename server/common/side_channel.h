@@ -25,6 +25,8 @@ class SideChannel {
   virtual void SendRepeatable(NodeId peer, std::string bytes) { Send(peer, std::move(bytes)); }
   // Returns the newest cluster version that a connected peer supports, and nothing if the peer is not connected.
   virtual std::optional<uint32_t> VersionOf(NodeId /*peer*/) const { return std::nullopt; }
+  // Returns a number that grows whenever a message to or from `peer` may have been lost.
+  virtual uint64_t CountLosses(NodeId /*peer*/) const { return 0; }
   // Blocks all traffic, including Raft messages, to and from peers that do not support cluster version `version`.
   virtual void RequireVersion(uint32_t /*version*/) {}
   // Drops the Raft messages for which `may_send` returns false. Null lets all pass.

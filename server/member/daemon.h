@@ -111,6 +111,7 @@ class Daemon final : private SideChannel {
   std::optional<uint32_t> VersionOf(NodeId peer) const override {
     return node_ != nullptr ? node_->ApplicationVersionOf(peer) : std::nullopt;
   }
+  uint64_t CountLosses(NodeId peer) const override { return node_ != nullptr ? node_->peers().link(peer).losses : 0; }
   void RequireVersion(uint32_t version) override {
     if (node_ != nullptr) node_->RequireApplicationVersion(version);
   }

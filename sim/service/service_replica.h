@@ -92,6 +92,7 @@ class ServiceReplica final : public Replica,
   // runtime::SideChannel
   void Send(NodeId peer, std::string bytes) override;
   std::optional<uint32_t> VersionOf(NodeId peer) const override;
+  uint64_t CountLosses(NodeId peer) const override { return peers_ != nullptr ? peers_->link(peer).losses : 0; }
   void RequireVersion(uint32_t version) override;
   void FilterMessages(const std::function<bool(const runtime::Envelope&)>& may_send) override {
     if (peers_ != nullptr) peers_->FilterMessages(may_send);
