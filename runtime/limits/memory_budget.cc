@@ -168,6 +168,7 @@ bool MemoryBudget::Evict(const std::function<size_t(const MemoryHolder&)>& weigh
   MemoryHolder& victim = **heaviest;
   ++evictions_;
   victim.is_evicted_ = true;
+  prepaid_ -= victim.prepaid_bytes();
   for (const Account account : kWaitingAccounts) {
     used_[account] -= victim.held_[account];
     held_[account] -= victim.held_[account];
@@ -190,6 +191,7 @@ MemoryHolder::MemoryHolder(std::shared_ptr<MemoryBudget> budget, std::function<v
 
 void MemoryHolder::Close() {
   if (!position_.has_value()) return;
+  budget_->prepaid_ -= prepaid_bytes();
   evict_ = nullptr;
   budget_->holders_.erase(*std::exchange(position_, std::nullopt));
   budget_->used_[Account::kConnections] -= MemoryBudget::kConnectionBytes;
@@ -199,6 +201,10 @@ void MemoryHolder::Close() {
 size_t MemoryHolder::Owed(Account account) const {
   if (evict_ == nullptr || held_[account] <= MemoryBudget::kAllowanceBytes) return 0;
   return account == Account::kResponses || is_receiving() ? held_[account] : 0;
+}
+
+size_t MemoryHolder::prepaid_bytes() const {
+  return evict_ == nullptr ? 0 : std::min(held_[Account::kRequests], MemoryBudget::kAllowanceBytes);
 }
 
 // ---- MemoryCharge.
@@ -241,7 +247,11 @@ void MemoryCharge::Set(size_t bytes) {
   budget.reserved_[account_] -= unreserved;
   // The difference wraps around if the buffer shrinks.
   const size_t growth = bytes - before;
-  if (holder_ != nullptr) holder_->held_[account_] += growth;
+  if (holder_ != nullptr) {
+    budget.prepaid_ -= holder_->prepaid_bytes();
+    holder_->held_[account_] += growth;
+    budget.prepaid_ += holder_->prepaid_bytes();
+  }
   if (holder_ == nullptr || !holder_->is_evicted_) {
     budget.used_[account_] += growth;
     budget.total_ += growth;
@@ -254,6 +264,7 @@ void MemoryCharge::Set(size_t bytes) {
   // A count that has wrapped around breaks this order.
   LOCKSTEP_CHECK(budget.excess_[account_] <= budget.held_[account_] &&
                  budget.held_[account_] <= budget.used_[account_] && budget.used_[account_] <= budget.total_);
+  LOCKSTEP_CHECK(budget.prepaid_ <= budget.held_[Account::kRequests]);
   if (bytes > before && budget.is_overdrawn()) budget.Schedule(budget.will_evict_, 0, &MemoryBudget::EvictOverdrawn);
   if (may_wake && (unreserved > 0 || (was_short && !budget.is_short(account_)) || (is_waiting() && Allows(wish_)) ||
                    (was_congested && !holder_->is_congested(account_)))) {
@@ -266,7 +277,10 @@ bool MemoryCharge::Admits(size_t bytes) {
   if (budget_ == nullptr) return true;
   const size_t own = (holder_ != nullptr ? holder_->held_[account_] : bytes_) + bytes;
   if (holder_ != nullptr && own <= MemoryBudget::kAllowanceBytes) return true;
-  if (bytes + own / 4 <= budget_->room(account_)) return true;
+  // Nothing holds back the requests within the other connections' allowances, so they must not take this one's room.
+  size_t used = budget_->used_[account_];
+  if (holder_ != nullptr && account_ == Account::kRequests) used -= budget_->prepaid_ - holder_->prepaid_bytes();
+  if (bytes + own / 4 <= std::min(Beyond(budget_->limits_.bytes[account_], used), budget_->free_bytes())) return true;
   ++budget_->refusals_;
   return false;
 }

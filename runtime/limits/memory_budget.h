@@ -121,6 +121,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   PerAccount<size_t> reserved_{};
   PerAccount<std::list<MemoryCharge*>> lines_;  // These charges wait, the oldest first.
   PerAccount<size_t> reservations_waiting_{};
+  size_t prepaid_ = 0;  // This sums MemoryHolder::prepaid_bytes.
   size_t total_ = 0;
   std::list<MemoryHolder*> holders_;
   uint64_t last_holder_ = 0;
@@ -161,6 +162,8 @@ class MemoryHolder {
 
   // Returns the bytes in `account` that only the client can free.
   size_t Owed(Account account) const;
+  // Returns the bytes of requests that the connection's charge to Account::kConnections covers already.
+  size_t prepaid_bytes() const;
 
   const std::shared_ptr<MemoryBudget> budget_;
   const uint64_t number_;

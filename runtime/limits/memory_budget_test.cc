@@ -187,6 +187,14 @@ TEST_F(MemoryBudgetTest, WhatCannotWaitLeavesRoomForOthers) {
   EXPECT_FALSE(Connect().input.Admits(MemoryBudget::kAllowanceBytes + 1));
 }
 
+TEST_F(MemoryBudgetTest, RequestsWithinTheAllowancesOfOpenConnectionsCauseNoRefusal) {
+  while (budget->room(Account::kRequests) > 0) Connect().input.Set(MemoryBudget::kAllowanceBytes);
+  EXPECT_TRUE(Connect().input.Admits(56 * kMiB));
+  EXPECT_FALSE(Connect().input.Admits(57 * kMiB));
+  for (const Client& client : clients) client.holder->Close();
+  EXPECT_FALSE(Connect().input.Admits(kMiB));
+}
+
 TEST_F(MemoryBudgetTest, LargeRequestsGetMemoryInOrderWhateverTheirSizes) {
   while (Connect().Reserve(4 * kMiB)) clients.back().input.OnReceived();
   Client& first = clients.back();
