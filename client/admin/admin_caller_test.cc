@@ -351,6 +351,7 @@ TEST(SurveyTest, AGroupWhoseQuorumWaitsForLostObjectsMayBeForced) {
   // A replica that cannot read its own log would not work alone either.
   survey.processes[0].replicas[0].metrics = {{"unreadable_entries", 1}};
   EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kRepairFiles);
+  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
   survey.processes[1].replicas[0].last_index = 20;
   EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kRepeat);
   EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());

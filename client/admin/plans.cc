@@ -73,19 +73,6 @@ std::optional<Decision> RefuseIfSplit(const Survey& survey) {
                              {Remedy::Action::kRemoveReplica, survey.FindRivals().second->id.number})};
 }
 
-// Returns true if the group needs a voter that lags behind `newest`, which has lost objects. That voter cannot install
-// a snapshot with those objects, and nobody can delete them without it.
-bool IsStuckOnLostObjects(const Survey& survey, const ReplicaReport& newest) {
-  return !newest.lost_keys.empty() && !survey.HasMajority(newest, /*last_index_min=*/newest.applied_index);
-}
-
-// Returns true if the group needs a voter that lags behind `newest`, which wins every election but cannot send its log.
-bool IsStuckOnUnreadableEntries(const Survey& survey, const ReplicaReport& newest) {
-  const auto counts_some = [](const auto& metric) { return metric.first == "unreadable_entries" && metric.second > 0; };
-  return std::ranges::any_of(newest.metrics, counts_some) &&
-         !survey.HasMajority(newest, /*last_index_min=*/newest.last_index);
-}
-
 // Describes the voters of `newest` that have failed. Their files may hold later entries, and may be repairable.
 std::string DescribeFailedVoters(const Survey& survey, const ReplicaReport* newest) {
   std::string text;
@@ -106,13 +93,13 @@ Decision AwaitLeader(const Survey& survey) {
                 {Remedy::Action::kRestore});
   }
   if (newest != nullptr && survey.HasMajority(*newest)) {
-    if (IsStuckOnUnreadableEntries(survey, *newest)) {
+    if (survey.IsStuckOnUnreadableEntries(*newest)) {
       return Wait(absl::StrCat("waiting for a chunk that the log of process ", newest->id.number,
                                " needs; start the other voters, or put its pack file back. If both are lost, stop that "
                                "process and force a restart"),
                   {Remedy::Action::kRepairFiles, newest->id.number});
     }
-    if (!IsStuckOnLostObjects(survey, *newest)) return Wait("waiting for a leader");
+    if (!survey.IsStuckOnLostObjects(*newest)) return Wait("waiting for a leader");
     return Wait("waiting for a voter that lacks lost objects; start the other voters, or force a restart",
                 {Remedy::Action::kForceRestart});
   }
@@ -462,7 +449,7 @@ Plan PlanForceRestart(uint32_t survivor) {
     }
     const ReplicaReport* const newest = survey.FindNewest();
     const bool is_stuck =
-        newest != nullptr && (survivor == 0 || survivor == newest->id.number) && IsStuckOnLostObjects(survey, *newest);
+        newest != nullptr && (survivor == 0 || survivor == newest->id.number) && survey.IsStuckOnLostObjects(*newest);
     if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest) && !is_stuck)) {
       return ConcludeRestart(survey, survivor);
     }

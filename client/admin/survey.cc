@@ -92,4 +92,14 @@ bool Survey::HasMajority(const ReplicaReport& view, Index last_index_min) const 
   return 2 * std::ranges::count_if(view.voters, works) > std::ssize(view.voters);
 }
 
+bool Survey::IsStuckOnUnreadableEntries(const ReplicaReport& newest) const {
+  const auto counts_some = [](const auto& metric) { return metric.first == "unreadable_entries" && metric.second > 0; };
+  return std::ranges::any_of(newest.metrics, counts_some) && !HasMajority(newest, /*last_index_min=*/newest.last_index);
+}
+
+bool Survey::IsStuckOnLostObjects(const ReplicaReport& newest) const {
+  return !newest.lost_keys.empty() && !HasMajority(newest, /*last_index_min=*/newest.applied_index) &&
+         !IsStuckOnUnreadableEntries(newest);
+}
+
 }  // namespace lockstep::client

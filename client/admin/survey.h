@@ -28,6 +28,11 @@ struct Survey {
   // Returns true if a majority of the voters that `view` knows are working members.
   // A voter counts only if its log reaches `last_index_min`.
   bool HasMajority(const runtime::ReplicaReport& view, Index last_index_min = 0) const;
+  // Returns true if the group needs a voter that lags behind `newest`, which always wins but cannot send its log.
+  bool IsStuckOnUnreadableEntries(const runtime::ReplicaReport& newest) const;
+  // Returns true if only the lost objects of `newest` keep a needed voter behind it. That voter cannot install a
+  // snapshot with those objects, and nobody can delete them without it.
+  bool IsStuckOnLostObjects(const runtime::ReplicaReport& newest) const;
   // Returns two leaders that are not members of each other's group. That happens if a
   // group has been restored or restarted by force twice, on processes that could not reach each other.
   std::pair<const runtime::ReplicaReport*, const runtime::ReplicaReport*> FindRivals() const;
