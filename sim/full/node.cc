@@ -74,11 +74,8 @@ void StackNode::Start() {
   if (must_refuse_) {
     return world_.Fail("LostFilesRefusedProp", id_, "started although files that it needs were taken away or damaged");
   }
-  // The log goes on in the segments that it has found, and the last process may have died before it synced a name.
-  for (const std::string& path : disk_.SyncedFilesWithUnsyncedNames()) {
-    if (!world_.checks.properties || !begun_ || !intact_ || !path.starts_with("log/log-")) continue;
-    return world_.Fail("NamesDurable", id_, "started with " + path + ", whose name a power loss may undo");
-  }
+  CheckNamesDurable();
+  if (world_.failed()) return;
   MaybeCrashSoon();
   Settle();
 }

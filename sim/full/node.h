@@ -211,6 +211,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void OnLeading(Term term) override;
   void OnSteppingDown(Term term) override;
   void CheckActsAlone();
+  void CheckNamesDurable();
   void CheckTimers(const Input& input);
   void NoteTimers(const EffectSink& effects);
   void OnStopped(const absl::Status& why) override;

@@ -12,6 +12,15 @@ namespace lockstep::sim {
 
 // ---- Starts --------------------------------------------------------------------------------------------
 
+// The log goes on in the segments that it has found, and the last process may have died before it synced a name.
+void StackNode::CheckNamesDurable() {
+  if (!world_.checks.properties || !begun_ || !intact_) return;
+  for (const std::string& path : disk_.SyncedFilesWithUnsyncedNames()) {
+    if (!path.starts_with("log/log-")) continue;
+    return world_.Fail("NamesDurable", id_, "started with " + path + ", whose name a power loss may undo");
+  }
+}
+
 void StackNode::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {
   formed_ = true;
   if (muted()) return;
