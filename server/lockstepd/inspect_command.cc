@@ -100,6 +100,7 @@ void SayStep(const RecoveryStep& step, const Inspection* peer) {
     case RecoveryStep::Action::kForce:
       return SayStart(*step.directory, " --force-new-cluster");
     case RecoveryStep::Action::kRemove:
+      if (step.directory != nullptr) Say("  To replace the member of ", step.directory->directory, ":");
       return Say(step.directory == nullptr ? "  Only if its data is lost, and a majority runs: " : "    ",
                  "etcdctl member remove ", HexId(step.member));
     case RecoveryStep::Action::kJoin:

@@ -8,6 +8,7 @@
 #include "runtime/driver/cluster_note.h"
 #include "runtime/driver/state_at_start.h"
 #include "runtime/group/data_directory.h"
+#include "runtime/group/machine_kind.h"
 #include "runtime/group/new_cluster.h"
 #include "runtime/group/read_only_files.h"
 #include "runtime/group/save_snapshot.h"
@@ -76,6 +77,7 @@ class Inspector {
     const auto data = OpenDataDirectory(node, env_.entropy(),
                                         {.identity = {record.cluster_id, 0, record.self}, .may_be_refused = true});
     if (!data.ok()) return data.status();
+    if (absl::Status status = CheckRecordedKind(node, MachineKind::kPlain); !status.ok()) return status;
     const auto state = ReadKeys(record.cluster_id);
     if (!state.ok()) return state.status();
     const Log& log = data->stored.log;

@@ -112,6 +112,21 @@ class RecoveryTest(MemberTest):
         self.follow(advice, members)
         self.assert_serve(members, 30)
 
+    def test_inspect_agrees_with_a_start_on_each_damaged_text_file(self):
+        member = self.member('memory').start()
+        member.fill(10)
+        member.stop()
+        copy(member.directory, self.scratch / 'copy')
+        for path in [path for path in (member.directory / 'member').iterdir() if path.is_file()]:
+            with self.subTest(path.name):
+                shutil.rmtree(member.directory)
+                copy(self.scratch / 'copy', member.directory)
+                path.write_bytes(b'?' + path.read_bytes()[1:])
+                would_start = 'would not start' not in self.inspect([member])
+                starts = member.try_start()
+                member.kill()
+                self.assertEqual(would_start, starts)
+
     def test_a_copy_without_empty_files_would_start(self):
         member = self.member('memory').start()
         member.fill(10)
