@@ -88,6 +88,9 @@ class Driver final : public Consensus, public MessageReceiver {
 
   const State& state() const override { return state_; }
   Headway headway() const override;
+  // Returns how long a successor would need this leader for its quorum, because slower voters are silent until they
+  // have stored the new term. Returns 0 if this node does not lead, or the others form no quorum.
+  int64_t MicrosNeededAfterHandover() const;
   // Why the node has stopped; OK while it runs.
   const absl::Status& stopped() const { return stopped_; }
   // The disk fails or is full; OK while it works.

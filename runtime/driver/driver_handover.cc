@@ -23,6 +23,8 @@ absl::StatusOr<RequestId> Driver::TransferLeadership(NodeId target, AnswerDone d
   return id;
 }
 
+int64_t Driver::MicrosNeededAfterHandover() const { return pace_->MicrosNeededAfterHandover(state_, peer_activity_); }
+
 // Passes the transfers whose targets are ready to the core, and also those that the core will refuse.
 void Driver::ReleaseHeldTransfers() {
   std::erase_if(held_transfers_, [this](const HeldTransfer& held) {

@@ -213,6 +213,17 @@ int64_t Pace::SuccessionDelay(int64_t now_micros) const {
   return std::clamp<int64_t>(*handed_over_micros_ + succession_micros_ - now_micros, 0, floor_micros_);
 }
 
+int64_t Pace::MicrosNeededAfterHandover(const State& leader, const PeerActivity& activity) const {
+  if (leader.role != Role::kLeader) return 0;
+  // A quorum's value is the highest that a majority reaches, so the times are subtracted.
+  const uint64_t value = leader.configuration().QuorumValue([&](NodeId voter) -> uint64_t {
+    const auto at = followers_.find(voter);
+    const bool counts = at != followers_.end() && activity.HasRespondedWithin(voter, floor_micros_);
+    return counts ? static_cast<uint64_t>(INT64_MAX - at->second.store_micros) : 0;
+  });
+  return value == 0 ? 0 : 2 * (INT64_MAX - static_cast<int64_t>(value));
+}
+
 bool Pace::Forgoes(const Event& event) const {
   const auto* const receive = defers_ ? std::get_if<input::Receive>(&event) : nullptr;
   const auto* const reply = receive != nullptr ? std::get_if<RequestVoteReply>(&receive->message.body) : nullptr;

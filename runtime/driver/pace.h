@@ -55,6 +55,9 @@ class Pace {
   // need slower voters than it does, so the time doubles whenever it has been elected as its own successor.
   int64_t SuccessionDelay(int64_t now_micros) const;
 
+  // Returns Driver::MicrosNeededAfterHandover.
+  int64_t MicrosNeededAfterHandover(const State& leader, const PeerActivity& activity) const;
+
   // Returns Headway::latency_micros. Until an entry of the current leader has been timed, it is that of two writes.
   int64_t latency_micros() const { return apply_micros_.value_or(2 * write_micros_); }
 

@@ -103,6 +103,26 @@ INSTANTIATE_TEST_SUITE_P(Speeds, SlowTargetTest,
                          testing::Combine(testing::Values(2, 3, 5), testing::Values(1, 200, 400),
                                           testing::Values(0, 300, 600)));
 
+TEST(PaceTest, AFormerLeaderThatStaysAsLongAsNeededCausesNoSecondElection) {
+  for (const uint32_t size : {3, 5}) {
+    PacedCluster cluster(size);
+    cluster.StartAll();
+    const uint32_t first = cluster.AwaitLeader();
+    const uint32_t target = cluster.After(first);
+    cluster.disk(cluster.After(target)).delay = 3 * kTimeoutMicros;
+    cluster.ExpectSteadyService(first);
+    Driver& leader = cluster.driver(first);
+    const Term term = leader.state().current_term;
+    const int64_t needed = leader.MicrosNeededAfterHandover();
+    EXPECT_EQ(needed > kTimeoutMicros, size == 3) << "only three voters need the slow one";
+    ASSERT_TRUE(leader.TransferLeadership(cluster.driver(target).state().id, [](const Answer&) {}).ok());
+    cluster.clock().Advance(kTimeoutMicros / 5 + needed);
+    cluster.Stop(first);
+    cluster.ExpectSteadyService(target);
+    EXPECT_EQ(cluster.driver(target).state().current_term, term + 1);
+  }
+}
+
 TEST(PaceTest, ALeaderKeepsItsLeaseOnALinkThatIsLongerThanTheHeartbeatInterval) {
   PacedCluster cluster(3);
   cluster.options.core.lease_micros = kTimeoutMicros * 9 / 10;

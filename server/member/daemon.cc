@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "runtime/driver/driver.h"
 #include "runtime/recording/recorder.h"
 #include "server/etcd/service/member_id.h"
 #include "server/http/shared_port.h"
@@ -30,6 +31,8 @@ constexpr int64_t kDrainStepMicros = 10'000;
 constexpr int64_t kReadinessPollMicros = 10'000;
 constexpr int64_t kHandOverMicros = 2'000'000;
 constexpr int64_t kHeartbeatsAfterHandOver = 2;
+// A former leader stays for slow voters at most this long, because supervisors commonly kill after ten seconds.
+constexpr int64_t kStayMicrosMax = 5'000'000;
 // This many entries of 1 MiB fit the driver's cache. Older ones that have left it are read off the event loop.
 constexpr uint64_t kResidentEntries = 16;
 constexpr std::string_view kForMembers =
@@ -339,11 +342,15 @@ void Daemon::Shutdown(std::function<void()> done) {
   publication_.Stop();
   parts_->members.Stop();
   parts_->compaction.Stop();
-  const auto stop_serving = [this, done = std::move(done)] {
+  // Members that have not heard of the new leader yet may still pass requests on: they are told.
+  int64_t stay_micros = kHeartbeatsAfterHandOver * settings_.heartbeat_micros;
+  if (const Driver* const driver = node_->driver()) {
+    stay_micros = std::max(stay_micros, std::min(driver->MicrosNeededAfterHandover(), kStayMicrosMax));
+  }
+  const auto stop_serving = [this, stay_micros, done = std::move(done)] {
     clients_.Shutdown();
     if (zookeeper_ != nullptr) zookeeper_->Shutdown();
-    // Members that have not heard of the new leader yet may still pass requests on: they are told.
-    env_.scheduler().RunAfter(kHeartbeatsAfterHandOver * settings_.heartbeat_micros, lifetime_.Guard([this, done] {
+    env_.scheduler().RunAfter(stay_micros, lifetime_.Guard([this, done] {
       Drain(done, env_.clock().ReadMonotonic().micros + kDrainMicros);
     }));
   };
