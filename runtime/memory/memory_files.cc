@@ -401,6 +401,10 @@ absl::Status MemoryFiles::CheckNewName(const std::string& path) const {
 }
 
 absl::Status MemoryFiles::RenameDirectory(const std::string& from, const std::string& to) {
+  // As in POSIX, a directory replaces an empty one.
+  if (to != from && disk_.IsDirectory(to)) {
+    if (absl::Status status = RemoveDirectory(to); !status.ok()) return status;
+  }
   if (absl::Status status = CheckNewName(to); !status.ok()) return status;
   if (absl::Status status = faults_.OnNames(from); !status.ok()) return status;
   disk_.SettleBelow(from);

@@ -130,7 +130,7 @@ class MemoryFiles final : public Files {
   ~MemoryFiles() override;
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
-  // This also renames a directory, to a name that does not exist.
+  // This also renames a directory, to a name that does not exist or is that of an empty directory.
   absl::Status Rename(const std::string& from, const std::string& to) override;
   absl::Status Remove(const std::string& path) override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override;

@@ -72,6 +72,17 @@ TEST_F(MemoryFilesTest, ADirectoryIsRenamedAtomically) {
   }
 }
 
+TEST_F(MemoryFilesTest, ADirectoryReplacesOnlyAnEmptyOne) {
+  ASSERT_TRUE(files->MakeDirectory("d/e").ok() && files->MakeDirectory("d/g").ok());
+  ASSERT_TRUE(ReplaceFile(*files, "d/e", "a", "text").ok());
+  EXPECT_FALSE(files->Rename("d/g", "d/e").ok());
+  EXPECT_TRUE(files->Rename("d/e", "d/g").ok());
+  EXPECT_EQ(Content("d/g/a"), "text");
+  LoseEverything();
+  EXPECT_EQ(disk.Paths(), std::vector<std::string>{"d/e/a"});
+  EXPECT_TRUE(disk.IsDirectory("d/g"));
+}
+
 TEST_F(MemoryFilesTest, LinksShareTheirContentAndClonesDoNot) {
   const auto file = Create("d/a");
   ASSERT_TRUE(files->Link("d/a", "d/b").ok());
