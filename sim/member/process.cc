@@ -174,6 +174,10 @@ const kvsm::DiskOptions& Process::engine_options() {
     };
     const ServerDisk disk{*disk_, *this, tasks_, id_, [ended = has_engine_ended_] { return *ended; }, kill};
     engine_options_ = SimulatedDiskOptions(disk, context_.tuning.engine_variant);
+    // Each file of a checkpoint takes a sync, so tiny files would leave a slow disk about a kilobyte per second.
+    if (context_.world.scenario.steady_sync_micros != 0) {
+      engine_options_->thresholds.table_file_bytes = kvsm::DiskThresholds().table_file_bytes;
+    }
   }
   return *engine_options_;
 }
