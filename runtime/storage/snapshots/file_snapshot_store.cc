@@ -379,6 +379,8 @@ void FileSnapshotStore::RemoveLater(LogPosition last_included, std::shared_ptr<c
 // on a chunk before Install has vouched for all of them.
 void FileSnapshotStore::StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) {
   if (offset == 0) {
+    // The chunks of the last transfer would delay this one, and would pile up if transfers kept restarting.
+    if (incoming_.has_value()) incoming_->image->Abandon();
     incoming_ = {last_included, 0, 0, std::make_shared<IncomingImage>(files_, options_.directory, "incoming"), {}};
   }
   const bool is_next = incoming_.has_value() && incoming_->last_included == last_included && incoming_->bytes == offset;

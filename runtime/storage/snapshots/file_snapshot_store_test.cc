@@ -214,6 +214,18 @@ TEST_F(CheckpointTest, AnOlderCheckpointDoesNotReplaceAReceivedSnapshot) {
   EXPECT_EQ(node.Files(), texts);
 }
 
+TEST_F(CheckpointTest, ARestartedTransferDoesNotWaitForTheWritesOfEarlierOnes) {
+  const Payload whole = *node.ReadChunk({7, 2}, 0, static_cast<uint32_t>(offered.bytes));
+  const auto operations_of = [&](int transfers) {
+    Node receiver(clock);
+    for (int i = 0; i < transfers; ++i) receiver.store->StoreChunk({7, 2}, 0, whole, [](const absl::Status&) {});
+    EXPECT_EQ(receiver.Install(offered), absl::OkStatus());
+    EXPECT_EQ(receiver.Files(), texts);
+    return receiver.faults.done;
+  };
+  EXPECT_EQ(operations_of(5), operations_of(1));
+}
+
 TEST_F(CheckpointTest, DamageOnTheWayIsNoticed) {
   files->Damage(2);
   absl::Status status;

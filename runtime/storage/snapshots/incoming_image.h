@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_INCOMING_IMAGE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_INCOMING_IMAGE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,9 +27,11 @@ class IncomingImage final {
 
   // Stores the next bytes. After an error, all later calls return that error.
   absl::Status Append(std::string_view bytes) {
-    if (status_.ok()) status_ = Store(bytes);
+    if (status_.ok() && !is_abandoned_) status_ = Store(bytes);
     return status_;
   }
+  // Makes later calls of Append do nothing. Unlike the other methods, it does not block, and any thread may call it.
+  void Abandon() { is_abandoned_ = true; }
   // Call after the last Append. Checks that the snapshot is complete, undamaged and has the header `expected`, and
   // durably renames it to `path`. Returns the checkpoint, or null for an image. Errors: DataLoss if the check fails.
   absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> Keep(const ImageHeader& expected, const std::string& path);
@@ -46,6 +49,7 @@ class IncomingImage final {
   const std::string directory_;
   const std::string path_;
   absl::Status status_;
+  std::atomic<bool> is_abandoned_ = false;
   bool has_begun_ = false;
   std::string front_;  // Buffers the first bytes until they show whether the snapshot is an image or a checkpoint.
   bool is_image_ = false;
