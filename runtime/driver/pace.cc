@@ -258,6 +258,8 @@ bool Pace::PostponesQuorumCheck(int64_t now_micros, const State& leader, const P
   };
   if (!FormQuorum(leader, /*with_leader=*/true, responds)) return false;
   if (is_early || cuts_transfer_short) return true;
+  // A write that begins a log segment takes several syncs, and would on every disk that is as slow as this one.
+  if (now_micros - quorum_check_set_micros_ < kEstimateGrowthMax * std::min(write_micros_, quorum_micros_)) return true;
   // The leader's disk has completed no write since the last check. The core then hands over if the other voters can
   // form a quorum. A peer that does not respond may be healthy, and reachable by another leader.
   const auto may_do_better = [&](const Peer& peer) {

@@ -235,6 +235,20 @@ TEST(PaceTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
   cluster.ExpectSteadyService(leader);
 }
 
+TEST(PaceTest, ALeaderAmongSlowDisksMayTakeSeveralSyncsForOneWrite) {
+  PacedCluster cluster(3);
+  cluster.SetSpeed(kTimeoutMicros, 0);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  for (int phase = 0; phase < 10; ++phase) {
+    ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(leader));
+    cluster.clock().Advance(phase * kTimeoutMicros / 5);
+    cluster.disk(leader).delay = 3 * kTimeoutMicros;
+    ASSERT_EQ(cluster.Propose(leader, "key=value").status, absl::OkStatus());
+    cluster.disk(leader).delay = kTimeoutMicros;
+  }
+}
+
 TEST(PaceTest, AFastNodeWaitsForTheSlowVoterThatItNeeds) {
   PacedCluster cluster(3);
   cluster.StartAll();
