@@ -231,7 +231,9 @@ bool Caller::Number(Open& open) {
 
 void Caller::OpenSession() {
   if (session_attempt_ != 0) return;
-  Send(0, *leader_, CallKind::kPropose, runtime::EncodeRegisterSession(0, options_.session_ttl_millis));
+  constexpr int64_t kRegistrationsPerTtl = 4;
+  const int64_t ttl_millis = std::max(options_.session_ttl_millis, kRegistrationsPerTtl * registration_micros_ / 1000);
+  Send(0, *leader_, CallKind::kPropose, runtime::EncodeRegisterSession(0, ttl_millis));
   session_attempt_ = last_attempt_;
 }
 
@@ -259,6 +261,9 @@ void Caller::OnReply(const ClientReply& reply) {
   if (attempt.empty()) return;  // The reply is stale: its request has since been resent or has completed.
   const uint64_t id = attempt.mapped().call;
   if (id == 0) {
+    if (reply.verdict == ClientVerdict::kDone) {
+      registration_micros_ = host_.clock.ReadMonotonic().micros - attempt.mapped().sent_micros;
+    }
     OnSession(reply);
     return Pump();
   }

@@ -39,6 +39,7 @@ struct CallerOptions {
   MemberConnectionOptions connection;
   int64_t default_timeout_micros = 10'000'000;
   size_t window = 256;  // At most this many requests are in flight. The value may not exceed kOpenCommandsMax.
+  // An unused session lasts this long, or longer if the cluster is so slow that it would end before its first command.
   int64_t session_ttl_millis = 600'000;
   int64_t retry_micros = 20'000;  // The client backs off for up to this long after a member has asked for a retry.
 };
@@ -141,7 +142,8 @@ class Caller {
   std::array<std::set<uint64_t>, kQueues> waiting_;
   uint64_t last_attempt_ = 0;
   std::map<uint64_t, Attempt> attempts_;
-  int64_t latency_micros_ = 0;  // Follows the peaks of the recent replies' latencies.
+  int64_t latency_micros_ = 0;       // Follows the peaks of the recent replies' latencies.
+  int64_t registration_micros_ = 0;  // The last session took this long to open.
 
   runtime::SessionId session_ = 0;  // The id is 0 while there is no session.
   uint64_t session_attempt_ = 0;    // Identifies the in-flight command that opens or ends the session, or is 0.

@@ -307,6 +307,15 @@ TEST(CallerTest, ASessionThatEndedIsReplacedByAnother) {
   EXPECT_EQ(Await(members, idle.caller, ClientCallKind::kPropose, "c").reply, "3");
 }
 
+TEST(CallerTest, ASessionLastsUntilItsFirstCommandOnASlowCluster) {
+  Members members(1);
+  for (uint32_t member = 1; member <= Members::kCount; ++member) members.cluster().disk(member).delay = 50'000;
+  CallerOptions options;
+  options.session_ttl_millis = 10;
+  Process process(members, 1, {Members::AddressOf(1)}, options);
+  EXPECT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "a").reply, "1");
+}
+
 TEST(CallerTest, TwoClientsWithOneSessionIdDoNotGetEachOthersReplies) {
   for (const uint64_t number : {1, 2}) {
     Members members(1);
