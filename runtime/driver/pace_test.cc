@@ -236,16 +236,18 @@ TEST(PaceTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
 }
 
 TEST(PaceTest, ALeaderAmongSlowDisksMayTakeSeveralSyncsForOneWrite) {
-  PacedCluster cluster(3);
-  cluster.SetSpeed(kTimeoutMicros, 0);
-  cluster.StartAll();
-  const uint32_t leader = cluster.AwaitLeader();
-  for (int phase = 0; phase < 10; ++phase) {
-    ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(leader));
-    cluster.clock().Advance(phase * kTimeoutMicros / 5);
-    cluster.disk(leader).delay = 3 * kTimeoutMicros;
+  for (int phase = 0; phase < 30; ++phase) {
+    PacedCluster cluster(3);
+    cluster.SetSpeed(kTimeoutMicros, 0);
+    cluster.StartAll();
+    const uint32_t leader = cluster.AwaitLeader();
+    cluster.ExpectSteadyService(leader);
+    const Term term = cluster.driver(leader).state().current_term;
+    cluster.clock().Advance(phase * kTimeoutMicros / 10);
+    cluster.disk(leader).delay = 7 * kTimeoutMicros / 2;
     ASSERT_EQ(cluster.Propose(leader, "key=value").status, absl::OkStatus());
-    cluster.disk(leader).delay = kTimeoutMicros;
+    cluster.clock().Advance(10 * kTimeoutMicros);
+    EXPECT_EQ(cluster.driver(leader).state().current_term, term) << phase;
   }
 }
 
