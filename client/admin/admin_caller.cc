@@ -20,6 +20,20 @@ absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
       listing.DescribeSilence()));
 }
 
+// Fails if a group other than those in `moves` may have a member on `from` that no replica can report.
+absl::Status CheckListsAllMembers(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
+  for (const runtime::ReplicaReport* replica : FindReplicasThatHideMembers(listing)) {
+    if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
+    return runtime::WithRemedy(
+        absl::UnavailableError(absl::StrCat("group ", replica->group, " may have a member on process ", from,
+                                            ", but too few of its replicas run to tell: recover that group, or "
+                                            "`destroy` it if it is lost, and repeat the call; process ",
+                                            replica->id.number, " reports: ", replica->trouble)),
+        {runtime::Remedy::Action::kInspect, replica->id.number});
+  }
+  return absl::OkStatus();
+}
+
 // An operator discards a drained process, so a replica that is no member must not stay there unnoticed.
 absl::Status CheckMovesEverything(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
   for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
@@ -168,6 +182,11 @@ void AdminCaller::Report(const std::string& line) const {
 
 // ---- Calls that concern all groups ---------------------------------------------------------------------
 
+struct AdminCaller::Choice {
+  std::vector<Assignment> assignments;
+  absl::Status omission;  // Holds an error if the assignments may not be all that the call needs.
+};
+
 struct AdminCaller::Moving {
   uint32_t from = 0;  // If this is 0, the call adds members.
   uint32_t voters = 0;
@@ -181,34 +200,33 @@ struct AdminCaller::Moving {
 
 void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done) {
   const auto choose = [from, to](const Survey& listing) {
-    return ChooseReplacements(listing, from, to == 0 && listing.FindProcess(from) != nullptr ? from : to);
+    const auto moves = ChooseReplacements(listing, from, to == 0 && listing.FindProcess(from) != nullptr ? from : to);
+    return Choice{moves, CheckListsAllMembers(listing, from, moves)};
   };
   MoveAll(from, voters, choose, std::move(done));
 }
 
 void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
-  const auto rest = std::make_shared<absl::Status>();
-  const auto choose = [from, rest](const Survey& listing) {
-    std::vector<Assignment> moves = ChooseReplacements(listing, from, 0);
-    *rest = CheckMovesEverything(listing, from, moves);
-    return moves;
+  const auto choose = [from](const Survey& listing) {
+    const std::vector<Assignment> moves = ChooseReplacements(listing, from, 0);
+    return Choice{moves, CheckMovesEverything(listing, from, moves)};
   };
-  MoveAll(from, voters, choose,
-          [rest, done = std::move(done)](const absl::Status& status) { done(status.ok() ? *rest : status); });
+  MoveAll(from, voters, choose, std::move(done));
 }
 
 void AdminCaller::Replicate(uint32_t voters, Done done) {
-  const auto choose = [voters](const Survey& listing) { return ChooseAdditions(listing, voters); };
+  const auto choose = [voters](const Survey& listing) { return Choice{ChooseAdditions(listing, voters)}; };
   MoveAll(0, 0, choose, std::move(done));
 }
 
-void AdminCaller::MoveAll(uint32_t from, uint32_t voters, std::function<std::vector<Assignment>(const Survey&)> choose,
-                          Done done) {
+void AdminCaller::MoveAll(uint32_t from, uint32_t voters, std::function<Choice(const Survey&)> choose, Done done) {
   Look(0, [this, from, voters, choose = std::move(choose),
            done = std::move(done)](const absl::StatusOr<Survey>& listing) {
     if (!listing.ok()) return done(listing.status());
+    const Choice choice = choose(*listing);
     const auto moving =
-        std::make_shared<Moving>(Moving{from, voters, done, choose(*listing), CheckListsAllGroups(*listing, from)});
+        std::make_shared<Moving>(Moving{from, voters, done, choice.assignments, CheckListsAllGroups(*listing, from)});
+    moving->without_failures.Update(choice.omission);
     if (moving->assignments.empty() && moving->without_failures.ok())
       Report(from == 0 ? "every group has enough voters"
                        : absl::StrCat("no working replica knows of a member on process ", from));
@@ -262,6 +280,8 @@ void AdminCaller::Forget(uint32_t process, Done done) {
     }
     if (!CheckListsAllGroups(*listing, process).ok())
       Report("other processes do not respond either: repeat the call if they return");
+    if (const absl::Status doubt = CheckListsAllMembers(*listing, process, {}); !doubt.ok())
+      Report(std::string(doubt.message()));
     const auto result = std::make_shared<absl::Status>();
     const auto pending = std::make_shared<size_t>(0);
     for (const runtime::ProcessReport& other : listing->processes) {

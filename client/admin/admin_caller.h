@@ -43,7 +43,7 @@ class AdminCaller {
   // Follows `plan` until it has a result.
   void Run(uint64_t group, Plan plan, Done done);
   // Moves the members on the process `from`, one group at a time. A group that fails does not keep the others waiting.
-  // The call ends with Unavailable if another process is silent, because it may have missed groups.
+  // The call ends with Unavailable if it may have missed a group, whose processes are silent or cannot start it.
   void Replace(uint32_t from, uint32_t to, uint32_t voters, Done done);
   // GroupAdmin (client/group_admin.h) describes these three calls.
   void Drain(uint32_t from, uint32_t voters, Done done);
@@ -51,6 +51,7 @@ class AdminCaller {
   void Forget(uint32_t process, Done done);
 
  private:
+  struct Choice;
   struct Looking;
   struct Moving;
   struct Running {
@@ -69,7 +70,7 @@ class AdminCaller {
   void Decide(const Survey& survey, bool may_step);
   void OnStep(const absl::Status& status, bool is_last);
   void Finish(const absl::Status& status);
-  void MoveAll(uint32_t from, uint32_t voters, std::function<std::vector<Assignment>(const Survey&)> choose, Done done);
+  void MoveAll(uint32_t from, uint32_t voters, std::function<Choice(const Survey&)> choose, Done done);
   void MoveNext(const std::shared_ptr<Moving>& moving);
   void Report(const std::string& line) const;
   int64_t now_micros() const { return caller_.host().clock.ReadMonotonic().micros; }

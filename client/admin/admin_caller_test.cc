@@ -232,6 +232,42 @@ TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileTheProcessesOfAGroupAreSil
   EXPECT_EQ(At(1).status(7)->health(), absl::OkStatus());
 }
 
+TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileNoReplicaOfAGroupStarts) {
+  Begin();
+  CreateGroups(8, 8);
+  for (const uint32_t number : {2, 3}) {
+    DamageSnapshot(number);
+    Serve(number);
+  }
+  Kill(1);
+  clock_.Advance(10 * kSecond);
+  const absl::Status status = Replace(1);
+  EXPECT_TRUE(absl::StrContains(status.message(), "group 7 may have a member on process 1")) << status;
+  EXPECT_EQ(Voters(8), (Numbers{2, 3, 4}));
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Forget(1, done); }), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(lines_, status.message())) << lines_;
+  EXPECT_TRUE(absl::StrContains(Follow(client::PlanDestroy()).message(), "destroyed on the processes that respond"));
+  EXPECT_EQ(Replace(1), absl::OkStatus());
+}
+
+TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileOnlyAnOutdatedReplicaOfAGroupStarts) {
+  Begin();
+  Kill(3);
+  ASSERT_EQ(Follow(PlanMove(0, 4, 0)), absl::OkStatus());
+  for (const uint32_t number : {1, 2}) DamageSnapshot(number);
+  Kill(4);
+  for (const uint32_t number : {1, 2, 3}) Serve(number);
+  EXPECT_EQ(Replace(4).code(), StatusCode::kUnavailable);
+}
+
+TEST_F(AdminCallerTest, ADamagedMinorityDoesNotHinderTheReplacementOfAnotherProcess) {
+  Begin();
+  DamageSnapshot(1);
+  Serve(1);
+  Kill(4);
+  EXPECT_EQ(Replace(4), absl::OkStatus());
+}
+
 TEST_F(AdminCallerTest, ADamagedReplicaIsRebuiltOnlyWhileAMajorityWorks) {
   placement_.rebuilds_replicas = true;
   Begin();

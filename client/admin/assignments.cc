@@ -13,6 +13,10 @@ bool IsOnProcess(const std::vector<NodeId>& members, uint32_t process) {
   return std::ranges::count(members, process, &NodeId::number) != 0;
 }
 
+bool CannotStart(const runtime::ReplicaReport& replica) {
+  return !replica.is_working && !replica.is_changing && replica.voters.empty() && replica.term == 0;
+}
+
 // A Layout says where the groups are, and what the processes have been assigned so far.
 class Layout {
  public:
@@ -22,8 +26,7 @@ class Layout {
       if (process.status.ok()) loads_[process.id.number] = {process.replicas.size(), process.free_bytes};
       for (const runtime::ReplicaReport& replica : process.replicas) {
         (replica.is_working ? hosted_ : stopped_).emplace(replica.group, process.id.number);
-        if (!replica.is_working && !replica.is_changing && replica.voters.empty() && replica.term == 0)
-          taken_.emplace(replica.group, process.id.number);
+        if (CannotStart(replica)) taken_.emplace(replica.group, process.id.number);
         const runtime::ReplicaReport*& view = views_[replica.group];
         if (view == nullptr ||
             std::tie(replica.last_term, replica.last_index) > std::tie(view->last_term, view->last_index))
@@ -34,6 +37,13 @@ class Layout {
 
   // Returns the most recent replica of each group.
   const std::map<uint64_t, const runtime::ReplicaReport*>& views() const { return views_; }
+
+  // Returns true if a majority of the voters that the most recent replica of `group` knows have working replicas.
+  bool HasMajority(uint64_t group) const {
+    const std::vector<NodeId>& voters = views_.at(group)->voters;
+    const auto works = [&](NodeId voter) { return hosted_.contains({group, voter.number}); };
+    return 2 * std::ranges::count_if(voters, works) > std::ssize(voters);
+  }
 
   // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there, so
   // such a process comes last, and only if a member leaves. A replica that cannot start is never chosen, because it may
@@ -92,6 +102,13 @@ std::vector<Assignment> ChooseAdditions(const Survey& listing, uint32_t voters) 
     }
   }
   return assignments;
+}
+
+std::vector<const runtime::ReplicaReport*> FindReplicasThatHideMembers(const Survey& listing) {
+  const Layout layout(listing);
+  std::vector<const runtime::ReplicaReport*> replicas = listing.ListReplicas();
+  std::erase_if(replicas, [&](const auto* each) { return !CannotStart(*each) || layout.HasMajority(each->group); });
+  return replicas;
 }
 
 }  // namespace lockstep::client
