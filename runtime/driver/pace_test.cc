@@ -213,6 +213,28 @@ TEST(PaceTest, ALeaderWithALeaseWaitsForATargetWhoseSyncOutlastsTheTransfer) {
   EXPECT_EQ(target.role, Role::kLeader);
 }
 
+TEST(PaceTest, ATransferWhoseTargetCrashesPausesWritesForTwoTimeoutsOrFourWrites) {
+  for (const int64_t sync_micros : {kFastSyncMicros, 3 * kTimeoutMicros}) {
+    for (int phase = 0; phase < 14; ++phase) {
+      SCOPED_TRACE(testing::Message() << "syncs of " << sync_micros << " us, phase " << phase);
+      PacedCluster cluster(3);
+      cluster.SetSpeed(sync_micros, 0);
+      cluster.StartAll();
+      const uint32_t first = cluster.AwaitLeader();
+      ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(first));
+      cluster.clock().Advance(phase * kTimeoutMicros / 2);
+      Driver& leader = cluster.driver(first);
+      const NodeId target = cluster.driver(cluster.After(first)).state().id;
+      ASSERT_TRUE(leader.TransferLeadership(target, [](const Answer&) {}).ok());
+      cluster.Stop(target.number);
+      cluster.clock().Advance(kTimeoutMicros / 2);
+      ASSERT_TRUE(leader.state().transfer.has_value());
+      cluster.clock().Advance(kTimeoutMicros * 3 / 2 + 4 * sync_micros);
+      cluster.ExpectSteadyService(first);
+    }
+  }
+}
+
 TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
   PacedCluster cluster(3);
   cluster.StartAll();

@@ -14,6 +14,8 @@ constexpr int64_t kClientTimeoutsMax = 17;
 
 // This many checks may find the same work undone although nothing hinders it.
 constexpr int64_t kUnhinderedChecksMax = 3;
+// A failed leadership transfer pauses all writes for two quorum checks. On slow hardware, each waits for two writes.
+constexpr int64_t kWritesPerTransferMax = 4;
 // A lock's waiter notices this soon that its caller has gone.
 constexpr int64_t kHeldMicrosMax = 500'000;
 
@@ -112,6 +114,11 @@ void ServiceReplica::CheckLeasesExpire() {
   const bool is_replaced = world_.monitor.committed_index() > state().log.last_index();
   if (is_replaced && driver_->open_requests() >= world_.scenario.requests_max) return;
   const int64_t interval = world_.scenario.election_timeout_micros;
+  if (const auto& transfer = state().transfer; transfer.has_value()) {
+    if (std::exchange(transfer_id_, transfer->request_id) != transfer->request_id) transfer_micros_ = 0;
+    transfer_micros_ += interval;
+    if (transfer_micros_ <= kWritesPerTransferMax * headway().latency_micros) return;
+  }
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {
     const int64_t micros = lease_ages_[{id, lease.deadline_millis, state().current_term}] += interval;
