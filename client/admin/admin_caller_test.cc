@@ -295,6 +295,25 @@ TEST_F(AdminCallerTest, ByDefaultADamagedReplicaWaitsForTheOperator) {
   EXPECT_EQ(At(3).status(7)->health(), absl::OkStatus());
 }
 
+TEST_F(AdminCallerTest, ARestartCanBeForcedIfOneHalfOfAJointConfigurationHasNoMajority) {
+  Begin();
+  ASSERT_EQ(Follow(PlanRemove(1, 2)), absl::OkStatus());
+  MakeLeader(7, 2);
+  {
+    const auto caller = Connect();
+    client::AdminCaller admin(*caller, {});
+    admin.Run(7, PlanMove(3, 4, 0), [](const absl::Status&) {});
+    const State& leader = At(2).Find(7)->state();
+    for (int i = 0; i < 500'000 && !leader.configuration().joint(); ++i) clock_.Advance(10);
+    ASSERT_TRUE(leader.configuration().joint());
+    Kill(3);
+  }
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(RemedyOf(Follow(PlanMove(0, 5, 0))).action, Remedy::Action::kForceRestart);
+  ASSERT_EQ(Follow(PlanForceRestart(0)), absl::OkStatus());
+  EXPECT_EQ(Read(7, "key").reply, "old");
+}
+
 TEST_F(AdminCallerTest, TheOperatorChoosesBetweenTwoForcedRestarts) {
   Begin();
   for (const uint32_t number : {1, 2, 3}) Kill(number);

@@ -38,11 +38,9 @@ class Layout {
   // Returns the most recent replica of each group.
   const std::map<uint64_t, const runtime::ReplicaReport*>& views() const { return views_; }
 
-  // Returns true if a majority of the voters that the most recent replica of `group` knows have working replicas.
+  // Returns true if a quorum of the voters that the most recent replica of `group` knows have working replicas.
   bool HasMajority(uint64_t group) const {
-    const std::vector<NodeId>& voters = views_.at(group)->voters;
-    const auto works = [&](NodeId voter) { return hosted_.contains({group, voter.number}); };
-    return 2 * std::ranges::count_if(voters, works) > std::ssize(voters);
+    return FormQuorum(*views_.at(group), [&](NodeId voter) { return hosted_.contains({group, voter.number}); });
   }
 
   // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there, so

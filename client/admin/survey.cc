@@ -17,6 +17,14 @@ bool IsMember(const ReplicaReport& view, NodeId replica) {
   return IsVoter(view, replica) || std::ranges::count(view.learners, replica) != 0;
 }
 
+bool FormQuorum(const ReplicaReport& view, const std::function<bool(NodeId)>& counts) {
+  const auto has_majority = [&counts](const std::vector<NodeId>& voters) {
+    return 2 * std::ranges::count_if(voters, counts) > std::ssize(voters);
+  };
+  if (view.outgoing_voters.empty()) return has_majority(view.voters);
+  return has_majority(view.incoming_voters) && has_majority(view.outgoing_voters);
+}
+
 const ProcessReport* Survey::FindProcess(uint32_t number) const {
   const auto at = std::ranges::find_if(
       processes, [number](const ProcessReport& each) { return each.status.ok() && each.id.number == number; });
@@ -89,7 +97,7 @@ bool Survey::HasMajority(const ReplicaReport& view, Index last_index_min) const 
     return replica != nullptr && replica->id == voter && replica->is_working && replica->last_index >= last_index_min &&
            (replica->term != 0 || view.last_term == 0);
   };
-  return 2 * std::ranges::count_if(view.voters, works) > std::ssize(view.voters);
+  return FormQuorum(view, works);
 }
 
 bool Survey::IsStuckOnUnreadableEntries(const ReplicaReport& newest) const {

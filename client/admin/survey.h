@@ -3,6 +3,7 @@
 #define LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,7 +26,7 @@ struct Survey {
   const runtime::ReplicaReport* FindLeader() const;
   // Returns the working replica with the most recent log.
   const runtime::ReplicaReport* FindNewest() const;
-  // Returns true if a majority of the voters that `view` knows are working members.
+  // Returns true if a quorum of the voters that `view` knows are working members.
   // A voter counts only if its log reaches `last_index_min`.
   bool HasMajority(const runtime::ReplicaReport& view, Index last_index_min = 0) const;
   // Returns true if the group needs a voter that lags behind `newest`, which always wins but cannot send its log.
@@ -45,6 +46,8 @@ struct Survey {
 // These functions return true if `view` lists `replica` as a voter, and as a voter or a learner, respectively.
 bool IsVoter(const runtime::ReplicaReport& view, NodeId replica);
 bool IsMember(const runtime::ReplicaReport& view, NodeId replica);
+// Returns true if `counts` holds for a majority of the voters in `view`, or of each half of a joint configuration.
+bool FormQuorum(const runtime::ReplicaReport& view, const std::function<bool(NodeId)>& counts);
 
 }  // namespace lockstep::client
 

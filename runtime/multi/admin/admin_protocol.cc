@@ -29,6 +29,7 @@ void Visit(auto& fields, ReplicaReport& r) {
          r.was_forced, r.has_addresses, r.term, r.last_term, r.last_index, r.applied_index, r.configuration_index,
          r.voters, r.learners, r.copied_bytes, r.lost_keys, r.metrics);
   if (fields.version >= 2) fields(r.needed_bytes);
+  if (fields.version >= 3) fields(r.incoming_voters, r.outgoing_voters);
 }
 
 void Visit(auto& fields, ProcessReport& r) {

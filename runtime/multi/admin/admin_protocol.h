@@ -5,6 +5,7 @@
 // varints, and a string or a list begins with its size. Only kList and kDescribe have a reply, a ProcessReport.
 // Version 2 of that reply adds the free and the needed space. A client asks for it by setting `source` to 2, which
 // earlier releases ignore.
+// Version 3 adds the halves of a joint configuration, and is asked for in the same way.
 #ifndef LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 #define LOCKSTEP_RUNTIME_MULTI_ADMIN_ADMIN_PROTOCOL_H_
 
@@ -20,7 +21,7 @@
 namespace lockstep::runtime {
 
 inline constexpr size_t kReplicasPerPage = 500;
-inline constexpr uint64_t kReportVersion = 2;
+inline constexpr uint64_t kReportVersion = 3;
 
 // The numeric values are part of the wire format.
 enum class AdminVerb : uint8_t {

@@ -289,6 +289,10 @@ ReplicaReport AdminService::ReportOn(GroupId id) const {
       .needed_bytes = status.machine.needed_bytes};
   for (const NodeId member : members.Members())
     (members.IsVoter(member) ? report.voters : report.learners).push_back(member);
+  if (members.joint()) {
+    report.incoming_voters.assign(members.voters.begin(), members.voters.end());
+    report.outgoing_voters.assign(members.outgoing_voters.begin(), members.outgoing_voters.end());
+  }
   for (const MachineReport::Metric& metric : status.machine.metrics)
     report.metrics.emplace_back(metric.name, metric.value);
   if (const Group* const group = host_.groups.Find(id)) {

@@ -39,6 +39,9 @@ struct ReplicaReport {
   std::vector<std::string> lost_keys;
   std::vector<std::pair<std::string, uint64_t>> metrics;
   uint64_t needed_bytes = 0;  // A copy of this replica needs this much free space for bulk data.
+  // In a joint configuration, `voters` is the union of these two halves. Otherwise they are empty.
+  std::vector<NodeId> incoming_voters;
+  std::vector<NodeId> outgoing_voters;
 };
 
 struct ProcessReport {
