@@ -22,7 +22,7 @@ absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
 
 // Fails if a group other than those in `moves` may have a member on `from` that no replica can report.
 absl::Status CheckListsAllMembers(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
-  for (const runtime::ReplicaReport* replica : FindReplicasThatHideMembers(listing)) {
+  for (const runtime::ReplicaReport* replica : listing.FindReplicasThatHideMembers()) {
     if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
     return runtime::WithRemedy(
         absl::UnavailableError(absl::StrCat("group ", replica->group, " may have a member on process ", from,

@@ -89,6 +89,26 @@ class AdminCallerTest : public GroupSetFixture {
       if (absl::StrContains(path, "/snapshot-")) disk.Damage(path, disk.Content(path).size() - 1, 1);
     }
   }
+  void StartOnOlderCopy(uint32_t number) {
+    clock_.Advance(kSecond);
+    const ProcessDisks older{disks_[number].log.Durable(), disks_[number].data.Durable()};
+    ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
+    clock_.Advance(10 * kSecond);
+    Kill(number);
+    disks_[number] = older;
+    Serve(number);
+    clock_.Advance(10 * kSecond);
+  }
+  // Follows the advice for a group without a majority, which must end with a restart from `survivor`.
+  void ExpectRemediesLeadTo(uint32_t survivor) {
+    Remedy remedy = RemedyOf(Follow(PlanMove(0, 4, 0)));
+    for (const uint32_t process : {0U, survivor}) {
+      ASSERT_EQ(remedy.action, Remedy::Action::kForceRestart);
+      ASSERT_EQ(remedy.process, process);
+      remedy = RemedyOf(Follow(PlanForceRestart(process)));
+    }
+    EXPECT_EQ(Read(7, "key").reply, "old");
+  }
 
   AdminOptions admin_{{""}};
   PlacementOptions placement_{.balances_leaders = false};
@@ -112,6 +132,17 @@ TEST(AdminProtocolTest, OnlyAClientThatAsksGetsTheFreeSpace) {
   EXPECT_EQ(EncodeProcessReport(report, /*version=*/0), std::string("\1\4\1\0\0\0", 6));
   EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, 0)).value().free_bytes, UINT64_MAX);
   EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, kReportVersion + 1)).value().free_bytes, 9);
+}
+
+TEST(AdminProtocolTest, AReportOfVersion2LacksOnlyTheHalvesOfAJointConfiguration) {
+  const ProcessReport report{
+      .replicas = {{.needed_bytes = 5, .incoming_voters = {{1, 0}}, .outgoing_voters = {{2, 0}}}}, .free_bytes = 9};
+  for (const uint64_t version : {2, 3}) {
+    const ProcessReport decoded = DecodeProcessReport(EncodeProcessReport(report, version)).value();
+    EXPECT_EQ(decoded.free_bytes, 9);
+    EXPECT_EQ(decoded.replicas.at(0).needed_bytes, 5);
+    EXPECT_EQ(decoded.replicas.at(0).outgoing_voters.empty(), version == 2);
+  }
 }
 
 TEST_F(AdminCallerTest, OnlyAdministratorsAreServed) {
@@ -352,22 +383,23 @@ TEST_F(AdminCallerTest, AReplicaDoesNotAppearAfterItsRemovalSaidNotFound) {
 
 TEST_F(AdminCallerTest, TheRemediesLeadToAnOlderCopyOnceTheOthersAreLost) {
   Begin();
-  clock_.Advance(kSecond);
-  const ProcessDisks older{disks_[1].log.Durable(), disks_[1].data.Durable()};
-  ASSERT_EQ(Propose(7, "key=new").status, absl::OkStatus());
-  clock_.Advance(10 * kSecond);
-  Kill(1);
-  disks_[1] = older;
-  Serve(1);
-  clock_.Advance(10 * kSecond);
+  StartOnOlderCopy(1);
   for (const uint32_t number : {2, 3}) Kill(number);
-  Remedy remedy = RemedyOf(Follow(PlanMove(0, 4, 0)));
-  for (const uint32_t process : {0, 1}) {
-    ASSERT_EQ(remedy.action, Remedy::Action::kForceRestart);
-    ASSERT_EQ(remedy.process, process);
-    remedy = RemedyOf(Follow(PlanForceRestart(process)));
+  ExpectRemediesLeadTo(1);
+}
+
+TEST_F(AdminCallerTest, EmptyFoundersDoNotHideAnOlderCopy) {
+  Begin();
+  StartOnOlderCopy(1);
+  for (const uint32_t number : {2, 3}) {
+    Kill(number);
+    disks_[number] = {};
   }
-  EXPECT_EQ(Read(7, "key").reply, "old");
+  for (const uint32_t number : {2, 3}) Serve(number);
+  EXPECT_EQ(RemedyOf(Follow(PlanCreate("map", {1, 2, 3}))).action, Remedy::Action::kForceRestart);
+  EXPECT_TRUE(At(2).groups().empty());
+  for (const uint32_t number : {2, 3}) ASSERT_TRUE(Create(number, 7, "map", founders_).ok());
+  ExpectRemediesLeadTo(1);
 }
 
 TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsNamed) {

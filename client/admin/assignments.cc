@@ -13,10 +13,6 @@ bool IsOnProcess(const std::vector<NodeId>& members, uint32_t process) {
   return std::ranges::count(members, process, &NodeId::number) != 0;
 }
 
-bool CannotStart(const runtime::ReplicaReport& replica) {
-  return !replica.is_working && !replica.is_changing && replica.voters.empty() && replica.term == 0;
-}
-
 // A Layout says where the groups are, and what the processes have been assigned so far.
 class Layout {
  public:
@@ -37,11 +33,6 @@ class Layout {
 
   // Returns the most recent replica of each group.
   const std::map<uint64_t, const runtime::ReplicaReport*>& views() const { return views_; }
-
-  // Returns true if a quorum of the voters that the most recent replica of `group` knows have working replicas.
-  bool HasMajority(uint64_t group) const {
-    return FormQuorum(*views_.at(group), [&](NodeId voter) { return hosted_.contains({group, voter.number}); });
-  }
 
   // Assigns a new member of `view`'s group to a process other than `except`. That deletes a stopped replica there, so
   // such a process comes last, and only if a member leaves. A replica that cannot start is never chosen, because it may
@@ -100,13 +91,6 @@ std::vector<Assignment> ChooseAdditions(const Survey& listing, uint32_t voters) 
     }
   }
   return assignments;
-}
-
-std::vector<const runtime::ReplicaReport*> FindReplicasThatHideMembers(const Survey& listing) {
-  const Layout layout(listing);
-  std::vector<const runtime::ReplicaReport*> replicas = listing.ListReplicas();
-  std::erase_if(replicas, [&](const auto* each) { return !CannotStart(*each) || layout.HasMajority(each->group); });
-  return replicas;
 }
 
 }  // namespace lockstep::client

@@ -20,9 +20,6 @@ struct Assignment {
 std::vector<Assignment> ChooseReplacements(const Survey& listing, uint32_t from, uint32_t to);
 // Returns the assignments that bring each group in `listing` up to `voters` voters.
 std::vector<Assignment> ChooseAdditions(const Survey& listing, uint32_t voters);
-// Returns the replicas that cannot start, and so report no members, of the groups in which no majority works. Such a
-// group may have members that `listing` does not show.
-std::vector<const runtime::ReplicaReport*> FindReplicasThatHideMembers(const Survey& listing);
 
 }  // namespace lockstep::client
 

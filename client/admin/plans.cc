@@ -89,8 +89,12 @@ Decision AwaitLeader(const Survey& survey) {
   if (survey.ListReplicas().empty()) return NoSuchGroup(survey);
   const ReplicaReport* const newest = survey.FindNewest();
   if (newest != nullptr && newest->last_term == 0 && survey.HasMajority(*newest)) {
-    return Wait("waiting for its founders; repeat `create`, or destroy it and choose another id",
-                {Remedy::Action::kRestore});
+    const char* const first = survey.DescribeSilence().empty()
+                                  ? ""
+                                  : "start the processes that do not respond, which may have its data, and ";
+    return Wait(
+        absl::StrCat("waiting for its founders; ", first, "repeat `create`, or destroy it and choose another id"),
+        {Remedy::Action::kRestore});
   }
   if (newest != nullptr && survey.HasMajority(*newest)) {
     if (survey.IsStuckOnUnreadableEntries(*newest)) {
@@ -396,8 +400,7 @@ Plan PlanCreate(std::string kind, std::vector<uint32_t> processes) {
       return Step(survey, host.id.number, "storing the addresses",
                   {.verb = AdminVerb::kJoin, .peers = {{leader->id, host.peer_address}}});
     }
-    if (const ReplicaReport* const newest = survey.FindNewest(); newest != nullptr && newest->has_addresses)
-      return AwaitLeader(survey);
+    if (std::ranges::any_of(survey.ListReplicas(), &ReplicaReport::has_addresses)) return AwaitLeader(survey);
     AdminRequest request{.verb = AdminVerb::kCreate, .kind = kind};
     for (const uint32_t number : processes) {
       const ProcessReport* const process = survey.FindProcess(number);

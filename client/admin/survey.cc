@@ -11,18 +11,29 @@ namespace lockstep::client {
 using runtime::ProcessReport;
 using runtime::ReplicaReport;
 
+namespace {
+
+// Returns the part of `listing` that concerns `group`.
+Survey SelectGroup(const Survey& listing, uint64_t group) {
+  Survey survey;
+  for (const ProcessReport& process : listing.processes) {
+    const auto replicas = std::ranges::equal_range(process.replicas, group, {}, &ReplicaReport::group);
+    survey.processes.push_back(
+        {.status = process.status, .id = process.id, .replicas = {replicas.begin(), replicas.end()}});
+  }
+  return survey;
+}
+
+}  // namespace
+
 bool IsVoter(const ReplicaReport& view, NodeId replica) { return std::ranges::count(view.voters, replica) != 0; }
 
 bool IsMember(const ReplicaReport& view, NodeId replica) {
   return IsVoter(view, replica) || std::ranges::count(view.learners, replica) != 0;
 }
 
-bool FormQuorum(const ReplicaReport& view, const std::function<bool(NodeId)>& counts) {
-  const auto has_majority = [&counts](const std::vector<NodeId>& voters) {
-    return 2 * std::ranges::count_if(voters, counts) > std::ssize(voters);
-  };
-  if (view.outgoing_voters.empty()) return has_majority(view.voters);
-  return has_majority(view.incoming_voters) && has_majority(view.outgoing_voters);
+bool CannotStart(const ReplicaReport& replica) {
+  return !replica.is_working && !replica.is_changing && replica.voters.empty() && replica.term == 0;
 }
 
 const ProcessReport* Survey::FindProcess(uint32_t number) const {
@@ -47,6 +58,17 @@ std::string Survey::DescribeSilence() const {
     absl::StrAppend(&text, "; ", has_address ? "" : process.client_address + ": ", process.status.message());
   }
   return text;
+}
+
+std::vector<const ReplicaReport*> Survey::FindReplicasThatHideMembers() const {
+  std::vector<const ReplicaReport*> replicas = ListReplicas();
+  std::erase_if(replicas, [this](const ReplicaReport* replica) {
+    if (!CannotStart(*replica)) return true;
+    const Survey group = SelectGroup(*this, replica->group);
+    const ReplicaReport* const newest = group.FindNewest();
+    return newest != nullptr && group.HasMajority(*newest);
+  });
+  return replicas;
 }
 
 const ReplicaReport* Survey::FindReplica(uint32_t process) const {
@@ -91,13 +113,20 @@ std::string Survey::DescribeSplit() const {
 }
 
 bool Survey::HasMajority(const ReplicaReport& view, Index last_index_min) const {
+  // A replica that has stopped may hold the group's data, even if all working ones are empty.
+  const auto has_stopped = [](const ReplicaReport* replica) { return !replica->is_working && !replica->is_changing; };
+  const bool is_new = view.last_term == 0 && std::ranges::none_of(ListReplicas(), has_stopped);
   const auto works = [&](NodeId voter) {
     const ReplicaReport* const replica = FindReplica(voter.number);
     // The other founders never admit one that was created again on an emptied disk, so it stays in term 0.
     return replica != nullptr && replica->id == voter && replica->is_working && replica->last_index >= last_index_min &&
-           (replica->term != 0 || view.last_term == 0);
+           (replica->term != 0 || is_new);
   };
-  return FormQuorum(view, works);
+  const auto has_majority = [&works](const std::vector<NodeId>& voters) {
+    return 2 * std::ranges::count_if(voters, works) > std::ssize(voters);
+  };
+  if (view.outgoing_voters.empty()) return has_majority(view.voters);
+  return has_majority(view.incoming_voters) && has_majority(view.outgoing_voters);
 }
 
 bool Survey::IsStuckOnUnreadableEntries(const ReplicaReport& newest) const {

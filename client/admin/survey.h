@@ -3,7 +3,6 @@
 #define LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +18,9 @@ struct Survey {
   std::vector<const runtime::ReplicaReport*> ListReplicas() const;
   // Returns "; ADDRESS: ERROR" for each process that has not answered.
   std::string DescribeSilence() const;
+  // Returns the replicas that cannot start, and so report no members, of the groups in which no majority works. Such a
+  // group may have members that this survey does not show.
+  std::vector<const runtime::ReplicaReport*> FindReplicasThatHideMembers() const;
 
   // The following methods are for the survey of one group. They return null if there is no such replica.
   const runtime::ReplicaReport* FindReplica(uint32_t process) const;
@@ -46,8 +48,8 @@ struct Survey {
 // These functions return true if `view` lists `replica` as a voter, and as a voter or a learner, respectively.
 bool IsVoter(const runtime::ReplicaReport& view, NodeId replica);
 bool IsMember(const runtime::ReplicaReport& view, NodeId replica);
-// Returns true if `counts` holds for a majority of the voters in `view`, or of each half of a joint configuration.
-bool FormQuorum(const runtime::ReplicaReport& view, const std::function<bool(NodeId)>& counts);
+// Returns true if `replica` has failed before it could read its term and its members.
+bool CannotStart(const runtime::ReplicaReport& replica);
 
 }  // namespace lockstep::client
 
