@@ -172,6 +172,13 @@ void Driver::PostponeTimeouts() {
     effect::SetTimer again{effect::Timer::kQuorumCheck};
     Do(again);
     HandOverIfUnfit();
+    if (!pace_->HasTargetDeclined(ReadClock().micros, state_, peer_activity_)) return;
+    const RequestId id = state_.transfer->request_id;
+    const absl::Status why =
+        absl::UnknownError(absl::StrCat("it may yet happen, but node ", ToString(state_.transfer->target),
+                                        " has not campaigned: see its log, and try again"));
+    Enqueue(input::Cancel{id});
+    Finish(id, {.status = why, .reason = effect::Reason::kTimedOut, .leader = state_.leader});
   }
 }
 

@@ -104,7 +104,10 @@ void Pace::OnStep(const Input& input, const State& state, const EffectSink& effe
   }
   if (!commit_.has_value() && has_new_entry) commit_ = {state.log.last_index(), now};
   TimeFollowers(now, state, has_new_entry);
-  if (target != kNoNode) handed_over_micros_ = now;
+  if (target != kNoNode) {
+    handed_over_micros_ = now;
+    handed_over_round_ = state.leading.round;
+  }
   if (BeginsTransfer(input.event, state)) target = state.transfer->target;
   if (target != kNoNode) target_due_micros_ = now + 2 * followers_[target].store_micros;
 }
@@ -205,6 +208,15 @@ int64_t Pace::ElectionDelay(int64_t now_micros, int64_t drawn_micros, const Stat
                       (yields_ ? 2 * patience : 0);
   // The delay is short, so that a newer measurement takes effect soon.
   return std::clamp<int64_t>(due - now_micros, 0, floor_micros_);
+}
+
+bool Pace::HasTargetDeclined(int64_t now_micros, const State& leader, const PeerActivity& activity) const {
+  if (!leader.transfer.has_value() || !leader.transfer->timeout_now_sent || !handed_over_micros_.has_value())
+    return false;
+  const Peer* const target = FindPeer(leader.leading.peers, leader.transfer->target);
+  // An answer to an earlier round may have been long on its way, and a later round may overtake the message.
+  return target != nullptr && target->progress.acked_round > handed_over_round_ &&
+         activity.HasRespondedWithin(target->id, now_micros - *handed_over_micros_ - floor_micros_);
 }
 
 int64_t Pace::SuccessionDelay(int64_t now_micros) const {

@@ -51,6 +51,10 @@ class Pace {
   // A new entry would then cost it the election, and a second target would split the vote with it.
   bool AwaitsTransferTarget(int64_t now_micros) const { return now_micros < target_due_micros_; }
 
+  // Returns true if the target of this leader's transfer still follows it, an election timeout after it was told to
+  // campaign. The target has then lost or ignored that message, so writes need not wait for it.
+  bool HasTargetDeclined(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
+
   // Returns how much longer a former leader that cannot serve must leave the election to the others, or 0. They may
   // need slower voters than it does, so the time doubles whenever it has been elected as its own successor.
   int64_t SuccessionDelay(int64_t now_micros) const;
@@ -95,7 +99,8 @@ class Pace {
   int64_t target_due_micros_ = INT64_MIN;
   // This node told a target to campaign at this time, and has seen no leader since.
   std::optional<int64_t> handed_over_micros_;
-  int64_t succession_micros_ = 0;  // The others get this long after a handover.
+  uint64_t handed_over_round_ = 0;  // This was its last round of heartbeats before that.
+  int64_t succession_micros_ = 0;   // The others get this long after a handover.
 
   int64_t election_timer_set_micros_ = 0;
   int64_t quorum_check_set_micros_ = 0;

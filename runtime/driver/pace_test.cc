@@ -235,6 +235,30 @@ TEST(PaceTest, ATransferWhoseTargetCrashesPausesWritesForTwoTimeoutsOrFourWrites
   }
 }
 
+TEST(PaceTest, ATransferEndsSoonOnSlowDisksIfItsTargetGoesOnFollowing) {
+  for (int phase = 0; phase < 14; ++phase) {
+    SCOPED_TRACE(phase);
+    PacedCluster cluster(3);
+    cluster.SetSpeed(3 * kTimeoutMicros, 0);
+    cluster.StartAll();
+    const uint32_t first = cluster.AwaitLeader();
+    ASSERT_NO_FATAL_FAILURE(cluster.ExpectSteadyService(first));
+    ASSERT_TRUE(cluster.AwaitAllApplied());
+    cluster.clock().Advance((phase + 1) * kTimeoutMicros / 2);
+    Driver& leader = cluster.driver(first);
+    const NodeId target = cluster.driver(cluster.After(first)).state().id;
+    Answer result;
+    ASSERT_TRUE(leader.TransferLeadership(target, [&result](const Answer& answer) { result = answer; }).ok());
+    cluster.cut_off = {target.number};
+    cluster.clock().Advance(kTimeoutMicros / 2);
+    ASSERT_TRUE(leader.state().transfer.has_value() && leader.state().transfer->timeout_now_sent);
+    cluster.cut_off = {};
+    cluster.clock().Advance(3 * kTimeoutMicros);
+    EXPECT_EQ(result.reason, effect::Reason::kTimedOut);
+    cluster.ExpectSteadyService(first);
+  }
+}
+
 TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
   PacedCluster cluster(3);
   cluster.StartAll();

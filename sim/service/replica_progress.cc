@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "core/progress.h"
 #include "runtime/limits/memory_budget.h"
 #include "sim/service/service_replica.h"
 
@@ -14,7 +15,8 @@ constexpr int64_t kClientTimeoutsMax = 17;
 
 // This many checks may find the same work undone although nothing hinders it.
 constexpr int64_t kUnhinderedChecksMax = 3;
-// A failed leadership transfer pauses all writes for two quorum checks. On slow hardware, each waits for two writes.
+// A transfer's target may be storing entries or its vote for two quorum checks. On slow hardware, each takes two
+// writes.
 constexpr int64_t kWritesPerTransferMax = 4;
 // A lock's waiter notices this soon that its caller has gone.
 constexpr int64_t kHeldMicrosMax = 500'000;
@@ -117,7 +119,10 @@ void ServiceReplica::CheckLeasesExpire() {
   if (const auto& transfer = state().transfer; transfer.has_value()) {
     if (std::exchange(transfer_id_, transfer->request_id) != transfer->request_id) transfer_micros_ = 0;
     transfer_micros_ += interval;
-    if (transfer_micros_ <= kWritesPerTransferMax * headway().latency_micros) return;
+    const Peer* const target = FindPeer(state().leading.peers, transfer->target);
+    const bool has_declined =
+        transfer->timeout_now_sent && target != nullptr && target->progress.acked_round + 1 >= state().leading.round;
+    if (!has_declined && transfer_micros_ <= kWritesPerTransferMax * headway().latency_micros) return;
   }
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {
