@@ -17,7 +17,7 @@ namespace {
 
 // The log rests when no commit has ended for so long.
 constexpr int64_t kRestMicros = 10'000;
-constexpr int64_t kElectionTimeoutsPerSnapshotRetry = 10;
+constexpr int64_t kElectionTimeoutsPerStorageRetry = 10;
 
 bool IsHeartbeatOrReply(const Event& event) {
   const auto* const receive = std::get_if<input::Receive>(&event);
@@ -259,11 +259,7 @@ void Driver::TakeInput(Queued&& queued) {
     if (taken->ok) {
       OnStorage(absl::OkStatus());
     } else {
-      // All retries of one period are due at its end, so they lead to one attempt.
-      const int64_t period = kElectionTimeoutsPerSnapshotRetry * options_.election_timeout_micros;
-      host_.scheduler.RunAfter(period - input_.now.micros % period, lifetime_.Guard([this] {
-        if (!storage_.ok() && !state_.storage.failing) TakeSnapshot();
-      }));
+      RetryStorageLater();
     }
   }
   input_payloads_.clear();
@@ -277,6 +273,18 @@ void Driver::TakeInput(Queued&& queued) {
     Finish(cancel->request_id, {absl::UnknownError("it may have happened, or may yet: withdrawn by the caller"),
                                 effect::Reason::kCancelled, state_.leader, 0, ""});
   }
+}
+
+// Repeats the writes that the core does not, so that an idle node becomes healthy again together with its disk.
+void Driver::RetryStorageLater() {
+  // All retries of one period are due at its end, so they lead to one attempt.
+  const int64_t period = kElectionTimeoutsPerStorageRetry * options_.election_timeout_micros;
+  host_.scheduler.RunAfter(period - ReadClock().micros % period, lifetime_.Guard([this] {
+    if (!stopped_.ok() || storage_.ok() || state_.storage.failing) return;
+    writes_.RetryCompaction();
+    TakeSnapshot();
+    ScheduleTurn();
+  }));
 }
 
 // A heartbeat carries the leader's commit index as far as this log reaches. Until that index is in the leader's own

@@ -142,6 +142,7 @@ class Driver final : public Consensus, public MessageReceiver {
   void ShrinkCache(Index disposable);
   void QueueProposals();
   void TakeInput(Queued&& queued);
+  void RetryStorageLater();
   void FindCatchUpIndex();
   void AssignPayloads(std::vector<Payload> payloads, Index last_before);
   Now ReadClock() const { return host_.clock.ReadMonotonic(); }

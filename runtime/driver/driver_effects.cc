@@ -59,6 +59,7 @@ void Driver::OnCommitted(const absl::Status& status) {
   committed_micros_ = ReadClock().micros;
   // A log that is written does not mean that the state has space.
   if (!status.ok() || !applier_.is_full()) OnStorage(status);
+  if (!status.ok() && !state_.storage.failing) RetryStorageLater();
   ScheduleTurn();
 }
 

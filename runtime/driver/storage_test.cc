@@ -65,6 +65,22 @@ class StorageTest : public testing::Test {
   absl::Status refusal;
 };
 
+TEST_F(StorageTest, AnIdleNodeIsHealthyAgainOnceItCanCompactItsLog) {
+  core.snapshot_trailing_entries = 0;
+  const uint32_t leader = Start(3);
+  const uint32_t idle = Other(leader);
+  Put(leader, "key=value");
+  ExpectAllEqual();
+  cluster->driver(idle).TakeSnapshot();
+  for (int i = 0; i < 10'000 && cluster->driver(idle).state().log.base_index() == 0; ++i) cluster->clock().Advance(10);
+  cluster->disk(idle).sync_fails = true;
+  cluster->clock().Advance(30'000'000);
+  ASSERT_EQ(watchers[idle].storage.size(), 1U);
+  cluster->disk(idle).sync_fails = false;
+  cluster->clock().Advance(30'000'000);
+  EXPECT_EQ(watchers[idle].storage.back(), absl::OkStatus());
+}
+
 // ---- A full disk ---------------------------------------------------------------------------------------
 
 TEST_F(StorageTest, WhatAFullDiskDidNotTakeIsNotAcknowledged) {
@@ -235,7 +251,8 @@ TEST_F(StorageTest, AnEntryThatIsWrittenAgainAndReplacedAtOnceKeepsItsOwnCommand
   const auto append = [&](uint32_t source, Term term, const std::string& command) {
     const auto bytes = static_cast<uint32_t>(command.size());
     const AppendEntries body{last, last.index, {{term, bytes, EntryKind::kCommand}}, {}};
-    cluster->driver(follower).Receive({0, {{source, 0}, {follower, 0}, term, body}, {MakePayload(SharedBytes(command))}, {}});
+    cluster->driver(follower).Receive(
+        {0, {{source, 0}, {follower, 0}, term, body}, {MakePayload(SharedBytes(command))}, {}});
   };
   cluster->disk(follower).sync_fails = true;
   append(leader, last.term, "a=old");

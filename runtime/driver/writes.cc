@@ -44,6 +44,10 @@ void Writes::Compact(LogPosition base, const ConfigurationEntry& configuration) 
   failed_compaction_.reset();
 }
 
+void Writes::RetryCompaction() {
+  if (const std::optional<Beginning> failed = failed_compaction_) Compact(failed->base, failed->configuration);
+}
+
 void Writes::Reset(LogPosition base, const ConfigurationEntry& configuration, Completion done) {
   Begin();
   log_.Reset(base, configuration);
@@ -83,8 +87,8 @@ void Writes::Committed(const absl::Status& status) {
     if (!batch.ids.empty()) failing_ = batch.ids.back();
     if (batch.compaction.has_value()) failed_compaction_ = batch.compaction;
     if (dropped.compaction.has_value()) failed_compaction_ = dropped.compaction;
-  } else if (const std::optional<Beginning> failed = failed_compaction_; failed.has_value()) {
-    Compact(failed->base, failed->configuration);
+  } else {
+    RetryCompaction();
   }
   for (const WriteId id : batch.ids) {
     if (status.ok()) {

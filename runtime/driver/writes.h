@@ -38,6 +38,8 @@ class Writes {
   void BeginAfter(LogPosition base, const ConfigurationEntry& configuration);
   // Not the core's: no completion is told. One that fails is repeated after the next commit that succeeds.
   void Compact(LogPosition base, const ConfigurationEntry& configuration);
+  // Repeats the last compaction now, if it has failed.
+  void RetryCompaction();
   // Empties the log for a snapshot; `done` hears when that is durable.
   void Reset(LogPosition base, const ConfigurationEntry& configuration, Completion done);
 
