@@ -12,9 +12,7 @@
 #include "core/transfer.h"
 
 namespace lockstep {
-namespace {
 
-// The last index of a page that begins at `first`: at least one entry, then as many as fit.
 Index EndOfPage(const State& state, Index first) {
   Index last = first;
   uint64_t bytes = state.log.At(first).bytes;
@@ -25,6 +23,8 @@ Index EndOfPage(const State& state, Index first) {
   }
   return last;
 }
+
+namespace {
 
 // Whether the payloads from `first` on are no longer at hand and have been asked for.
 bool LoadIfNeeded(Context& context, Peer& peer, Index first, Index last) {

@@ -16,6 +16,9 @@ void ReceiveHeartbeatReply(Context& context, const Message& message, const Heart
 void EntriesLoaded(Context& context, const input::EntriesLoaded& loaded);
 void PeerUnreachable(Context& context, NodeId id);
 
+// Returns the last index of the page that begins at `first`. A page has at least one entry, and then as many as fit.
+Index EndOfPage(const State& state, Index first);
+
 // Sends `peer` the next page of entries, if there is one and the window allows; `even_empty`: also without
 // entries, to carry the commit index or to ask where the logs agree. A peer that needs compacted entries gets a
 // snapshot. Returns whether something was sent.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "runtime/driver/testing/memory_cluster.h"
 
 namespace lockstep::runtime {
@@ -79,6 +80,27 @@ TEST_F(CatchUpThrottleTest, AMemberThatGainsByItselfSlowsNobody) {
   WriteFor(8 * kSecond);
   EXPECT_LE(lag(), 3U);
   EXPECT_TRUE(changes_.empty());
+}
+
+TEST_F(CatchUpThrottleTest, AMemberOvertakesDeepPipelinesAlthoughItsEntriesMustBeRead) {
+  cluster_.options.payload_cache_bytes = 1;
+  cluster_.options.core.resident_entries = 1;
+  Start(/*sync_micros=*/8000, /*window=*/64);
+  for (const uint32_t number : {1, 2, 3}) cluster_.disk(number).delay = 8000;
+  const auto stream = [this](int writes) {
+    for (int i = 0; i < writes; ++i, cluster_.clock().Advance(2000)) {
+      const SharedBytes command(absl::StrCat("key", now(), "=", i));
+      ASSERT_TRUE(cluster_.driver(leader_).Propose(command, [](const Answer&) {}).ok());
+    }
+  };
+  cluster_.cut_off = {laggard_};
+  stream(500);
+  cluster_.cut_off = {};
+  stream(1500);
+  EXPECT_LT(lag(), 64U);
+  EXPECT_TRUE(changes_.empty());
+  ASSERT_TRUE(cluster_.AwaitAllApplied());
+  EXPECT_EQ(cluster_.machine(laggard_).map(), cluster_.machine(leader_).map());
 }
 
 TEST_F(CatchUpThrottleTest, StoppingTheMemberEndsTheHelp) {

@@ -1,10 +1,12 @@
 // What the driver does for each effect of the core.
 #include <algorithm>
+#include <iterator>
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "core/progress.h"
 #include "runtime/driver/driver.h"
+#include "runtime/driver/read_ahead.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
 namespace lockstep::runtime {
@@ -151,13 +153,18 @@ void Driver::Do(effect::Send& send) {
 }
 
 void Driver::Do(effect::LoadEntries& load) {
+  const auto has_page = [&load](const Queued& queued) {
+    const auto* const page = std::get_if<input::EntriesLoaded>(&queued.event);
+    return page != nullptr && page->ok && page->peer == load.peer && page->first == load.first &&
+           page->last == load.last;
+  };
   if (host_.sender.DefersCatchUp(load.peer)) {
+    std::erase_if(inputs_, has_page);
     return Enqueue(input::EntriesLoaded{load.peer, load.first, load.last, false});
   }
-  std::vector<Term> terms;
-  for (Index index = load.first; index <= load.last; ++index) terms.push_back(*state_.log.TermAt(index));
+  if (std::ranges::any_of(inputs_, has_page)) return;
   // The last part may still be at hand, and not even on disk.
-  const Index held = std::clamp(cache_.first(), load.first, load.last + 1);
+  const Index held = std::max(cache_.first(), load.first);
   std::vector<Payload> tail;
   for (Index index = held; index <= load.last; ++index) {
     if (state_.log.At(index).kind != EntryKind::kCommand) continue;
@@ -165,18 +172,26 @@ void Driver::Do(effect::LoadEntries& load) {
     LOCKSTEP_CHECK(cached != nullptr);
     tail.push_back(*cached);
   }
-  if (held == load.first) return FinishLoad(load, terms, std::move(tail));
-  host_.log.ReadInBackground(load.first, held - 1,
-                             lifetime_.Guard([this, load, terms = std::move(terms),
-                                              tail = std::move(tail)](absl::StatusOr<std::vector<Payload>> read) {
-                               // A repair gives up once the log has dropped its entry.
-                               const bool dropped = load.first < state_.log.first_index() ||
-                                                    state_.log.TermAt(load.last) != terms.back();
-                               if (!read.ok() && dropped && data_log_ != nullptr) return FinishLoad(load, terms, {});
-                               if (!read.ok()) return Stop(read.status());
-                               read->insert(read->end(), tail.begin(), tail.end());
-                               FinishLoad(load, terms, *std::move(read));
-                             }));
+  // A read of bulk data can wait for a repair, which must not hold up the entries before it.
+  const std::vector<LogPage> pages = ChoosePagesToRead(state_, load, data_log_ == nullptr ? held - 1 : 0);
+  if (held == load.first) return FinishLoad(load, pages.front().terms, std::move(tail));
+  auto finish = [this, pages, tail = std::move(tail)](absl::StatusOr<std::vector<Payload>> read) {
+    // A repair gives up once the log has dropped its entry.
+    const LogPage& asked = pages.front();
+    const bool dropped =
+        asked.load.first < state_.log.first_index() || state_.log.TermAt(asked.load.last) != asked.terms.back();
+    if (!read.ok() && dropped && data_log_ != nullptr) return FinishLoad(asked.load, asked.terms, {});
+    if (!read.ok()) return Stop(read.status());
+    read->insert(read->end(), tail.begin(), tail.end());
+    auto next = std::make_move_iterator(read->begin());
+    for (const LogPage& page : pages) {
+      LOCKSTEP_CHECK(page.commands <= read->end() - next.base());
+      FinishLoad(page.load, page.terms, {next, next + page.commands});
+      next += page.commands;
+    }
+  };
+  host_.log.ReadInBackground(load.first, std::min(held - 1, pages.back().load.last),
+                             lifetime_.Guard(std::move(finish)));
 }
 
 void Driver::FinishLoad(const effect::LoadEntries& load, const std::vector<Term>& terms,

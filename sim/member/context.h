@@ -98,8 +98,6 @@ struct Context : StackContext {
   int64_t last_failed_micros = 0;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
-  // If this is set, it is called when a leader begins to slow writes down for a member that lags.
-  std::function<void()> on_slowing_writes;
   // If this is set, it is called when a member slows down in the middle of a command.
   std::function<void()> while_applying;
   // If this is set, it is called when the member on `server` learns that a quorum has confirmed its leader.

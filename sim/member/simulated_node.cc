@@ -51,11 +51,6 @@ class MemberChecker final : public StepChecker {
     StepChecker::OnStep(input, state, effects);
   }
 
-  void OnSlowingFor(NodeId member) override {
-    if (member != kNoNode && context_.on_slowing_writes != nullptr) context_.on_slowing_writes();
-    StepChecker::OnSlowingFor(member);
-  }
-
  private:
   // Returns true if a quorum has just confirmed a request of this node.
   bool IsNewlyConfirmed(const State& state, const EffectSink& effects) {

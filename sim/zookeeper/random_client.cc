@@ -3,6 +3,7 @@
 namespace lockstep::sim::zk {
 namespace {
 
+constexpr size_t kOpenRequestsMax = 48;
 constexpr uint64_t kWriteKind = 1;
 constexpr int64_t kRushPeriodMicros = 500'000;
 
@@ -29,7 +30,7 @@ void RandomClient::Rush(uint64_t kind, int requests) {
       Rush(generator_.DrawKindForRush(), count);
     });
   }
-  if (session_.is_connected() && session_.open_requests() < open_requests_max_) {
+  if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax) {
     session_.Send(generator_.Draw(session_.ledger()->tree(), kind), nullptr);
     if (writes_between_) session_.Send(generator_.Draw(session_.ledger()->tree(), kWriteKind), nullptr);
   }
@@ -47,7 +48,7 @@ void RandomClient::Think() {
   const int64_t micros_max = hurries ? context_.world.scenario.network_delay_max_micros : think_micros_max_;
   timer_.Set(context_.world.choices.Between(100, 100 + micros_max), [this] {
     Think();
-    if (session_.is_connected() && session_.open_requests() < open_requests_max_) Act();
+    if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax) Act();
   });
 }
 

@@ -3,7 +3,6 @@
 #ifndef LOCKSTEP_SIM_ZOOKEEPER_RANDOM_CLIENT_H_
 #define LOCKSTEP_SIM_ZOOKEEPER_RANDOM_CLIENT_H_
 
-#include <cstddef>
 #include <cstdint>
 
 #include "runtime/clock.h"
@@ -22,8 +21,6 @@ class RandomClient {
   void Stop();
   // Sends a few reads in a later task. Requires: Stop has not been called.
   void ReadSoon();
-  // Makes the client wait for the responses to one burst before it sends the next.
-  void AwaitEachBurst() { open_requests_max_ = 1; }
 
   const Session& session() const { return session_; }
 
@@ -41,7 +38,6 @@ class RandomClient {
   RequestGenerator& generator_;
   const int64_t think_micros_max_;
   const int64_t burst_max_;
-  size_t open_requests_max_ = 48;
   Session session_;
   runtime::Timer timer_;
   runtime::Timer rush_timer_;

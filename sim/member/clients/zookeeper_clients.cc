@@ -135,10 +135,6 @@ void ZooKeeperClients::Parts::Start() {
   context_.while_applying = [this] {
     for (zk::RandomClient& client : clients_) client.ReadSoon();
   };
-  // A leader delays a write by only one election timeout, so it cannot promise that a member overtakes deep pipelines.
-  context_.on_slowing_writes = [this] {
-    for (zk::RandomClient& client : clients_) client.AwaitEachBurst();
-  };
   uint32_t number = 0;
   for (int64_t count = world_.choices.Between(1, 4); count > 0; --count)
     clients_.emplace_back(zk_, ++number, generator_);
