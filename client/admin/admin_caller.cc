@@ -22,13 +22,28 @@ absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
 
 // Fails if a group other than those in `moves` may have a member on `from` that no replica can report.
 absl::Status CheckListsAllMembers(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
-  for (const runtime::ReplicaReport* replica : listing.FindReplicasThatHideMembers()) {
+  for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
+    if (!CannotStart(*replica) || !listing.LacksMajority(replica->group)) continue;
     if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
     return runtime::WithRemedy(
         absl::UnavailableError(absl::StrCat("group ", replica->group, " may have a member on process ", from,
                                             ", but too few of its replicas run to tell: recover that group, or "
                                             "`destroy` it if it is lost, and repeat the call; process ",
                                             replica->id.number, " reports: ", replica->trouble)),
+        {runtime::Remedy::Action::kInspect, replica->id.number});
+  }
+  return absl::OkStatus();
+}
+
+// Fails if a group other than those in `additions` has enough voters only because lost ones count.
+absl::Status CheckVotersWork(const Survey& listing, const std::vector<Assignment>& additions) {
+  for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
+    if (!listing.LacksMajority(replica->group)) continue;
+    if (std::ranges::count(additions, replica->group, &Assignment::group) != 0) continue;
+    return runtime::WithRemedy(
+        absl::UnavailableError(absl::StrCat(
+            "a majority of the voters of group ", replica->group,
+            " do not work: recover each such group that `list` shows, and repeat the call", listing.DescribeSilence())),
         {runtime::Remedy::Action::kInspect, replica->id.number});
   }
   return absl::OkStatus();
@@ -215,7 +230,10 @@ void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
 }
 
 void AdminCaller::Replicate(uint32_t voters, Done done) {
-  const auto choose = [voters](const Survey& listing) { return Choice{ChooseAdditions(listing, voters)}; };
+  const auto choose = [voters](const Survey& listing) {
+    const std::vector<Assignment> additions = ChooseAdditions(listing, voters);
+    return Choice{additions, CheckVotersWork(listing, additions)};
+  };
   MoveAll(0, 0, choose, std::move(done));
 }
 

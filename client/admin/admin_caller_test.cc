@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/machine/epoch.h"
 #include "runtime/multi/admin/admin_service.h"
 #include "runtime/multi/testing/group_set_fixture.h"
 
@@ -399,7 +400,43 @@ TEST_F(AdminCallerTest, EmptyFoundersDoNotHideAnOlderCopy) {
   EXPECT_EQ(RemedyOf(Follow(PlanCreate("map", {1, 2, 3}))).action, Remedy::Action::kForceRestart);
   EXPECT_TRUE(At(2).groups().empty());
   for (const uint32_t number : {2, 3}) ASSERT_TRUE(Create(number, 7, "map", founders_).ok());
+  EXPECT_TRUE(absl::StrContains(Follow(PlanForceRestart(0)).message(), "process 1 reports: "));
   ExpectRemediesLeadTo(1);
+}
+
+TEST(SurveyTest, AFounderThatStartedAgainIsNotNewerThanTheMemberThatReplacedIt) {
+  const NodeId founder{1, 0};
+  const NodeId successor{4, 0};
+  ReplicaReport empty{
+      .id = founder, .is_working = true, .term = 6, .last_term = 6, .last_index = 6, .voters = {founder}};
+  const ReplicaReport full{.id = successor,
+                           .is_working = true,
+                           .term = 2,
+                           .last_term = 2,
+                           .last_index = 49,
+                           .configuration_index = 40,
+                           .voters = {successor}};
+  const auto newest = [&] { return client::Survey{{{.replicas = {empty}}, {.replicas = {full}}}}.FindNewest()->id; };
+  EXPECT_EQ(newest(), successor);
+  // A forced restart, which begins an epoch, is the operator's choice.
+  while (EpochOf(empty.term) == 0) empty.last_term = empty.term *= 2;
+  EXPECT_EQ(newest(), founder);
+}
+
+TEST_F(AdminCallerTest, NeitherCreateNorReplicateHidesALostMajority) {
+  for (uint32_t number = 1; number <= 5; ++number) Serve(number);
+  CreateGroups(7, 7);
+  ASSERT_EQ(Propose(7, "key=old").status, absl::OkStatus());
+  clock_.Advance(kSecond);
+  for (const uint32_t number : {2, 3}) {
+    Kill(number);
+    disks_[number] = {};
+    Serve(number, /*incarnation=*/1);
+  }
+  EXPECT_EQ(RemedyOf(Follow(PlanCreate("map", {1, 2, 3}))).action, Remedy::Action::kForceRestart);
+  EXPECT_TRUE(At(2).groups().empty());
+  const absl::Status status = Call([](auto& admin, const auto& done) { admin.Replicate(3, done); });
+  EXPECT_TRUE(absl::StrContains(status.message(), "voters of group 7 do not work")) << status;
 }
 
 TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsNamed) {

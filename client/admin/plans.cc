@@ -196,8 +196,18 @@ Remedy LastResort(const Survey& survey, uint32_t after) {
   return {Remedy::Action::kRestore};
 }
 
+Decision NoSurvivor(const Survey& survey) {
+  std::string why =
+      "there is no working replica with data to restart it from; a former member must be named, or an older copy, with "
+      "--on. Without either, restore a backup; `lockstep objects export` saves what is intact of a group's objects";
+  for (const ReplicaReport* replica : survey.ListReplicas()) {
+    if (!replica->is_working) absl::StrAppend(&why, "; process ", replica->id.number, " reports: ", replica->trouble);
+  }
+  return Refuse(why + survey.DescribeSilence(), LastResort(survey, 0));
+}
+
 std::string DescribeLogs(const ReplicaReport& chosen, const ReplicaReport* newest) {
-  if (!chosen.is_working) return "";
+  if (!chosen.is_working) return ", which has stopped: " + chosen.trouble;
   const std::string own = absl::StrCat(", whose log ends at entry ", chosen.last_index);
   if (newest == nullptr ||
       std::tie(newest->last_term, newest->last_index) <= std::tie(chosen.last_term, chosen.last_index))
@@ -409,8 +419,11 @@ Plan PlanCreate(std::string kind, std::vector<uint32_t> processes) {
     }
     if (survey.ListReplicas().empty() && !survey.DescribeSilence().empty()) return MayExist(survey);
     for (const uint32_t number : processes) {
-      if (survey.FindReplica(number) == nullptr)
-        return Step(survey, number, absl::StrCat("creating a replica on process ", number), request);
+      if (survey.FindReplica(number) != nullptr) continue;
+      // A group starts only with all of its founders, so one that is missing after that has lost its disk.
+      if (std::ranges::any_of(survey.ListReplicas(), [](const auto* each) { return each->last_index != 0; }))
+        return AwaitLeader(survey);
+      return Step(survey, number, absl::StrCat("creating a replica on process ", number), request);
     }
     // A founder that has restarted meanwhile needs the addresses again.
     constexpr size_t kTurnsPerReminder = 10;
@@ -453,20 +466,14 @@ Plan PlanForceRestart(uint32_t survivor) {
     const ReplicaReport* const newest = survey.FindNewest();
     const bool is_stuck =
         newest != nullptr && (survivor == 0 || survivor == newest->id.number) && survey.IsStuckOnLostObjects(*newest);
-    if (survey.FindLeader() != nullptr || (newest != nullptr && survey.HasMajority(*newest) && !is_stuck)) {
+    if (survey.FindLeader() != nullptr ||
+        (newest != nullptr && newest->last_index != 0 && survey.HasMajority(*newest) && !is_stuck)) {
       return ConcludeRestart(survey, survivor);
     }
     const ReplicaReport* const chosen = survivor != 0 ? survey.FindReplica(survivor) : newest;
     if (chosen == nullptr && survivor != 0) return NoReplicaOn(survey, survivor);
-    if (chosen == nullptr) {
-      return Refuse(
-          "there is no working replica to restart it from; a former member must be named, or an older copy, with --on. "
-          "Without either, restore a backup" +
-              survey.DescribeSilence(),
-          LastResort(survey, 0));
-    }
-    if (const std::string failed = DescribeFailedVoters(survey, newest);
-        survivor == 0 && chosen->last_index != 0 && !failed.empty()) {
+    if (chosen == nullptr || (survivor == 0 && chosen->last_index == 0)) return NoSurvivor(survey);
+    if (const std::string failed = DescribeFailedVoters(survey, newest); survivor == 0 && !failed.empty()) {
       return Refuse(absl::StrCat("first repair the files of a failed voter, or give up its writes with --on=",
                                  chosen->id.number, failed),
                     {Remedy::Action::kForceRestart, chosen->id.number});

@@ -5,23 +5,22 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "runtime/machine/epoch.h"
 
 namespace lockstep::client {
 
+using runtime::EpochOf;
 using runtime::ProcessReport;
 using runtime::ReplicaReport;
 
 namespace {
 
-// Returns the part of `listing` that concerns `group`.
-Survey SelectGroup(const Survey& listing, uint64_t group) {
-  Survey survey;
-  for (const ProcessReport& process : listing.processes) {
-    const auto replicas = std::ranges::equal_range(process.replicas, group, {}, &ReplicaReport::group);
-    survey.processes.push_back(
-        {.status = process.status, .id = process.id, .replicas = {replicas.begin(), replicas.end()}});
-  }
-  return survey;
+// Returns true if the members have changed from those of `earlier` to those of `later`, so that neither knows the
+// other.
+bool HasReplaced(const ReplicaReport& later, const ReplicaReport& earlier) {
+  return later.is_working && EpochOf(later.term) == EpochOf(earlier.term) &&
+         later.configuration_index > earlier.configuration_index && IsVoter(later, later.id) &&
+         IsVoter(earlier, earlier.id) && !IsMember(later, earlier.id) && !IsMember(earlier, later.id);
 }
 
 }  // namespace
@@ -60,15 +59,15 @@ std::string Survey::DescribeSilence() const {
   return text;
 }
 
-std::vector<const ReplicaReport*> Survey::FindReplicasThatHideMembers() const {
-  std::vector<const ReplicaReport*> replicas = ListReplicas();
-  std::erase_if(replicas, [this](const ReplicaReport* replica) {
-    if (!CannotStart(*replica)) return true;
-    const Survey group = SelectGroup(*this, replica->group);
-    const ReplicaReport* const newest = group.FindNewest();
-    return newest != nullptr && group.HasMajority(*newest);
-  });
-  return replicas;
+bool Survey::LacksMajority(uint64_t group) const {
+  Survey part;
+  for (const ProcessReport& process : processes) {
+    const auto replicas = std::ranges::equal_range(process.replicas, group, {}, &ReplicaReport::group);
+    part.processes.push_back(
+        {.status = process.status, .id = process.id, .replicas = {replicas.begin(), replicas.end()}});
+  }
+  const ReplicaReport* const newest = part.FindNewest();
+  return newest == nullptr || !part.HasMajority(*newest);
 }
 
 const ReplicaReport* Survey::FindReplica(uint32_t process) const {
@@ -87,7 +86,10 @@ const ReplicaReport* Survey::FindLeader() const {
 const ReplicaReport* Survey::FindNewest() const {
   const auto rank = [](const ReplicaReport* replica) { return std::pair(replica->last_term, replica->last_index); };
   const ReplicaReport* newest = nullptr;
-  for (const ReplicaReport* replica : ListReplicas()) {
+  const std::vector<const ReplicaReport*> replicas = ListReplicas();
+  for (const ReplicaReport* replica : replicas) {
+    // Founders that have started again on empty disks can reach a later term than the members that had replaced them.
+    if (std::ranges::any_of(replicas, [replica](const auto* other) { return HasReplaced(*other, *replica); })) continue;
     if (replica->is_working && !replica->voters.empty() && (newest == nullptr || rank(replica) > rank(newest)))
       newest = replica;
   }

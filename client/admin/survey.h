@@ -18,9 +18,8 @@ struct Survey {
   std::vector<const runtime::ReplicaReport*> ListReplicas() const;
   // Returns "; ADDRESS: ERROR" for each process that has not answered.
   std::string DescribeSilence() const;
-  // Returns the replicas that cannot start, and so report no members, of the groups in which no majority works. Such a
-  // group may have members that this survey does not show.
-  std::vector<const runtime::ReplicaReport*> FindReplicasThatHideMembers() const;
+  // Returns true if too few voters of `group` work to form a quorum.
+  bool LacksMajority(uint64_t group) const;
 
   // The following methods are for the survey of one group. They return null if there is no such replica.
   const runtime::ReplicaReport* FindReplica(uint32_t process) const;
