@@ -45,11 +45,31 @@ class Renewer {
 
 }  // namespace
 
+absl::Status FileStore::CheckIdsAreUnused() {
+  absl::Status doubt;
+  // The names are asked again after each data group, because its objects may be those of a concurrent put.
+  for (uint64_t group = kFirstDataGroup; !*has_checked_ids_; ++group) {
+    const lockstep::Answer is_new = names_.Propose("new");
+    if (!is_new.ok()) return is_new.why;
+    if (is_new.reply != "yes") break;
+    if (!doubt.ok() || group > kLastDataGroup) return doubt;
+    const absl::StatusOr<lockstep::ObjectPage> page = objects_.List(group, "", "", /*limit=*/1);
+    doubt = page.status();
+    if (!page.ok() || page->objects.empty()) continue;
+    doubt = absl::FailedPreconditionError(absl::StrCat(
+        "the names have been lost, and a put would replace objects that group ", group,
+        " still has: save them with `lockstep objects export`, and restore a backup or start a new store"));
+  }
+  *has_checked_ids_ = true;
+  return absl::OkStatus();
+}
+
 absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSource& source,
                             const lockstep::ObjectProgress& progress, int64_t lease_millis) {
   if (name.empty() || name.size() > kNameBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat("a name must have 1 to ", kNameBytesMax, " bytes"));
   }
+  if (absl::Status status = CheckIdsAreUnused(); !status.ok()) return status;
   File file{.name = name};
   const lockstep::Answer reserved = names_.Propose(absl::StrCat("reserve ", lease_millis));
   if (!reserved.ok()) return reserved.why;

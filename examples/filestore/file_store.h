@@ -5,8 +5,10 @@
 #ifndef LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 #define LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
@@ -53,10 +55,14 @@ class FileStore {
   absl::Status AbandonBackup(const std::string& name);
 
  private:
+  // Fails if the names group has been founded again on empty disks, and would give out the ids of surviving objects.
+  absl::Status CheckIdsAreUnused();
   absl::Status TrackBackup(const std::string& verb, uint64_t group, const std::string& name);
 
   const lockstep::GroupClient names_;
   const lockstep::ObjectClient objects_;
+  // Copies of this object share the flag.
+  const std::shared_ptr<std::atomic<bool>> has_checked_ids_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace filestore

@@ -45,6 +45,7 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
   backups_.SetEpoch(lockstep::EpochOf(command.term));
   if (verb == "begin" || verb == "end") return TrackBackup(verb == "begin", arguments, command.log_millis);
   if (verb == "abandon") return backups_.Abandon(arguments) ? "ok" : "none";
+  if (verb == "new") return last_object_ == 0 && lockstep::EpochOf(command.term) == 0 ? "yes" : "no";
   if (verb == "sweep") {
     SkipLostIds(command.term);
     skipped_.clear();

@@ -14,6 +14,7 @@
 //     end GROUP BACKUP      "ok", or "expired"
 //     abandon BACKUP        "ok", or "none"
 //     sweep                 "ok"; the ids that forced restarts and restores have skipped become dead
+//     new                   "yes" if no id has been reserved or skipped, and otherwise "no"; changes nothing
 //
 //     query                 response
 //     stat NAME             the FILE, or "none"

@@ -44,6 +44,14 @@ MORE = [
     ('lockstep groups status 9 --voters=1 | tail -n 1', 'group 9 (objects): voters 3, leader 3: healthy\n'),
     ('lockstep groups destroy 9 --yes; lockstep groups status 9 || echo $?', '1\n'),
 ]
+# These follow the page. The names begin anew, beside a data group that still has its object.
+LOST_NAMES = [
+    (f'rm -r disk1; start 1 --cluster=3 --join; export LOCKSTEP_SERVERS={HOST}:7401', ''),
+    ('lockstep groups create 1 names 1; lockstep groups create 2 objects 1', ''),
+    ('lockstep groups restore 3 objects monday --on=1', ''),
+    ('! filestore --tls=tls --cluster=3 put other /dev/null 2>&1', '...would replace objects that group 3...\n'),
+    ('stop 1; lockstep objects list disk1', '3\t6888896\t1\n'),
+]
 
 
 def flip(path: pathlib.Path, offset: int) -> None:
@@ -60,6 +68,7 @@ class OperationsTest(ClusterTest):
         steps = list(zip(parts[1::2], parts[2::2]))
         restored = steps.index(('await_health && stop 1 2 3', ''))
         steps[restored:restored] = MORE
+        steps += LOST_NAMES
         for name, program in {'lockstep': LOCKSTEP, 'filestore': CLIENT, 'filestore_server': SERVER}.items():
             (self.scratch / name).symlink_to(program)
         script = ''.join(f'{command}\necho "== $?"\n' for command, _ in steps)
