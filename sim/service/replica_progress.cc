@@ -111,18 +111,23 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
 
 // Counts the time for which this member has led without a backlog, since each lease's last renewal.
 void ServiceReplica::CheckLeasesExpire() {
+  const int64_t interval = world_.scenario.election_timeout_micros;
+  // The driver's latency is a sample, which can miss the slow write that has stretched its timers.
+  if (std::exchange(commit_index_, state().commit_index) != state().commit_index)
+    last_commit_micros_ = std::exchange(uncommitted_micros_, 0);
+  if (state().role == Role::kLeader && state().commit_index < state().log.last_index()) uncommitted_micros_ += interval;
   if (state().role != Role::kLeader || state().applied_index != state().log.last_index()) return;
   // A leader that has been replaced without knowing it confirms no reads, so they can take all places for requests.
   const bool is_replaced = world_.monitor.committed_index() > state().log.last_index();
   if (is_replaced && driver_->open_requests() >= world_.scenario.requests_max) return;
-  const int64_t interval = world_.scenario.election_timeout_micros;
   if (const auto& transfer = state().transfer; transfer.has_value()) {
     if (std::exchange(transfer_id_, transfer->request_id) != transfer->request_id) transfer_micros_ = 0;
     transfer_micros_ += interval;
     const Peer* const target = FindPeer(state().leading.peers, transfer->target);
     const bool has_declined =
         transfer->timeout_now_sent && target != nullptr && target->progress.acked_round + 1 >= state().leading.round;
-    if (!has_declined && transfer_micros_ <= kWritesPerTransferMax * headway().latency_micros) return;
+    const int64_t write_micros = std::max(headway().latency_micros, last_commit_micros_);
+    if (!has_declined && transfer_micros_ <= kWritesPerTransferMax * write_micros) return;
   }
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {

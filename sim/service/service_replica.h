@@ -158,6 +158,10 @@ class ServiceReplica final : public Replica,
   // These name the last leadership transfer, and say how long it has lasted while this member had no backlog.
   RequestId transfer_id_ = 0;
   int64_t transfer_micros_ = 0;
+  // These say how long this leader waited for `commit_index_`, and how long it has waited for the next entry.
+  Index commit_index_ = 0;
+  int64_t last_commit_micros_ = 0;
+  int64_t uncommitted_micros_ = 0;
 };
 
 }  // namespace lockstep::sim
