@@ -54,20 +54,22 @@ void Recovery::AwaitEndOfRelapse() {
   steps_.Await("the clients stop", [this] { return workload_.is_quiet(); });
 }
 
-// A leader keeps the entries that clients write while a new replica catches up, and a scenario may allow one entry per
-// round trip. So a repair gets more time, once, in proportion to the logs that are left when the usual bound ends.
+// A leader keeps the entries that clients write while a new replica catches up, and a scenario may allow one entry, or
+// a few bytes of a snapshot, per round trip. So a repair gets more time, once, in proportion to the logs and snapshots
+// that there are when the usual bound ends.
 bool Recovery::FinishRepair(const char* property, int64_t relapse_micros) {
   RunSteps(relapse_micros + world_.scenario.liveness_bound_micros);
   // While a server is down, a client cannot know that a group has been destroyed, so a get uses all its attempts.
   if (workload_.is_stopping()) RunSteps(workload_.unserved_get_micros());
-  Index entries = 0;
+  uint64_t messages = 0;
   for (const GroupRecord* group : context_.OpenGroups()) {
     for (Host* leader : FindLeaders(hosts_, group->id)) {
-      const Log& log = leader->FindWorking(group->id)->state().log;
-      entries += log.last_index() - log.base_index();
+      const State& state = leader->FindWorking(group->id)->state();
+      messages +=
+          state.log.last_index() - state.log.base_index() + state.snapshot.bytes / state.options.snapshot_chunk_bytes;
     }
   }
-  return Finish(property, static_cast<int64_t>(entries * hosts_.size()) * context_.pace_micros() / 4);
+  return Finish(property, static_cast<int64_t>(messages * hosts_.size()) * context_.pace_micros() / 4);
 }
 
 void Recovery::Administer(const std::string& what, const AdminCommand::Call& call) {
