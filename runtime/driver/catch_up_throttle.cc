@@ -75,6 +75,8 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
   const auto acknowledged = static_cast<double>(to.match_index - from.match_index);
   const auto committed = static_cast<double>(to.commit_index - from.commit_index);
   const double micros_per_entry = 2 * micros / acknowledged;
+  const double mean_bytes = std::max<double>(
+      sizeof(EntryMeta), static_cast<double>(to.admitted_bytes - from.admitted_bytes) / std::max(committed, 1.0));
   const bool gains = committed < acknowledged * 7 / 8;
   // Only a member that has had work all the time has shown its speed. That work may also have waited in the network,
   // or in the member, whose writes then take ever longer.
@@ -88,15 +90,16 @@ void CatchUpThrottle::Judge(NodeId member, const Sample& from, const Sample& to)
     const double expected = micros + micros_per_entry * lag;
     if (rest_since.has_value() && static_cast<double>(to.micros - *rest_since) < kRestFactor * expected) return;
     helped_ = member;
-    bytes_per_entry_ =
-        std::max<double>(sizeof(EntryMeta), static_cast<double>(to.admitted_bytes - from.admitted_bytes) / committed);
+    bytes_per_entry_ = mean_bytes;
     callbacks_.changed(member);
   } else if (helped_ != member) {
     return;
   } else if (!gains && (!was_busy || micros_per_entry_ >= micros_per_entry_max_ ||
                         committed * micros_per_entry_ > micros * 3 / 2)) {
     // The member is as close as its latency allows, or even the longest wait has not slowed the clients down enough.
-    rest_since = to.micros;
+    // If entries have only waited less because they became smaller, the next sample may begin a help for their size.
+    const bool have_shrunk = was_busy && mean_bytes < bytes_per_entry_ * 7 / 8;
+    if (!have_shrunk) rest_since = to.micros;
     return EndHelp();
   }
   if (was_busy) micros_per_entry_ = std::min(micros_per_entry, micros_per_entry_max_);

@@ -200,6 +200,16 @@ TEST_F(CatchUpThrottleRuleTest, SmallWritesDoNotPayForTheLargeOnesBeforeThem) {
   EXPECT_GT(Run(500, /*millis_per_acknowledgement=*/3), 490U);
 }
 
+TEST_F(CatchUpThrottleRuleTest, AMemberCatchesUpAlthoughEntriesShrinkDuringTheHelp) {
+  Run(2300, /*millis_per_acknowledgement=*/3);
+  ASSERT_EQ(changes_, std::vector{kMember});
+  payload_bytes_ /= 3;
+  Run(60'000, /*millis_per_acknowledgement=*/3);
+  changes_.clear();
+  Run(60'000, /*millis_per_acknowledgement=*/3);
+  EXPECT_LE(state_.commit_index - progress().match_index, 10U);
+}
+
 TEST_F(CatchUpThrottleRuleTest, AMemberIsHelpedAlthoughItsWritesGrow) {
   // Each write stores all that has arrived before it began, at a third of the clients' speed.
   for (int millis = 500; millis < 50'000 && changes_.empty(); millis *= 3) {
