@@ -72,8 +72,8 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc
-    driver_requests.cc driver_start.cc limits.cc log_clock.cc pace.cc payload_cache.cc requests.cc restore_machine.cc
-    snapshotter.cc state_at_start.cc state_exporter.cc writes.cc
+    driver_requests.cc driver_start.cc limits.cc log_clock.cc pace.cc payload_cache.cc read_ahead.cc requests.cc
+    restore_machine.cc snapshotter.cc state_at_start.cc state_exporter.cc writes.cc
   PARTS 1
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
@@ -530,8 +530,8 @@ lockstep_library(lockstep.client.admin.admin
   DIRECTORY client/admin
   SOURCES admin_caller.cc assignments.cc plans.cc survey.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.multi.admin.admin_protocol
-    lockstep.runtime.remedy lockstep.runtime.runtime)
+  LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.machine.machine
+    lockstep.runtime.multi.admin.admin_protocol lockstep.runtime.remedy lockstep.runtime.runtime)
 lockstep_library(lockstep.client.client
   DIRECTORY client
   SOURCES client.cc group_admin.cc
@@ -739,18 +739,19 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
     runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
     runtime/driver/pace.cc runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
-    runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
-    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/restore_progress.h
-    runtime/driver/shared_resources.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
-    runtime/driver/stall_detector.h runtime/driver/state_at_start.cc runtime/driver/state_at_start.h
-    runtime/driver/state_exporter.cc runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h
-    runtime/group/backup.cc runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
-    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
-    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
-    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
-    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
-    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
-    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h runtime/group/read_only_files.h
+    runtime/driver/peer_activity.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
+    runtime/driver/requests.h runtime/driver/restore_machine.cc runtime/driver/restore_machine.h
+    runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
+    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
+    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
+    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
+    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
+    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
+    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
+    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
+    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
+    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
+    runtime/group/part_host.h runtime/group/promotion.h runtime/group/read_only_files.h
     runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
     runtime/group/shared_storage.h runtime/group/sole_voter.h runtime/group/state_comparison.cc
     runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
