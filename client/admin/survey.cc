@@ -62,9 +62,9 @@ std::string Survey::DescribeSilence() const {
 bool Survey::LacksMajority(uint64_t group) const {
   Survey part;
   for (const ProcessReport& process : processes) {
-    const auto replicas = std::ranges::equal_range(process.replicas, group, {}, &ReplicaReport::group);
-    part.processes.push_back(
-        {.status = process.status, .id = process.id, .replicas = {replicas.begin(), replicas.end()}});
+    const auto replica = std::ranges::lower_bound(process.replicas, group, {}, &ReplicaReport::group);
+    if (replica == process.replicas.end() || replica->group != group) continue;
+    part.processes.push_back({.status = process.status, .id = process.id, .replicas = {*replica}});
   }
   const ReplicaReport* const newest = part.FindNewest();
   return newest == nullptr || !part.HasMajority(*newest);
