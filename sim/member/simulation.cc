@@ -268,12 +268,17 @@ class Simulation {
     recovery_.Sleep(context_.pace_micros() / 2);
   }
 
-  // Appends steps that check that every member still compacts its log.
+  // Appends steps that check that every member still compacts its log. On a slow disk, clients can write several
+  // intervals during one snapshot, so that need only cover what was applied when the step began.
   void PlanSnapshots() {
     for (const Host* host : fleet_.Members()) {
       recovery_.Retry(absl::StrCat("server ", host->number(), " takes a snapshot"),
-                      [this, host](const Workload::Done& done) {
-                        if (host->is_listening() && !LacksSnapshots(*host)) return done(true);
+                      [this, host, owed = std::make_shared<Index>(UINT64_MAX)](const Workload::Done& done) {
+                        if (host->is_listening()) {
+                          *owed = std::min(*owed, host->state()->applied_index);
+                          if (!LacksSnapshots(*host) || host->state()->snapshot.last_included.index >= *owed)
+                            return done(true);
+                        }
                         workload_.CallOnce(*host, OperationKind::kWrite, 0, [done](bool) { done(false); });
                       });
     }
