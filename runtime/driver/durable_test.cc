@@ -403,6 +403,25 @@ TEST_F(DurableTest, AFullDiskMakesTheStateOfASnapshotWait) {
   EXPECT_TRUE(cluster->driver(3).storage().ok());
 }
 
+TEST_F(DurableTest, ASnapshotThatEndsDuringAnInstallationDoesNotMoveTheLogBack) {
+  Make(3);
+  const uint32_t follower = Put(5) % 3 + 1;
+  ExpectAllEqual();
+  cluster->cut_off = {follower};
+  Put(35, "w");
+  cluster->cut_off.clear();
+  const State& state = cluster->driver(follower).state();
+  ASSERT_TRUE(cluster->clock().RunUntil([&] { return state.incoming.has_value() && state.incoming->installing; }));
+  cluster->driver(follower).TakeSnapshot();
+  ASSERT_TRUE(cluster->clock().RunUntil([&] { return state.log.base_index() > 0; }));
+  ASSERT_TRUE(state.incoming.has_value()) << "The follower's own snapshot must end first.";
+  Put(1, "x");
+  ExpectAllEqual();
+  cluster->LosePower(follower);
+  ASSERT_EQ(Start(follower), absl::OkStatus());
+  ExpectAllEqual();
+}
+
 // A finished checkpoint becomes the node's snapshot only once the state machine is idle. By then the node may be
 // installing a newer snapshot, which the checkpoint must not replace.
 TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInstalls) {
