@@ -48,10 +48,10 @@ class Renewer {
 absl::Status FileStore::CheckIdsAreUnused() {
   absl::Status doubt;
   // The names are asked again after each data group, because its objects may be those of a concurrent put.
-  for (uint64_t group = kFirstDataGroup; !*has_checked_ids_; ++group) {
+  for (uint64_t group = kFirstDataGroup;; ++group) {
     const lockstep::Answer is_new = names_.Propose("new");
     if (!is_new.ok()) return is_new.why;
-    if (is_new.reply != "yes") break;
+    if (is_new.reply != "yes") return absl::OkStatus();
     if (!doubt.ok() || group > kLastDataGroup) return doubt;
     const absl::StatusOr<lockstep::ObjectPage> page = objects_.List(group, "", "", /*limit=*/1);
     doubt = page.status();
@@ -60,8 +60,6 @@ absl::Status FileStore::CheckIdsAreUnused() {
         "the names have been lost, and a put would replace objects that group ", group,
         " still has: save them with `lockstep objects export`, and restore a backup or start a new store"));
   }
-  *has_checked_ids_ = true;
-  return absl::OkStatus();
 }
 
 absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSource& source,

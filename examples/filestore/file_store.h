@@ -5,10 +5,8 @@
 #ifndef LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 #define LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
@@ -61,8 +59,6 @@ class FileStore {
 
   const lockstep::GroupClient names_;
   const lockstep::ObjectClient objects_;
-  // Copies of this object share the flag.
-  const std::shared_ptr<std::atomic<bool>> has_checked_ids_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace filestore
