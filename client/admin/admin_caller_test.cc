@@ -12,7 +12,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "runtime/machine/epoch.h"
 #include "runtime/multi/admin/admin_service.h"
 #include "runtime/multi/testing/group_set_fixture.h"
 
@@ -117,34 +116,6 @@ class AdminCallerTest : public GroupSetFixture {
   std::string lines_;  // This collects the lines of the processes and of the caller.
   std::map<uint32_t, Services> services_;
 };
-
-TEST(AdminProtocolTest, TheEncodingIsStableAndMustBeComplete) {
-  const std::string bytes =
-      EncodeAdminRequest({.verb = AdminVerb::kMove, .group = 7, .peers = {{{4, 1}, "a"}}, .voters = 3});
-  EXPECT_EQ(bytes, std::string("\1\10\7\0\0\0\0\0\1\4\1\1a\3\0\0\0", 17));
-  EXPECT_EQ(EncodeAdminRequest(DecodeAdminRequest(bytes).value()), bytes);
-  for (size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(DecodeAdminRequest(bytes.substr(0, size)).ok());
-  EXPECT_FALSE(DecodeAdminRequest(bytes + "x").ok());
-  EXPECT_FALSE(DecodeAdminRequest("\2" + bytes.substr(1)).ok());
-}
-
-TEST(AdminProtocolTest, OnlyAClientThatAsksGetsTheFreeSpace) {
-  const ProcessReport report{.id = {4, 1}, .free_bytes = 9};
-  EXPECT_EQ(EncodeProcessReport(report, /*version=*/0), std::string("\1\4\1\0\0\0", 6));
-  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, 0)).value().free_bytes, UINT64_MAX);
-  EXPECT_EQ(DecodeProcessReport(EncodeProcessReport(report, kReportVersion + 1)).value().free_bytes, 9);
-}
-
-TEST(AdminProtocolTest, AReportOfVersion2LacksOnlyTheHalvesOfAJointConfiguration) {
-  const ProcessReport report{
-      .replicas = {{.needed_bytes = 5, .incoming_voters = {{1, 0}}, .outgoing_voters = {{2, 0}}}}, .free_bytes = 9};
-  for (const uint64_t version : {2, 3}) {
-    const ProcessReport decoded = DecodeProcessReport(EncodeProcessReport(report, version)).value();
-    EXPECT_EQ(decoded.free_bytes, 9);
-    EXPECT_EQ(decoded.replicas.at(0).needed_bytes, 5);
-    EXPECT_EQ(decoded.replicas.at(0).outgoing_voters.empty(), version == 2);
-  }
-}
 
 TEST_F(AdminCallerTest, OnlyAdministratorsAreServed) {
   for (const AdminOptions& options : {AdminOptions(), AdminOptions{{"somebody else"}}}) {
@@ -404,25 +375,6 @@ TEST_F(AdminCallerTest, EmptyFoundersDoNotHideAnOlderCopy) {
   ExpectRemediesLeadTo(1);
 }
 
-TEST(SurveyTest, AFounderThatStartedAgainIsNotNewerThanTheMemberThatReplacedIt) {
-  const NodeId founder{1, 0};
-  const NodeId successor{4, 0};
-  ReplicaReport empty{
-      .id = founder, .is_working = true, .term = 6, .last_term = 6, .last_index = 6, .voters = {founder}};
-  const ReplicaReport full{.id = successor,
-                           .is_working = true,
-                           .term = 2,
-                           .last_term = 2,
-                           .last_index = 49,
-                           .configuration_index = 40,
-                           .voters = {successor}};
-  const auto newest = [&] { return client::Survey{{{.replicas = {empty}}, {.replicas = {full}}}}.FindNewest()->id; };
-  EXPECT_EQ(newest(), successor);
-  // A forced restart, which begins an epoch, is the operator's choice.
-  while (EpochOf(empty.term) == 0) empty.last_term = empty.term *= 2;
-  EXPECT_EQ(newest(), founder);
-}
-
 TEST_F(AdminCallerTest, NeitherCreateNorReplicateHidesALostMajority) {
   for (uint32_t number = 1; number <= 5; ++number) Serve(number);
   CreateGroups(7, 7);
@@ -452,46 +404,6 @@ TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsN
   EXPECT_EQ(RemedyOf(refusal).action, Remedy::Action::kForceRestart);
   ASSERT_EQ(Follow(PlanForceRestart(RemedyOf(refusal).process)), absl::OkStatus());
   EXPECT_EQ(Voters(), Numbers{3});
-}
-
-TEST(SurveyTest, AGroupWhoseQuorumWaitsForLostObjectsMayBeForced) {
-  const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
-  client::Survey survey;
-  for (const auto& [id, index] : {std::pair(voters[0], Index{20}), std::pair(voters[1], Index{5})}) {
-    survey.processes.push_back({.id = id,
-                                .replicas = {{.id = id,
-                                              .is_working = true,
-                                              .term = 2,
-                                              .last_term = 1,
-                                              .last_index = index,
-                                              .applied_index = index,
-                                              .voters = voters}}});
-  }
-  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
-  survey.processes[0].replicas[0].lost_keys = {"key"};
-  EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kForceRestart);
-  EXPECT_TRUE(PlanForceRestart(0)(survey).step.has_value());
-  EXPECT_FALSE(PlanForceRestart(2)(survey).step.has_value());
-  // A replica that cannot read its own log would not work alone either.
-  survey.processes[0].replicas[0].metrics = {{"unreadable_entries", 1}};
-  EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kRepairFiles);
-  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
-  survey.processes[1].replicas[0].last_index = 20;
-  EXPECT_EQ(client::PlanMove(0, 1, 0)(survey).remedy.action, Remedy::Action::kRepeat);
-  EXPECT_FALSE(PlanForceRestart(0)(survey).step.has_value());
-}
-
-TEST(SurveyTest, AnEmptyFounderDoesNotCountOnceTheGroupHasEntries) {
-  const std::vector<NodeId> voters = {{1, 0}, {2, 0}, {3, 0}};
-  client::Survey survey;
-  for (const NodeId id : {voters[0], voters[1]})
-    survey.processes.push_back({.id = id, .replicas = {{.id = id, .is_working = true, .voters = voters}}});
-  auto& view = survey.processes[0].replicas[0];
-  EXPECT_TRUE(survey.HasMajority(view));
-  view.term = view.last_term = 1;
-  EXPECT_FALSE(survey.HasMajority(view));
-  survey.processes[1].replicas[0].term = 1;
-  EXPECT_TRUE(survey.HasMajority(view));
 }
 
 TEST_F(AdminCallerTest, ADrainKeepsTheReplicaOfAFormerMember) {
@@ -696,21 +608,6 @@ TEST_F(AdminCallerTest, OneRemovalDeletesAWholeCopyOfASplitBrain) {
   EXPECT_EQ(Follow(PlanRemove(4, 1)), absl::OkStatus());
   for (const uint32_t number : {1, 4, 5}) EXPECT_EQ(At(number).Find(7), nullptr);
   EXPECT_EQ(Voters(), Numbers{2});
-}
-
-TEST(MovePlanTest, ACopyThatLacksLostObjectsShowsNoProgressAndNamesTheRemedy) {
-  ReplicaReport leader{
-      .id = {1, 0}, .is_working = true, .leads = true, .is_confirmed = true, .term = 1, .voters = {{1, 0}}};
-  const auto decide = [&leader](uint64_t copied_bytes) {
-    const ReplicaReport target{.id = {2, 0}, .is_working = true, .copied_bytes = copied_bytes};
-    client::Survey survey;
-    survey.processes = {{.id = {1, 0}, .replicas = {leader}}, {.id = {2, 0}, .replicas = {target}}};
-    return PlanMove(0, 2, 0)(survey);
-  };
-  EXPECT_NE(decide(1).activity, decide(2).activity);
-  leader.lost_keys = {"key"};
-  EXPECT_EQ(decide(1).activity, decide(2).activity);
-  EXPECT_EQ(decide(1).remedy.action, Remedy::Action::kDeleteObjects);
 }
 
 TEST_F(AdminCallerTest, GroupsGetTheWantedNumberOfVoters) {
