@@ -117,8 +117,7 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
   RemoveScratchKeys(env, settings);
   if (!plan.ok()) {
     // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.
-    if (!*was_interrupted && BeginRestore(files).ok() && EndRestore(files).ok()) {
-      files.Remove(absl::StrCat(kRestoreStateFile, ".new")).IgnoreError();
+    if (!*was_interrupted && AbandonRestore(files).ok()) {
       env.RemoveIfEmpty(absl::StrCat(directory, "/", kRestoreDirectory));
       if (!existed) env.RemoveIfEmpty(directory);
     }
