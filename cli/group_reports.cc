@@ -65,7 +65,7 @@ bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_re
                        std::ostream& out) {
   // Three is the smallest number of voters that survives the loss of one.
   if (voters == 0) voters = std::min<size_t>(3, processes.size());
-  std::map<uint64_t, client::Survey> groups;
+  const std::map<uint64_t, client::Survey> groups = client::Survey{processes}.SplitByGroup();
   std::set<uint32_t> responding;
   for (const ProcessReport& process : processes) {
     responding.insert(process.id.number);
@@ -77,10 +77,8 @@ bool PrintGroupReports(const std::vector<ProcessReport>& processes, bool with_re
       if (process.free_bytes != UINT64_MAX) out << ", " << (process.free_bytes >> 20) << " MiB free";
       out << "\n";
     }
-    for (const ReplicaReport& replica : process.replicas) {
-      groups[replica.group].processes.push_back({.id = process.id, .replicas = {replica}});
-      if (with_replicas) PrintReplica(replica, out);
-    }
+    if (!with_replicas) continue;
+    for (const ReplicaReport& replica : process.replicas) PrintReplica(replica, out);
   }
   if (groups.empty()) out << "no process that responds has a group\n";
   bool is_healthy = !groups.empty();

@@ -22,8 +22,9 @@ absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
 
 // Fails if a group other than those in `moves` may have a member on `from` that no replica can report.
 absl::Status CheckListsAllMembers(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
+  const std::map<uint64_t, Survey> groups = listing.SplitByGroup();
   for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
-    if (!CannotStart(*replica) || !listing.LacksMajority(replica->group)) continue;
+    if (!CannotStart(*replica) || !groups.at(replica->group).LacksMajority()) continue;
     if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
     return runtime::WithRemedy(
         absl::UnavailableError(absl::StrCat("group ", replica->group, " may have a member on process ", from,
@@ -37,8 +38,9 @@ absl::Status CheckListsAllMembers(const Survey& listing, uint32_t from, const st
 
 // Fails if a group other than those in `additions` has enough voters only because lost ones count.
 absl::Status CheckVotersWork(const Survey& listing, const std::vector<Assignment>& additions) {
+  const std::map<uint64_t, Survey> groups = listing.SplitByGroup();
   for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
-    if (!listing.LacksMajority(replica->group)) continue;
+    if (!groups.at(replica->group).LacksMajority()) continue;
     if (std::ranges::count(additions, replica->group, &Assignment::group) != 0) continue;
     return runtime::WithRemedy(
         absl::UnavailableError(absl::StrCat(
@@ -224,7 +226,9 @@ void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done
 void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
   const auto choose = [from](const Survey& listing) {
     const std::vector<Assignment> moves = ChooseReplacements(listing, from, 0);
-    return Choice{moves, CheckMovesEverything(listing, from, moves)};
+    // Only the other processes can tell what a silent one holds.
+    const auto check = listing.FindProcess(from) != nullptr ? CheckMovesEverything : CheckListsAllMembers;
+    return Choice{moves, check(listing, from, moves)};
   };
   MoveAll(from, voters, choose, std::move(done));
 }

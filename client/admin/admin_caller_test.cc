@@ -242,11 +242,14 @@ TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileNoReplicaOfAGroupStarts) {
     DamageSnapshot(number);
     Serve(number);
   }
+  // A process that responds can tell by itself that it has nothing of the group.
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(4, 0, done); }), absl::OkStatus());
   Kill(1);
   clock_.Advance(10 * kSecond);
   const absl::Status status = Replace(1);
   EXPECT_TRUE(absl::StrContains(status.message(), "group 7 may have a member on process 1")) << status;
   EXPECT_EQ(Voters(8), (Numbers{2, 3, 4}));
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }), status);
   EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Forget(1, done); }), absl::OkStatus());
   EXPECT_TRUE(absl::StrContains(lines_, status.message())) << lines_;
   EXPECT_TRUE(absl::StrContains(Follow(client::PlanDestroy()).message(), "destroyed on the processes that respond"));

@@ -59,15 +59,14 @@ std::string Survey::DescribeSilence() const {
   return text;
 }
 
-bool Survey::LacksMajority(uint64_t group) const {
-  Survey part;
+std::map<uint64_t, Survey> Survey::SplitByGroup() const {
+  std::map<uint64_t, Survey> groups;
   for (const ProcessReport& process : processes) {
-    const auto replica = std::ranges::lower_bound(process.replicas, group, {}, &ReplicaReport::group);
-    if (replica == process.replicas.end() || replica->group != group) continue;
-    part.processes.push_back({.status = process.status, .id = process.id, .replicas = {*replica}});
+    for (const ReplicaReport& replica : process.replicas) {
+      groups[replica.group].processes.push_back({.id = process.id, .replicas = {replica}});
+    }
   }
-  const ReplicaReport* const newest = part.FindNewest();
-  return newest == nullptr || !part.HasMajority(*newest);
+  return groups;
 }
 
 const ReplicaReport* Survey::FindReplica(uint32_t process) const {
@@ -129,6 +128,11 @@ bool Survey::HasMajority(const ReplicaReport& view, Index last_index_min) const 
   };
   if (view.outgoing_voters.empty()) return has_majority(view.voters);
   return has_majority(view.incoming_voters) && has_majority(view.outgoing_voters);
+}
+
+bool Survey::LacksMajority() const {
+  const ReplicaReport* const newest = FindNewest();
+  return newest == nullptr || !HasMajority(*newest);
 }
 
 bool Survey::IsStuckOnUnreadableEntries(const ReplicaReport& newest) const {

@@ -3,6 +3,7 @@
 #define LOCKSTEP_CLIENT_ADMIN_SURVEY_H_
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,8 +19,8 @@ struct Survey {
   std::vector<const runtime::ReplicaReport*> ListReplicas() const;
   // Returns "; ADDRESS: ERROR" for each process that has not answered.
   std::string DescribeSilence() const;
-  // Returns true if too few voters of `group` work to form a quorum.
-  bool LacksMajority(uint64_t group) const;
+  // Returns a survey of each group, which has only the processes with a replica of it.
+  std::map<uint64_t, Survey> SplitByGroup() const;
 
   // The following methods are for the survey of one group. They return null if there is no such replica.
   const runtime::ReplicaReport* FindReplica(uint32_t process) const;
@@ -30,6 +31,8 @@ struct Survey {
   // Returns true if a quorum of the voters that `view` knows are working members.
   // A voter counts only if its log reaches `last_index_min`.
   bool HasMajority(const runtime::ReplicaReport& view, Index last_index_min = 0) const;
+  // Returns true if too few of the newest replica's voters work to form a quorum.
+  bool LacksMajority() const;
   // Returns true if the group needs a voter that lags behind `newest`, which always wins but cannot send its log.
   bool IsStuckOnUnreadableEntries(const runtime::ReplicaReport& newest) const;
   // Returns true if only the lost objects of `newest` keep a needed voter behind it. That voter cannot install a
