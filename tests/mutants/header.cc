@@ -40,13 +40,18 @@ constexpr std::pair<const char*, Layer> kLayersOfDirectories[] = {{"core/", Laye
                                                                   {"runtime/storage/packs/", Layer::kMulti},
                                                                   {"runtime/storage/shared_log/", Layer::kMulti}};
 
-absl::Status ParseLine(absl::string_view line, Header& header) {
+absl::Status ParseLine(absl::string_view line, Header& header, std::optional<Layer>& stack) {
   if (absl::ConsumePrefix(&line, "id: ")) {
     header.id = std::string(line);
   } else if (absl::ConsumePrefix(&line, "plants: ")) {
     header.plants = std::string(line);
   } else if (absl::ConsumePrefix(&line, "missed: ")) {
     header.missed = std::string(line);
+  } else if (absl::ConsumePrefix(&line, "stack: ")) {
+    stack = LayerNamed(std::string(line));
+    if (!stack.has_value() || !HasOwnMachines(*stack)) {
+      return absl::InvalidArgumentError(absl::StrCat("no stack '", line, "': expected service, member or multi"));
+    }
   } else if (absl::ConsumePrefix(&line, "played by: ")) {
     header.scenarios.emplace_back(line);
   } else if (absl::ConsumePrefix(&line, "caught by: ")) {
@@ -55,7 +60,7 @@ absl::Status ParseLine(absl::string_view line, Header& header) {
     header.expectations.push_back(*std::move(expectation));
   } else {
     return absl::InvalidArgumentError(
-        absl::StrCat("'", std::string(line), "': expected id, plants, caught by, played by or missed"));
+        absl::StrCat("'", std::string(line), "': expected id, plants, caught by, played by, missed or stack"));
   }
   return absl::OkStatus();
 }
@@ -64,6 +69,7 @@ absl::Status ParseLine(absl::string_view line, Header& header) {
 
 absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   Header header;
+  std::optional<Layer> stack;
   bool in_head = true;
   for (absl::string_view line : absl::StrSplit(patch, '\n')) {
     if (absl::StartsWith(line, "--- ")) in_head = false;
@@ -72,7 +78,7 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
     }
     if (absl::StartsWith(line, "+++ b/kvsm/disk/")) header.disk_engine = true;
     if (!in_head) continue;
-    if (const absl::Status status = ParseLine(line, header); !status.ok()) return status;
+    if (const absl::Status status = ParseLine(line, header, stack); !status.ok()) return status;
   }
   if (header.id.empty() || header.plants.empty()) {
     return absl::InvalidArgumentError("a patch begins with the lines 'id: ' and 'plants: '");
@@ -80,6 +86,7 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   if (header.expectations.empty() == header.missed.empty()) {
     return absl::InvalidArgumentError("a patch says what catches it, or why nothing does");
   }
+  header.runs = stack.value_or(header.runs);
   for (const Expectation& expectation : header.expectations) {
     if (HasOwnMachines(expectation.layer) && header.runs != Layer::kSimulation) header.runs = expectation.layer;
   }

@@ -10,6 +10,7 @@
 // A "caught by" line names a layer, the properties that may tell (joined by |), and a budget in the layer's own unit:
 // seeds of a simulation, distinct states of the explorer. Where no layer catches the bug, "missed: " and the reason
 // stand in their place. "played by" names a scenario file of traces/scenarios that tells of the bug: it must fail.
+// "stack" names the layer that runs a missed bug, if the stack of its directory cannot reach it.
 #ifndef LOCKSTEP_TESTS_MUTANTS_HEADER_H_
 #define LOCKSTEP_TESTS_MUTANTS_HEADER_H_
 

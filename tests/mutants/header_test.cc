@@ -42,6 +42,17 @@ TEST(HeaderTest, SaysWhichRunsShowIt) {
   }
 }
 
+TEST(HeaderTest, AMissedBugMayNameItsStack) {
+  const auto parse = [](const std::string& stack) {
+    return ParseHeader("id: U1\nplants: a bug\nmissed: why\nstack: " + stack + "\n--- a/kvsm/x.cc\n+++ b/kvsm/x.cc\n");
+  };
+  const absl::StatusOr<Header> header = parse("member");
+  ASSERT_TRUE(header.ok()) << header.status();
+  EXPECT_EQ(header->runs, Layer::kMember);
+  EXPECT_FALSE(parse("members").ok());
+  EXPECT_FALSE(parse("explorer").ok());
+}
+
 TEST(HeaderTest, RefusesWhatSaysNothingOrBoth) {
   for (const char* head : {"", "id: C1\n", "id: C1\nplants: a bug\n", "plants: a bug\nmissed: why\n",
                            "id: C1\nplants: a bug\nmissed: why\ncaught by: explorer, Liveness, 9\n",

@@ -75,10 +75,11 @@ Catch Verify(const Header& header, const Expectation& expected, const Catch& bef
   Catch caught = Pursue({.layer = expected.layer,
                          .budget = expected.budget - std::min(expected.budget, before.spent),
                          .first_seed = 1 + before.spent,
-                         .seconds_max = kVerifySecondsMax - before.seconds,
+                         .seconds_max = kVerifySecondsMax,
                          .runs = header.runs,
                          .properties = expected.properties,
-                         .disk_engine = header.disk_engine});
+                         .disk_engine = header.disk_engine,
+                         .limits_each_seed = true});
   caught.spent += before.spent;
   caught.seconds += before.seconds;
   return caught;

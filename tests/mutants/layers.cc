@@ -172,15 +172,23 @@ double SecondsOf(pid_t child) {
 
 // Waits for the child; ends it when it has worked for `seconds_left`, or stands still for long. Adds the processor's
 // time to `spent`. Returns the child's status, or nothing if it was ended.
-std::optional<int> Await(pid_t child, double seconds_left, double& spent) {
+// Unless `progress` is null, each change of it restarts both limits.
+std::optional<int> Await(pid_t child, double seconds_left, const std::atomic<uint64_t>* progress, double& spent) {
   constexpr double kStandstill = 20;  // How much longer than the work the wait may be: other work may be waiting, too.
-  const WallClock::time_point began = WallClock::now();
+  WallClock::time_point began = WallClock::now();
+  double worked_before = 0;
+  uint64_t seen = 0;
   int status = 0;
   rusage usage = {};
   bool ended = false;
   while (wait4(child, &status, ended ? 0 : WNOHANG, &usage) == 0) {
+    if (progress != nullptr && *progress != seen) {
+      seen = *progress;
+      began = WallClock::now();
+      worked_before = SecondsOf(child);
+    }
     const double waited = std::chrono::duration<double>(WallClock::now() - began).count();
-    if (SecondsOf(child) > seconds_left || waited > kStandstill * seconds_left) {
+    if (SecondsOf(child) - worked_before > seconds_left || waited > kStandstill * seconds_left) {
       ended = true;
       kill(child, SIGKILL);
       continue;
@@ -229,8 +237,10 @@ Catch Pursue(const Hunt& hunt) {
       explores ? RunSearches(hunt, report) : RunSeeds(hunt, report);
       _exit(0);
     }
+    const double seconds_left = hunt.seconds_max - (hunt.limits_each_seed ? 0 : caught.seconds);
     const std::optional<int> status =
-        child < 0 ? std::nullopt : Await(child, hunt.seconds_max - caught.seconds, caught.seconds);
+        child < 0 ? std::nullopt
+                  : Await(child, seconds_left, hunt.limits_each_seed ? &report.at : nullptr, caught.seconds);
     caught.out_of_time = !status.has_value();
     if (caught.out_of_time || !WIFSIGNALED(*status)) break;
     const int signal = WTERMSIG(*status);

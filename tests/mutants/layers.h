@@ -47,6 +47,8 @@ struct Hunt {
   Layer runs = Layer::kSimulation;      // kInvariant: the layer whose runs these are.
   std::vector<std::string> properties;  // What counts; empty: whatever the layer may tell.
   bool disk_engine = false;             // kService: half of the servers keep their keys on disk.
+  // If true, `seconds_max` applies to each seed or search, so that a slow machine still covers the whole budget.
+  bool limits_each_seed = false;
 };
 
 // What a layer found; the property is empty if it found nothing.
