@@ -243,6 +243,18 @@ void DrawFrequentSnapshots(Choices& choices, const SwarmOptions& options, Scenar
   if (!options.faults.has_value()) scenario.fault_ppm[Fault::kPartition] = RowOf(Fault::kPartition).rate_max;
 }
 
+// Other runs seldom interrupt the installation of a snapshot over a state on disk. Here, slow disks or partitions make
+// followers need many snapshots, and crashes or I/O errors interrupt them.
+void DrawInterruptedSnapshots(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  scenario.fault_ppm = {};
+  DrawFrequentSnapshots(choices, options, scenario);
+  scenario.durable_every = 1;
+  const Fault interruption = choices.Below(2) == 0 ? Fault::kCrashAtFile : Fault::kSnapshotFailure;
+  for (const Fault fault : {interruption, Fault::kSlowDisk}) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
+  if (choices.Below(2) == 0) scenario.fault_ppm[Fault::kPartition] = 0;
+  AddWhatItNeeds(choices, scenario);
+}
+
 // Races within a member need thousands of overlapping calls. Under faults, clients mostly wait for their timeouts.
 void DrawCrowd(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
   scenario.servers = scenario.founders = options.servers.value_or(choices.Below(3) == 0 ? 3 : 1);
@@ -545,6 +557,9 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
     DrawFrequentSnapshots(choices, options, scenario);
   } else if (!scenario.application_stack && !options.faults.has_value() && choices.Below(10) == 9) {
     DrawSteadyLoad(choices, scenario);
+  } else if (scenario.stack() == Stack::kFull && scenario.servers >= 3 && !options.faults.has_value() &&
+             choices.Below(16) == 15) {
+    DrawInterruptedSnapshots(choices, options, scenario);
   }
   DrawCarelessOperator(choices, options, scenario);
   return scenario;

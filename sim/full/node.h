@@ -31,6 +31,7 @@
 #include "sim/full/member_operator.h"
 #include "sim/full/outcome_check.h"
 #include "sim/full/removal_check.h"
+#include "sim/full/resend_check.h"
 #include "sim/full/restore_watch.h"
 #include "sim/full/seams.h"
 #include "sim/full/stall_check.h"
@@ -276,6 +277,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   // Of one life, in the order in which they are made.
   std::vector<std::unique_ptr<BackupDisk>> backups_;
   std::optional<StallCheck> stall_check_;
+  ResendCheck resend_check_;
   std::unique_ptr<runtime::MemoryFiles> files_;
   std::unique_ptr<runtime::MemoryFiles> machine_thread_;  // Its background is that, and no disk holds it up.
   std::unique_ptr<Replica> replica_;

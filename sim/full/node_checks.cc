@@ -109,6 +109,7 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
   world_.CheckPortably(state, /*starts=*/false);
   checks_.removals.OnState(state);
   operator_->OnStep(input, state);
+  resend_check_.OnStep(world_, input, state, effects);
   if (stall_check_.has_value()) {
     const bool is_held = is_machine_held_ && machine_stall_.active();
     stall_check_->OnStep(input, state, {is_held, stall_.active(), was_paused});
