@@ -138,7 +138,11 @@ stop_member 1
 # ---- Unusable input to a restore is reported as an error.
 rm -rf "$folder/m1"
 head -c 50000 "$folder/etcds" >"$folder/half"
-expect 'half a backup is refused' 'without the SHA-256 that ends a complete backup' restore "$folder/half"
+expect 'half a backup is refused' 'incomplete or damaged' restore "$folder/half"
+head -c -32 "$folder/etcds" >"$folder/database"
+expect 'a missing hash is named' 'without the SHA-256 that ends a complete backup' restore "$folder/database"
+head -c 32 /dev/zero >>"$folder/database"
+expect 'a wrong hash means damage' 'incomplete or damaged' restore "$folder/database"
 mkdir -p "$folder/nothing"
 expect 'so is a folder of something else' 'this is not a data directory of etcd' restore "$folder/nothing"
 [[ ! -e $folder/m1/member.json ]] || fail 'and yet there is a member'

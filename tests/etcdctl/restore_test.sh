@@ -171,7 +171,10 @@ flags() {
   expect 'one path is needed' 'exactly one path' "$lockstepd" restore --data-dir="$directory"
   head -c -32 "$backup" >"$top/bare"
   expect 'a backup without a checksum is refused' 'not "restored"' restore 1 "$top/bare"
-  [[ ! -e $directory ]] || fail 'a failed restore leaves a directory'
+  expect_refusal 1 'did not finish'
+  [[ -z $(find "$directory" -type f -size +0) ]] || fail 'a failed restore leaves data'
+  expect 'a missing backup is refused' 'No such file' restore 1 "$top/missing"
+  [[ ! -e $directory ]] || fail 'a restore without a backup leaves a directory'
   restore_ok 1 "$top/bare" --skip-hash-check
   restore_ok 1 <(cat "$top/bare" && head -c 32 /dev/zero) --skip-hash-check
   start 1

@@ -107,7 +107,7 @@ class ImportTest(unittest.TestCase):
                 status, output = restore(member, *arguments)
                 self.assertNotEqual(status, 0, output)
                 self.assertIn(message, output)
-                self.assertFalse(member.data.exists())
+                self.assertEqual([path.name for path in member.data.rglob("*") if path.is_file()], ["restore.state"])
 
             status, output = restore(member, snapshot)
             self.assertEqual(status, 0, output)

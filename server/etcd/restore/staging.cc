@@ -170,11 +170,4 @@ absl::Status EndRestore(Files& files) {
   return status.ok() || absl::IsNotFound(status) ? files.SyncDirectory("") : status;
 }
 
-absl::Status AbandonRestore(Files& files) {
-  // A SavePlan that has failed leaves its temporary file. BeginRestore makes its removal durable.
-  absl::Status status = files.Remove(absl::StrCat(kRestoreStateFile, ".new"));
-  if (status.ok() || absl::IsNotFound(status)) status = BeginRestore(files);
-  return status.ok() ? EndRestore(files) : status;
-}
-
 }  // namespace lockstep::runtime

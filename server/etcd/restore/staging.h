@@ -63,10 +63,6 @@ absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& p
 // Removes the snapshot in the staging directory, and then kRestoreStateFile. It is safe to call more than once.
 absl::Status EndRestore(Files& files);
 
-// Removes the files of a restore that has failed before InstallRestore. After a crash or an error, either none of them
-// is left, or ReadPlan still finds the restore.
-absl::Status AbandonRestore(Files& files);
-
 }  // namespace lockstep::runtime
 
 #endif  // LOCKSTEP_SERVER_ETCD_RESTORE_STAGING_H_

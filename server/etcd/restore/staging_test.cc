@@ -173,28 +173,6 @@ TEST_F(StagingTest, ATruncatedImageAndAnOverflowingBumpAreRefused) {
   EXPECT_TRUE(absl::IsInvalidArgument(Rewrite(image, INT64_MAX).status()));
 }
 
-TEST_F(StagingTest, ACrashWhileAFailedRestoreIsAbandonedLeavesNothingOrARefusal) {
-  for (int operation = 0; operation < 100; ++operation) {
-    SCOPED_TRACE(operation);
-    MemoryDisk disk;
-    {
-      MemoryFiles files(disk, clock, no_faults);
-      ASSERT_EQ(BeginRestore(files), absl::OkStatus());
-      ASSERT_EQ(ReplaceFile(files, "", "restore.state.new", "part of a plan"), absl::OkStatus());
-    }
-    DieAt faults(operation);
-    {
-      MemoryFiles files(disk, clock, faults);
-      AbandonRestore(files).IgnoreError();
-    }
-    disk.Crash([&] { return entropy.Draw() % 2 == 0; });
-    MemoryFiles files(disk, clock, no_faults);
-    EXPECT_TRUE(disk.Paths().empty() || (faults.died() && absl::IsAborted(ReadPlan(files).status())));
-    if (!faults.died()) return;
-  }
-  FAIL() << "AbandonRestore never finished";
-}
-
 TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
   const std::string image = ImageOf(RandomMachine(2));
   const std::string expected = Rewrite(image, 0).value();

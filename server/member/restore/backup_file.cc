@@ -94,11 +94,12 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& pa
   } else if (const auto is_valid = HasValidDigest(input, context.progress); !is_valid.ok()) {
     return is_valid.status();
   } else if (!*is_valid) {
+    // A database consists of whole blocks. In a file of any other size, the digest is wrong or has been cut off.
     return absl::DataLossError(absl::StrCat(
-        path, is_etcds
+        path, is_etcds && input.size % kBlockBytes == 0
                   ? ": this is an etcd database without the SHA-256 that ends a complete backup. If it was copied out "
                     "of a data directory, restore that directory, or the file with --skip-hash-check"
-                  : ": the backup is incomplete or damaged"));
+                  : ": the backup is incomplete or damaged: use another copy"));
   }
   if (!skip_hash_check || input.size % kBlockBytes == Sha256::kBytes) input.size -= Sha256::kBytes;
   if (is_etcds) return ReadEtcdDatabase(path, std::move(input), context);

@@ -116,8 +116,10 @@ absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, cons
                           {files, progress, log, options.zookeeper_data_log_dir, &settings}, is_complete);
   RemoveScratchKeys(env, settings);
   if (!plan.ok()) {
-    // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.
-    if (!*was_interrupted && AbandonRestore(files).ok()) {
+    // The directory keeps refusing to serve, because it would be empty where the operator expects data. BeginRestore
+    // frees the space. Only if there is no backup may a member start without one, as it does with etcd.
+    const bool has_no_backup = absl::IsNotFound(plan.status()) && !env.Exists(path).value_or(true);
+    if (BeginRestore(files).ok() && has_no_backup && !*was_interrupted && EndRestore(files).ok()) {
       env.RemoveIfEmpty(absl::StrCat(directory, "/", kRestoreDirectory));
       if (!existed) env.RemoveIfEmpty(directory);
     }

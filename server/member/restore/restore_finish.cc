@@ -109,7 +109,8 @@ class RestoreWait final : public PendingRestore {
 absl::Status RunAgain(const std::string& directory, std::string_view why) {
   return WithRemedy(
       absl::FailedPreconditionError(absl::StrCat(directory, ": ", std::string(why),
-                                                 ". Run 'lockstepd restore' again before you start this member")),
+                                                 ". Run 'lockstepd restore' again before you start this member, or "
+                                                 "empty the directory to start without the backup")),
       {Remedy::Action::kRestore});
 }
 
