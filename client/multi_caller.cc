@@ -328,9 +328,10 @@ absl::Status MultiCaller::FindRefusal(const Group& group) const {
       specific = absl::Status(status.serving.code(), absl::StrCat(address, ": ", status.serving.message()));
     }
   }
-  return specific.value_or(absl::NotFoundError(
-      absl::StrCat("none of the ", processes_.size(), " known processes hosts group ", group.id,
-                   ": check the id, create the group, or give the client the address of a process that hosts it")));
+  return specific.value_or(
+      absl::NotFoundError(absl::StrCat("none of the ", processes_.size(), " known processes hosts group ", group.id,
+                                       ": check the id, or give the client the address of a process that hosts it. "
+                                       "Create the group only if it is new, and restore it if it is lost")));
 }
 
 // Starts or cancels the timer that refuses the pending requests of a group that no process hosts.

@@ -14,10 +14,11 @@ constexpr size_t kRememberedActivitiesMax = 64;
 absl::Status CheckListsAllGroups(const Survey& listing, uint32_t lost) {
   const auto silent = std::ranges::count_if(listing.processes, [](const auto& each) { return !each.status.ok(); });
   if (silent <= (lost != 0 && listing.FindProcess(lost) == nullptr ? 1 : 0)) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat(
-      "the processes that respond need nothing more, but others may: repeat the call when they are back, or `forget` "
-      "those that are gone for good and leave their addresses out",
-      listing.DescribeSilence()));
+  return absl::UnavailableError(
+      absl::StrCat("work may be left on the processes that do not respond: repeat the call when they are back. If one "
+                   "is gone for good, recover the groups without a majority that `list` shows, `replace` and `forget` "
+                   "it, and leave its address out",
+                   listing.DescribeSilence()));
 }
 
 // Fails if a group other than those in `moves` may have a member on `from` that no replica can report.

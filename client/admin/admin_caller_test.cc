@@ -394,6 +394,26 @@ TEST_F(AdminCallerTest, NeitherCreateNorReplicateHidesALostMajority) {
   EXPECT_TRUE(absl::StrContains(status.message(), "voters of group 7 do not work")) << status;
 }
 
+TEST_F(AdminCallerTest, OnlyTheEmptyReplicaOfAFailedCreationIsRemovedWithoutAMajority) {
+  Begin();
+  ASSERT_EQ(Follow(PlanMove(2, 4, 0)), absl::OkStatus());
+  for (const uint32_t number : {3, 4}) Kill(number);
+  EXPECT_EQ(Follow(PlanRemove(1, 1)).code(), StatusCode::kUnavailable);
+  EXPECT_EQ(At(1).groups().size(), 1U);
+  for (const uint32_t number : {1, 3, 4}) {
+    Kill(number);
+    disks_[number] = {};
+    Serve(number, /*incarnation=*/1);
+  }
+  ASSERT_EQ(Follow(PlanCreate("map", {1, 2, 3})).code(), StatusCode::kFailedPrecondition);
+  const absl::Status status = Follow(client::PlanRestore("map", "monday", 9, 3));
+  EXPECT_TRUE(absl::StrContains(status.message(), "`remove 7 1 --voters=1`")) << status;
+  EXPECT_EQ(Follow(PlanRemove(1, 0)).code(), StatusCode::kUnavailable);
+  EXPECT_EQ(Follow(PlanRemove(1, 1)), absl::OkStatus());
+  EXPECT_TRUE(At(1).groups().empty());
+  EXPECT_EQ(Follow(PlanCreate("map", {3, 4, 5})), absl::OkStatus());
+}
+
 TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsNamed) {
   Begin();
   Kill(3);

@@ -145,6 +145,21 @@ bool IsLeftOver(const ReplicaReport& leader, const ReplicaReport& replica) {
          (IsMember(replica, replica.id) && replica.configuration_index < leader.configuration_index);
 }
 
+// Returns true if `replica` is what a failed `create` leaves: a founder that has stored nothing, and has no majority.
+bool IsStrandedFounder(const Survey& survey, const ReplicaReport& replica) {
+  return replica.is_working && replica.term == 0 && replica.last_index == 0 && IsVoter(replica, replica.id) &&
+         survey.LacksMajority();
+}
+
+// Says how to restore a group of which `replica` exists.
+std::string AdviseOnObstacle(const Survey& survey, const ReplicaReport& replica) {
+  if (IsStrandedFounder(survey, replica)) {
+    return absl::StrCat("`remove ", replica.group, " ", replica.id.number,
+                        " --voters=1` deletes that empty replica; then restore on another process");
+  }
+  return "restore under another group id or cluster id; `destroy` would not free this id";
+}
+
 Decision RefuseTooFew(size_t remaining, uint32_t wanted, const std::string& advice) {
   return Refuse(absl::StrCat("the number of voters would be ", remaining, " instead of ", wanted, ": ", advice,
                              ", or ask for fewer voters"));
@@ -353,7 +368,7 @@ class MovePlan {
 Plan PlanMove(uint32_t from, uint32_t to, uint32_t voters) { return MovePlan(from, to, voters); }
 
 Plan PlanRemove(uint32_t process, uint32_t voters) {
-  return [process, voters, may_discard = voters == 1, was_split = false,
+  return [process, voters, may_discard = voters == 1, was_split = false, was_stranded = false,
           copy = DiscardedCopy()](const Survey& survey) mutable {
     if (const ReplicaReport* const next = copy.FindNext(survey)) return Delete(survey, *next);
     const std::optional<Decision> refusal = RefuseIfSplit(survey);
@@ -366,12 +381,15 @@ Plan PlanRemove(uint32_t process, uint32_t voters) {
       return Delete(survey, *discarded);
     }
     const ReplicaReport* const leader = survey.FindLeader();
-    if (leader == nullptr) return AwaitLeader(survey);
-    const NodeId member = FindMember(*leader, process);
-    if (member == kNoNode) {
-      const ReplicaReport* const replica = survey.FindReplica(process);
-      return replica != nullptr ? Delete(survey, *replica) : Succeed();
+    const ReplicaReport* const replica = survey.FindReplica(process);
+    if (leader == nullptr) {
+      if (replica == nullptr)
+        return was_stranded && survey.FindProcess(process) != nullptr ? Succeed() : AwaitLeader(survey);
+      if (!replica->is_changing) was_stranded = may_discard && IsStrandedFounder(survey, *replica);
+      return was_stranded ? Delete(survey, *replica) : AwaitLeader(survey);
     }
+    const NodeId member = FindMember(*leader, process);
+    if (member == kNoNode) return replica != nullptr ? Delete(survey, *replica) : Succeed();
     std::set<uint32_t> after = ProcessesOf(leader->voters);
     if (voters == 0) voters = static_cast<uint32_t>(after.size());
     if (after.erase(process) != 0 && after.size() < voters)
@@ -523,7 +541,7 @@ Plan PlanRestore(std::string kind, std::string name, uint64_t source, uint32_t p
           "it exists already on process ", replica->id.number,
           has_begun ? ", where another call has restored it meanwhile: `list` shows whether there are two copies now, "
                       "and how to remove one"
-                    : ", and has not been changed"))};
+                    : ", and has not been changed: " + AdviseOnObstacle(survey, *replica)))};
     }
     if (!has_begun && !survey.DescribeSilence().empty()) return MayExist(survey);
     has_begun = true;

@@ -56,9 +56,10 @@ absl::Status FileStore::CheckIdsAreUnused() {
     const absl::StatusOr<lockstep::ObjectPage> page = objects_.List(group, "", "", /*limit=*/1);
     doubt = page.status();
     if (!page.ok() || page->objects.empty()) continue;
-    doubt = absl::FailedPreconditionError(absl::StrCat(
-        "the names have been lost, and a put would replace objects that group ", group,
-        " still has: save them with `lockstep objects export`, and restore a backup or start a new store"));
+    doubt = absl::FailedPreconditionError(
+        absl::StrCat("the names have been lost, and a put would replace objects that group ", group,
+                     " still has: save them with `lockstep objects export`, and restore a backup under a new cluster "
+                     "id (docs/operations/groups.md, \"One lost group\") or start a new store"));
   }
 }
 
