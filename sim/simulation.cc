@@ -27,6 +27,11 @@ HistoryVerdict VerdictOn(Workload::Verdict history, bool failed) {
   return HistoryVerdict::kNotChecked;
 }
 
+// Returns true if there is a `leader`, and it has committed an entry of its term.
+bool Serves(const Server* leader) {
+  return leader != nullptr && leader->state().commit_index >= leader->state().leading.term_start_index;
+}
+
 Choices::Scope DrawAsOwner(World& world, const QueuedEvent& event) {
   if (event.kind >= EventKind::kFaultInterval) return world.DrawAs(StreamKind::kNemesis);
   if (event.kind >= EventKind::kInvoke || event.node == 0) return world.DrawAs(StreamKind::kClient, event.detail);
@@ -43,7 +48,8 @@ Simulation::Simulation(World& world, Cluster& cluster)
       own_clients_(cluster.workload() == nullptr ? std::make_unique<Clients>(world_, servers_) : nullptr),
       clients_(own_clients_ == nullptr ? *cluster.workload() : *own_clients_),
       nemesis_(world_, cluster_, clients_),
-      load_(world_, {[this] { Step(); }, [this](bool, const LoadComparison::Done& done) { return BeginRound(done); }}) {
+      load_(world_,
+            {[this] { Step(); }, [this](bool is_light, const auto& done) { return BeginRound(is_light, done); }}) {
   world_.pass_time = [this](uint32_t server, int64_t micros) { PassTime(server, micros); };
 }
 
@@ -95,9 +101,19 @@ void Simulation::Step() {
   if (world_.hazard.has_value()) nemesis_.OnHazard(*std::exchange(world_.hazard, std::nullopt));
 }
 
-int Simulation::BeginRound(const LoadComparison::Done& done) {
+int Simulation::BeginRound(bool is_light, const LoadComparison::Done& done) {
+  const auto is_slow = [this](uint32_t server) {
+    return world_.SyncMicros(server) > world_.scenario.election_timeout_micros;
+  };
+  // A leader whose write outlasts an election timeout hands over to a faster voter. The wait counts toward the round.
+  if (!is_light && !Serves(Leader()) && is_slow(round_leader_)) {
+    const int64_t deadline = world_.now + RoundMicrosMax(world_.scenario);
+    while (!Serves(Leader()) && world_.now <= deadline && !world_.failed()) Step();
+    if (Leader() != nullptr && is_slow(Leader()->id().number)) return 0;
+  }
   const Server* const leader = Leader();
-  if (leader == nullptr || leader->state().commit_index < leader->state().leading.term_start_index) return 0;
+  if (!Serves(leader)) return 0;
+  round_leader_ = leader->id().number;
   for (uint32_t client = 0; client < world_.scenario.clients; ++client) {
     clients_.Probe(client, leader->id().number,
                    [done](Answer answer) { done(answer == Answer::kOk ? "" : "a call to the leader fails"); });

@@ -29,7 +29,7 @@ class Simulation {
   void RunToEnd();
   void Begin();
   void Step();
-  int BeginRound(const LoadComparison::Done& done);
+  int BeginRound(bool is_light, const LoadComparison::Done& done);
   void Dispatch(const QueuedEvent& event);
   void PassTime(uint32_t server, int64_t micros);
   void Restart(uint32_t server);
@@ -72,6 +72,7 @@ class Simulation {
   int64_t safety_end_ = world_.scenario.safety_micros;
   ServerSet healthy_ = 0;
   bool election_was_blocked_ = false;
+  uint32_t round_leader_ = 0;         // This server has received the calls of the last round.
   uint64_t installation_checks_ = 0;  // AllowForInstallation has seen this many quorum checks.
   Term calm_term_ = 0;                // In which somebody led when all was settled.
   Term calm_highest_term_ = 0;        // That any server had then.

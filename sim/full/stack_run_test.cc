@@ -73,6 +73,11 @@ TEST(StackRunTest, ALeaderThatCannotServeLeavesTheElectionToSlowerMembers) {
   EXPECT_EQ(Text(RunOf(DrawScenario(290'566'451'986, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, a leader with a slow disk hands over between two measured rounds of calls.
+TEST(StackRunTest, ARoundOfCallsWaitsForASlowLeadersFasterSuccessor) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(839'591'019'241, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
