@@ -6,6 +6,7 @@
 #include "core/check.h"
 #include "core/progress.h"
 #include "runtime/driver/driver.h"
+#include "runtime/driver/pace.h"
 #include "runtime/driver/read_ahead.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
@@ -140,6 +141,9 @@ void Driver::Do(effect::Send& send) {
     snapshotter_.SendChunk(std::move(send.message), options_.group);
     return;
   }
+  const auto* const read = std::get_if<ReadRequest>(&send.message.body);
+  const bool is_repeated = read != nullptr && !std::holds_alternative<input::Read>(input_.event);
+  if (is_repeated && !pace_->AdmitRepeatedRead(input_.now.micros, read->position)) return;
   Envelope envelope{options_.group, std::move(send.message), {}};
   if (const auto* append = std::get_if<AppendEntries>(&envelope.message.body)) {
     if (!AttachEntries(*append, envelope.payloads)) return;

@@ -253,6 +253,16 @@ int64_t Pace::HeartbeatDelay(int64_t now_micros, const State& leader, const Peer
   return std::min(left, floor_micros_ / kHeartbeatPollsPerTimeout + 1);
 }
 
+bool Pace::AdmitRepeatedRead(int64_t now_micros, uint64_t position) {
+  if (now_micros >= reads_repeated_until_micros_) {
+    reads_repeated_until_micros_ = now_micros + floor_micros_ / kHeartbeatPollsPerTimeout + 1;
+  } else if (position < next_repeated_read_) {
+    return false;
+  }
+  next_repeated_read_ = position + 1;
+  return true;
+}
+
 bool Pace::PostponesQuorumCheck(int64_t now_micros, const State& leader, const PeerActivity& activity) const {
   if (leader.role != Role::kLeader) return false;
   // Those who have elected this node may be unable to store entries, and a slower voter must then take their place.

@@ -44,6 +44,11 @@ class Pace {
   // so on a link whose round trip exceeds the heartbeat interval, the rounds must be further apart.
   int64_t HeartbeatDelay(int64_t now_micros, const State& leader, const PeerActivity& activity) const;
 
+  // Returns true if a follower may send its read at `position` to the leader again, and records that. The core repeats
+  // its open reads, in order, after each heartbeat, and each repetition may begin a round of heartbeats. Unless time
+  // limits the repetitions, the two multiply on a link that is longer than the quorum's.
+  bool AdmitRepeatedRead(int64_t now_micros, uint64_t position);
+
   // Returns how far the target of a transfer may be behind the quorum. Writes pause for as long while it catches up.
   int64_t TargetLagMicrosMax() const;
 
@@ -121,6 +126,10 @@ class Pace {
   std::map<Term, int64_t> candidacies_;
   int64_t slowest_vote_micros_ = 0;
   Index commit_index_ = 0;
+
+  // Until this time, only the reads from `next_repeated_read_` on may be repeated.
+  int64_t reads_repeated_until_micros_ = INT64_MIN;
+  uint64_t next_repeated_read_ = 0;
 };
 
 }  // namespace lockstep::runtime

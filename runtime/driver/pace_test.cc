@@ -157,6 +157,27 @@ TEST(PaceTest, ALeaderIsConfirmedAndItsEntriesAreSeenWhileAFollowersDiskIsBusy) 
   EXPECT_NEAR(follower.headway().latency_micros, 3'000'000, kTimeoutMicros);
 }
 
+TEST(PaceTest, TheReadsOfADistantFollowerDoNotMultiplyTheHeartbeats) {
+  constexpr int kReads = 200;
+  PacedCluster cluster(3);
+  cluster.StartAll();
+  const uint32_t leader = cluster.AwaitLeader();
+  ASSERT_TRUE(cluster.Propose(leader, "key=value").ok());
+  const uint32_t distant = cluster.After(leader);
+  cluster.distance_micros[distant] = kTimeoutMicros / 4;
+  cluster.clock().Advance(kTimeoutMicros);
+  const uint64_t before = cluster.driver(leader).state().leading.round;
+  int answered = 0;
+  const auto count = [&answered](const Answer& answer) { answered += answer.ok() ? 1 : 0; };
+  for (int i = 0; i < kReads; ++i) {
+    EXPECT_TRUE(cluster.driver(distant).Read("key", ReadLevel::kLinearizable, count).ok());
+    cluster.clock().Advance(kTimeoutMicros / 10);
+  }
+  cluster.clock().Advance(kTimeoutMicros);
+  EXPECT_EQ(answered, kReads);
+  EXPECT_LE(cluster.driver(leader).state().leading.round - before, uint64_t{15} * kReads);
+}
+
 TEST(PaceTest, OnALongLinkTheVoteIsNotSplit) {
   PacedCluster cluster(3);
   cluster.SetSpeed(kFastSyncMicros, /*round_trip_micros=*/150'000);
