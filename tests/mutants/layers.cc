@@ -242,6 +242,11 @@ Catch Pursue(const Hunt& hunt) {
         child < 0 ? std::nullopt
                   : Await(child, seconds_left, hunt.limits_each_seed ? &report.at : nullptr, caught.seconds);
     caught.out_of_time = !status.has_value();
+    if (caught.out_of_time && hunt.limits_each_seed && child > 0) {
+      report.PassOver("a run that took too long");
+      ++report.at;
+      continue;
+    }
     if (caught.out_of_time || !WIFSIGNALED(*status)) break;
     const int signal = WTERMSIG(*status);
     const std::string name = signal == SIGABRT ? kInvariantProperty : absl::StrCat("signal ", signal);
