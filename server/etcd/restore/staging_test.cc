@@ -173,6 +173,20 @@ TEST_F(StagingTest, ATruncatedImageAndAnOverflowingBumpAreRefused) {
   EXPECT_TRUE(absl::IsInvalidArgument(Rewrite(image, INT64_MAX).status()));
 }
 
+TEST_F(StagingTest, AnIoErrorDoesNotPassForADamagedPlan) {
+  struct FailingSyncs final : DiskFaults {
+    absl::Status OnSync(const std::string&) override { return absl::DataLossError("Input/output error"); }
+    absl::Status OnNames(const std::string& path) override { return OnSync(path); }
+  } faults;
+  MemoryDisk disk;
+  {
+    MemoryFiles files(disk, clock, no_faults);
+    ASSERT_EQ(Restore(files, ImageOf(RandomMachine(2))), absl::OkStatus());
+  }
+  MemoryFiles files(disk, clock, faults);
+  EXPECT_EQ(ReadPlan(files).status(), absl::UnavailableError("Input/output error"));
+}
+
 TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
   const std::string image = ImageOf(RandomMachine(2));
   const std::string expected = Rewrite(image, 0).value();
