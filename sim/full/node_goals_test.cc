@@ -52,10 +52,10 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
 }
 
-// Runs four seeds in which leaders are suspended, and returns the properties that they violate.
+// Runs 24 seeds in which leaders are suspended, and returns the properties that they violate.
 std::string ViolationsOfSuspends(int64_t lease_micros, bool suspends_lease_holders) {
   std::string violated;
-  for (uint64_t seed = 1; seed <= 4; ++seed) {
+  for (uint64_t seed = 1; seed <= 24; ++seed) {
     Scenario scenario;
     scenario.seed = seed;
     scenario.full_stack = true;
