@@ -1,9 +1,9 @@
 #include "sim/full/resend_check.h"
 
-#include <algorithm>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "core/progress.h"
 
 namespace lockstep::sim {
 namespace {
@@ -12,9 +12,8 @@ namespace {
 constexpr uint32_t kRepliesPerChunkMax = 20;
 
 bool SendsSnapshotTo(const State& state, NodeId follower) {
-  return std::ranges::any_of(state.leading.peers, [follower](const Peer& peer) {
-    return peer.id == follower && peer.progress.mode == ProgressMode::kSnapshot;
-  });
+  const Peer* const peer = FindPeer(state.leading.peers, follower);
+  return peer != nullptr && peer->progress.mode == ProgressMode::kSnapshot;
 }
 
 }  // namespace
