@@ -30,7 +30,8 @@ absl::Status MachineFaults::DrawRestoreError() {
   return Fail(Fault::kSnapshotFailure, "the snapshot");
 }
 
-absl::Status MachineFaults::BeginOperation(Operation operation, const std::string& /*path*/) {
+absl::Status MachineFaults::BeginOperation(Operation operation, const std::string& path) {
+  if (watcher_ != nullptr && (operation == Operation::kSync || operation == Operation::kNames)) watcher_(path);
   const bool ends = !Goes(operation) || (operation == Operation::kSync && EndsWithVote());
   return ends ? absl::CancelledError("the process has ended") : absl::OkStatus();
 }

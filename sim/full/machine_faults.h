@@ -49,6 +49,9 @@ class MachineFaults final : public FaultyDisk {
   // to end: so it ends there more often than elsewhere.
   void SetVoteWithEntries(bool vote_with_entries) { vote_with_entries_ = vote_with_entries; }
 
+  // Calls `watcher` with the path before each sync and each change of a name.
+  void WatchCrashPoints(std::function<void(const std::string&)> watcher) { watcher_ = std::move(watcher); }
+
   // Returns the error, if any, with which reading the next snapshot that is restored shall fail.
   absl::Status DrawRestoreError();
 
@@ -70,6 +73,7 @@ class MachineFaults final : public FaultyDisk {
   const NodeId& id_;
   const ShowsDamageAt may_damage_;
   const std::function<void()> before_waiting_;
+  std::function<void(const std::string&)> watcher_;
   bool dying_ = false;
   bool in_background_ = false;
   bool awaited_ = true;

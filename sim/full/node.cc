@@ -42,6 +42,9 @@ StackNode::StackNode(World& world, StackWires& wires, Application& application, 
       audit_(disk_, identity_) {
   // Until its files are made, a founder is what its operator said.
   if (founding_.has_value()) durable_log_ = Log({}, {0, *founding_});
+  faults_.WatchCrashPoints([this](const std::string& path) {
+    if (crash_points_.has_value()) crash_points_->OnCrashPoint(path, snapshots_->restoring());
+  });
 }
 
 StackNode::~StackNode() { EndProcess(); }
@@ -238,6 +241,7 @@ void StackNode::EndProcess() {
   ++life_;
   paused_ = false;
   clock_.Continue(world_.now);
+  crash_points_.reset();
   DetachReplica();
   host_.reset();  // Before what holds its connections: they are not closed one by one.
   group_.reset();

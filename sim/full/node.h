@@ -23,6 +23,7 @@
 #include "runtime/memory/memory_network.h"
 #include "sim/disk_stall.h"
 #include "sim/full/application.h"
+#include "sim/full/crash_point_check.h"
 #include "sim/full/disk_audit.h"
 #include "sim/full/divergence_check.h"
 #include "sim/full/durable_monitor.h"
@@ -222,7 +223,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   // `how` says how the state came about, if not by applying commands.
   void CheckState(Index index, const char* how = "");
   void CheckStateAfterBatch(Index index);
-  std::string CheckSnapshot(const Snapshot& snapshot, bool begins = false) const;
+  std::string CheckSnapshot(const Snapshot& snapshot, bool begins = false);
   void CheckRestart(const DurableState& durable, const State& state);
   void CheckDisk(const Input& input, const State& state, const EffectSink& effects);
   void Book(const Input& input, const State& state, const EffectSink& effects);
@@ -277,6 +278,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   // Of one life, in the order in which they are made.
   std::vector<std::unique_ptr<BackupDisk>> backups_;
   std::optional<StallCheck> stall_check_;
+  std::optional<CrashPointCheck> crash_points_;
   ResendCheck resend_check_;
   std::unique_ptr<runtime::MemoryFiles> files_;
   std::unique_ptr<runtime::MemoryFiles> machine_thread_;  // Its background is that, and no disk holds it up.

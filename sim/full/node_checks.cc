@@ -26,6 +26,7 @@ void StackNode::OnStarted(const DurableState& durable, const State& state, const
   if (muted()) return;
   begun_ = true;
   checks_.removals.OnState(state);
+  if (durable_ != nullptr) crash_points_.emplace(application_, disk_, world_.step);
   if (stalls_machines()) stall_check_.emplace(world_, group_->options().driver, state);
   ++world_.counters.transitions[static_cast<size_t>(Transition::kRestarted)];
   counted_role_ = state.role;
@@ -58,10 +59,13 @@ void StackNode::OnFounding(const absl::Status& news) {
 
 // A state on disk is its own snapshot; one that was restored is there beside the image. A node that begins with an
 // image may not have restored it yet: until it has, the next start does the same.
-std::string StackNode::CheckSnapshot(const Snapshot& snapshot, bool begins) const {
+std::string StackNode::CheckSnapshot(const Snapshot& snapshot, bool begins) {
   std::string problem;
   const bool is_restored = !begins || snapshot.bytes == 0;
-  if (durable_ != nullptr && is_restored) problem = CheckStoredState(application_, disk_, snapshot.last_included);
+  if (durable_ != nullptr && is_restored) {
+    problem = CheckStoredState(application_, disk_, snapshot.last_included);
+    if (problem.empty() && intact_) problem = crash_points_->OnDurable(snapshot.last_included);
+  }
   const bool is_state = snapshot.bytes == 0 || snapshots_->IsOffered(snapshot.last_included);
   if (!problem.empty() || (durable_ != nullptr && is_state)) return problem;
   return CheckDurableSnapshot(disk_, identity_, snapshot.last_included);

@@ -59,8 +59,10 @@ absl::Status WithStoredState(Application& application, runtime::MemoryDisk& disk
 }
 
 std::string CheckStoredState(Application& application, const runtime::MemoryDisk& disk, LogPosition last) {
-  if (!application.ComparesStateAt(last.index)) return "";
-  runtime::MemoryDisk durable = disk.Durable();
+  return application.ComparesStateAt(last.index) ? CheckCrashedState(application, disk.Durable(), last) : "";
+}
+
+std::string CheckCrashedState(Application& application, runtime::MemoryDisk durable, LogPosition last) {
   std::string problem;
   const absl::Status status = WithStoredState(application, durable, [&](runtime::StateMachine* machine) {
     if (machine == nullptr) {

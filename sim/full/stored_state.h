@@ -27,6 +27,8 @@ absl::Status WithStoredState(Application& application, runtime::MemoryDisk& disk
 // Checks that the state which a power loss would leave on `disk` includes the entry at `last`, and equals the state
 // that other nodes had at the same log index. Returns a description of the violation, or an empty string.
 std::string CheckStoredState(Application& application, const runtime::MemoryDisk& disk, LogPosition last);
+// Checks the same at any index, on what a power loss has left of a disk. `durable` must share no file with that disk.
+std::string CheckCrashedState(Application& application, runtime::MemoryDisk durable, LogPosition last);
 
 }  // namespace lockstep::sim
 

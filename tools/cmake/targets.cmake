@@ -625,11 +625,11 @@ lockstep_library(lockstep.sim.full.wires
   LINKS absl::flat_hash_set lockstep.core.core lockstep.runtime.memory.memory lockstep.sim.sim)
 lockstep_library(lockstep.sim.full.full
   DIRECTORY sim/full
-  SOURCES atlas.cc calling_clients.cc convergence.cc disk_audit.cc disk_damage.cc divergence_check.cc
-    embedder_faults.cc goals.cc log_time_check.cc machine_faults.cc map_application.cc member_operator.cc node.cc
-    node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc node_wrappers.cc older_copy.cc
-    recovery_checks.cc removal_check.cc resend_check.cc seams.cc session_codec.cc solo_node.cc stack_cluster.cc
-    stall_check.cc stored_state.cc strangers.cc survivor.cc version_check.cc
+  SOURCES atlas.cc calling_clients.cc convergence.cc crash_point_check.cc disk_audit.cc disk_damage.cc
+    divergence_check.cc embedder_faults.cc goals.cc log_time_check.cc machine_faults.cc map_application.cc
+    member_operator.cc node.cc node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc
+    node_wrappers.cc older_copy.cc recovery_checks.cc removal_check.cc resend_check.cc seams.cc session_codec.cc
+    solo_node.cc stack_cluster.cc stall_check.cc stored_state.cc strangers.cc survivor.cc version_check.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::strings lockstep.client.caller lockstep.core.core
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -991,60 +991,60 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/core/network.h sim/core/node.cc sim/core/node.h sim/core/node_effects.cc sim/core/node_requests.cc
     sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc sim/full/atlas.h
     sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc sim/full/convergence.h
-    sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
-    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
-    sim/full/embedder_faults.h sim/full/faulty_disk.cc sim/full/faulty_disk.h sim/full/goals.cc sim/full/goals.h
-    sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc sim/full/machine_faults.h
-    sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc sim/full/member_operator.h
-    sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc sim/full/node_embedder.cc
-    sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_wrappers.cc sim/full/node_wrappers.h
-    sim/full/older_copy.cc sim/full/older_copy.h sim/full/outcome_check.h sim/full/recovery_checks.cc
-    sim/full/recovery_checks.h sim/full/removal_check.cc sim/full/removal_check.h sim/full/resend_check.cc
-    sim/full/resend_check.h sim/full/restore_watch.h sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc
-    sim/full/session_codec.h sim/full/solo_node.cc sim/full/solo_node.h sim/full/stack_cluster.cc
-    sim/full/stack_cluster.h sim/full/stall_check.cc sim/full/stall_check.h sim/full/stored_state.cc
-    sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h sim/full/survivor.cc sim/full/survivor.h
-    sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/checks/floods.cc
-    sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
-    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
-    sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
-    sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
-    sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
-    sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
-    sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h sim/member/clients/careless_clients.cc
-    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
-    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
-    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
-    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
-    sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h
-    sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h
-    sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc
-    sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h
-    sim/member/clients/visitors.cc sim/member/clients/visitors.h sim/member/clients/watcher.cc
-    sim/member/clients/watcher.h sim/member/clients/workload.cc sim/member/clients/workload.h
-    sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h sim/member/command_line.cc
-    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h sim/member/goals.h
-    sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc
-    sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h
-    sim/member/operator/older_copies.cc sim/member/operator/operator.cc sim/member/operator/operator.h
-    sim/member/operator/outages.cc sim/member/operator/outages.h sim/member/operator/procedure.cc
-    sim/member/operator/procedure.h sim/member/operator/restore_command.cc sim/member/operator/restore_command.h
-    sim/member/operator/site.cc sim/member/operator/site.h sim/member/operator/site_host.cc
-    sim/member/operator/site_host.h sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h
-    sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
-    sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h
-    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
-    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
-    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
-    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
-    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
-    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
-    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/full/crash_point_check.cc sim/full/crash_point_check.h sim/full/disk_audit.cc sim/full/disk_audit.h
+    sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
+    sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/faulty_disk.cc
+    sim/full/faulty_disk.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
+    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
+    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
+    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
+    sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
+    sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
+    sim/full/removal_check.h sim/full/resend_check.cc sim/full/resend_check.h sim/full/restore_watch.h
+    sim/full/seams.cc sim/full/seams.h sim/full/session_codec.cc sim/full/session_codec.h sim/full/solo_node.cc
+    sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h sim/full/stall_check.cc
+    sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h
+    sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc
+    sim/full/wires.h sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
+    sim/member/checks/idle_checks.h sim/member/checks/older_log.cc sim/member/checks/older_log.h
+    sim/member/checks/steady_load.cc sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc
+    sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
+    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
+    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
+    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h
+    sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc
+    sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h
+    sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h sim/member/clients/monitor.cc
+    sim/member/clients/monitor.h sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h
+    sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc
+    sim/member/clients/typed_clients.h sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc
+    sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h
+    sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc
+    sim/member/clients/typed_registers.h sim/member/clients/visitors.cc sim/member/clients/visitors.h
+    sim/member/clients/watcher.cc sim/member/clients/watcher.h sim/member/clients/workload.cc
+    sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h
+    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h
+    sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc
+    sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc sim/member/operator/operator.cc
+    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
+    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
+    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
+    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
+    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
+    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
+    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
+    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
+    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
+    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
+    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
+    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc
+    sim/multi/site_host.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h
+    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
     sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
     sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
     sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
