@@ -85,6 +85,8 @@ class Files {
   virtual std::string PlaceOf(const std::string& /*path*/) const { return {}; }
   // Returns the number of bytes that can still be written to this disk, or UINT64_MAX if that is unknown.
   virtual uint64_t FreeBytes() { return UINT64_MAX; }
+  // Returns true if the user of this object waits for all background work, which should therefore not be paced.
+  virtual bool is_offline() const { return false; }
 
   // Runs `work`, which may block, away from the host's thread, and then `done` with its result on it. Works are carried
   // out one after the other, beside the writes of WriteAndSync. `work` must not touch what the host's thread may.

@@ -30,6 +30,7 @@ class OfflineFiles final : public Files {
   absl::Status MakeDirectory(const std::string& directory) override;
   absl::Status SyncDirectory(const std::string& directory) override;
   std::string PlaceOf(const std::string& path) const override { return below_.PlaceOf(PathOf(path)); }
+  bool is_offline() const override { return true; }
   void RunInBackground(std::function<absl::Status()> work, Completion done) override;
 
  private:

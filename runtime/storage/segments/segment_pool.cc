@@ -141,7 +141,7 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   } else {
     RemoveSpares();  // No spare file is large enough, and the new segment may need their disk space.
   }
-  is_hurried_ = false;
+  is_hurried_ = files_.is_offline();
   ContinueAllocating(std::make_shared<Allocation>(Allocation{needed, wanted, spare, {next_.number, 0, nullptr}}));
 }
 
