@@ -65,7 +65,7 @@ class GroupAdmin final {
   // Calls Move for every group that has a member on `from`, and returns the first error. If `to` is 0, the destination
   // is `from` itself if it responds, and otherwise the process with the fewest replicas that has no voter of the group.
   absl::Status Replace(uint32_t from, uint32_t to = 0, uint32_t voters = 0) const;
-  // Moves all members away from `process`, which may be running.
+  // Moves all members away from `process`. Errors: Unavailable if it does not respond, and so may have further ones.
   absl::Status Drain(uint32_t process, uint32_t voters = 0) const;
   // Adds voters to every group that has fewer than `voters`, and returns the first error.
   absl::Status Replicate(uint32_t voters) const;

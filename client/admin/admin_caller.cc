@@ -4,6 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "client/admin/decisions.h"
 
 namespace lockstep::client {
 namespace {
@@ -52,8 +53,14 @@ absl::Status CheckVotersWork(const Survey& listing, const std::vector<Assignment
   return absl::OkStatus();
 }
 
-// An operator discards a drained process, so a replica that is no member must not stay there unnoticed.
+// An operator discards a drained process, so no replica may stay there unnoticed.
 absl::Status CheckMovesEverything(const Survey& listing, uint32_t from, const std::vector<Assignment>& moves) {
+  if (listing.FindProcess(from) == nullptr) {
+    return absl::UnavailableError(absl::StrCat("process ", from,
+                                               " does not respond, and may have the only copy of a group: repeat the "
+                                               "call when it is back, or `replace` it if it is gone for good",
+                                               listing.DescribeSilence()));
+  }
   for (const runtime::ReplicaReport* replica : listing.ListReplicas()) {
     if (replica->id.number != from || replica->is_changing) continue;
     if (std::ranges::count(moves, replica->group, &Assignment::group) != 0) continue;
@@ -227,9 +234,7 @@ void AdminCaller::Replace(uint32_t from, uint32_t to, uint32_t voters, Done done
 void AdminCaller::Drain(uint32_t from, uint32_t voters, Done done) {
   const auto choose = [from](const Survey& listing) {
     const std::vector<Assignment> moves = ChooseReplacements(listing, from, 0);
-    // Only the other processes can tell what a silent one holds.
-    const auto check = listing.FindProcess(from) != nullptr ? CheckMovesEverything : CheckListsAllMembers;
-    return Choice{moves, check(listing, from, moves)};
+    return Choice{moves, CheckMovesEverything(listing, from, moves)};
   };
   MoveAll(from, voters, choose, std::move(done));
 }
@@ -266,7 +271,8 @@ void AdminCaller::MoveNext(const std::shared_ptr<Moving>& moving) {
                                    runtime::RemedyOf(first)));
   }
   const Assignment next = moving->assignments[moving->begun++];
-  const Plan refusal = [](const Survey&) {
+  const Plan refusal = [](const Survey& survey) {
+    if (survey.LacksMajority()) return planning::AwaitLeader(survey);
     return Decision{
         absl::FailedPreconditionError("every process that responds has a voter or a stopped replica of it: start "
                                       "another one, or `remove` such a replica")};

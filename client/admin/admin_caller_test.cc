@@ -249,7 +249,7 @@ TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileNoReplicaOfAGroupStarts) {
   const absl::Status status = Replace(1);
   EXPECT_TRUE(absl::StrContains(status.message(), "group 7 may have a member on process 1")) << status;
   EXPECT_EQ(Voters(8), (Numbers{2, 3, 4}));
-  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }), status);
+  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }).code(), StatusCode::kUnavailable);
   EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Forget(1, done); }), absl::OkStatus());
   EXPECT_TRUE(absl::StrContains(lines_, status.message())) << lines_;
   EXPECT_TRUE(absl::StrContains(Follow(client::PlanDestroy()).message(), "destroyed on the processes that respond"));
@@ -414,6 +414,14 @@ TEST_F(AdminCallerTest, OnlyTheEmptyReplicaOfAFailedCreationIsRemovedWithoutAMaj
   EXPECT_EQ(Follow(PlanCreate("map", {3, 4, 5})), absl::OkStatus());
 }
 
+TEST_F(AdminCallerTest, AMajorityOfFoundersThatWaitsForTheRestCanBeRemoved) {
+  for (uint32_t number = 1; number <= 5; ++number) Serve(number);
+  for (const uint32_t number : {1, 2}) ASSERT_TRUE(Create(number, 7, "map", founders_).ok());
+  EXPECT_TRUE(absl::StrContains(Follow(PlanRemove(1, 0)).message(), "--voters=1"));
+  for (const uint32_t number : {1, 2}) EXPECT_EQ(Follow(PlanRemove(number, 1)), absl::OkStatus());
+  EXPECT_EQ(Follow(PlanCreate("map", {3, 4, 5})), absl::OkStatus());
+}
+
 TEST_F(AdminCallerTest, AForcedRestartPassesOverAFailedVoterOnlyIfTheSurvivorIsNamed) {
   Begin();
   Kill(3);
@@ -437,6 +445,26 @@ TEST_F(AdminCallerTest, ADrainKeepsTheReplicaOfAFormerMember) {
   clock_.Advance(10 * kSecond);
   EXPECT_FALSE(Call<absl::Status>([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }).ok());
   EXPECT_TRUE(absl::StrContains(At(2).status(7)->health().message(), "by force"));
+}
+
+TEST_F(AdminCallerTest, ADrainOfASilentProcessMovesWhatItCanAndFails) {
+  Begin();
+  ASSERT_EQ(Follow(PlanCreate("map", {1}), 8), absl::OkStatus());
+  const auto drain = [](auto& admin, const auto& done) { admin.Drain(1, 0, done); };
+  Kill(1);
+  EXPECT_TRUE(absl::StrContains(Call(drain).message(), "may have the only copy"));
+  EXPECT_EQ(Voters(), (Numbers{2, 3, 4}));
+  Serve(1);
+  clock_.Advance(10 * kSecond);
+  EXPECT_EQ(Call(drain), absl::OkStatus());
+  EXPECT_EQ(Voters(8), Numbers{5});
+}
+
+TEST_F(AdminCallerTest, ADrainWithoutADestinationReportsALostMajorityFirst) {
+  Begin();
+  for (const uint32_t number : {2, 3, 4, 5}) Kill(number);
+  const absl::Status status = Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); });
+  EXPECT_EQ(RemedyOf(status).action, Remedy::Action::kForceRestart) << status;
 }
 
 TEST_F(AdminCallerTest, ADrainFailsWhileItLeavesAReplicaBehind) {

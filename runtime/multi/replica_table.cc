@@ -158,9 +158,10 @@ void ReplicaTable::CreateGroup(GroupId group, const std::string& kind, const Con
   if (const LoggedGroup logged = host_.log.Find(group);
       logged.state == LoggedGroup::State::kRemoved && id->incarnation <= logged.replica.incarnation) {
     return AnswerLater(
-        absl::FailedPreconditionError(absl::StrCat("the replica ", ToString(logged.replica), " of group ", group,
-                                                   " was removed from this process and must never vote again: join "
-                                                   "the group with AddReplica, or create a group with another id")),
+        absl::FailedPreconditionError(absl::StrCat(
+            "the replica ", ToString(logged.replica), " of group ", group,
+            " was removed from this process and must never vote again: join "
+            "the group with AddReplica (`groups add`), use another process, or create a group with another id")),
         std::move(done));
   }
   Entry* const entry = BeginCreation(group, *id, kind, std::move(done));
@@ -188,7 +189,8 @@ void ReplicaTable::RestoreGroup(GroupId group, const std::string& kind, Files& b
   }
   if (host_.log.Find(group).state != LoggedGroup::State::kUnknown) {
     return AnswerLater(absl::FailedPreconditionError(absl::StrCat(
-                           "group ", group, " has had a replica here: restore the backup under a new group id")),
+                           "group ", group,
+                           " has had a replica here: restore the backup on another process, or under a new group id")),
                        std::move(done));
   }
   Entry* const entry = BeginCreation(group, ReplicaId(host_.options.id, 0), kind, std::move(done));

@@ -528,7 +528,7 @@ lockstep_library(lockstep.client.caller
     lockstep.runtime.group.clients.clients lockstep.runtime.machine.machine lockstep.runtime.runtime)
 lockstep_library(lockstep.client.admin.admin
   DIRECTORY client/admin
-  SOURCES admin_caller.cc assignments.cc plans.cc survey.cc
+  SOURCES admin_caller.cc assignments.cc decisions.cc member_plans.cc plans.cc survey.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.machine.machine
     lockstep.runtime.multi.admin.admin_protocol lockstep.runtime.remedy lockstep.runtime.runtime)
@@ -676,69 +676,70 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/group_admin.cc
     client/group_admin.h client/member_connection.h client/multi_caller.cc client/multi_caller.h
     client/port_connection.cc client/port_connection.h client/progress_clock.h client/admin/admin_caller.cc
-    client/admin/admin_caller.h client/admin/assignments.cc client/admin/assignments.h client/admin/plans.cc
-    client/admin/plans.h client/admin/survey.cc client/admin/survey.h client/objects/download.cc
-    client/objects/object_caller.cc client/objects/object_caller.h client/objects/object_channel.cc
-    client/objects/object_channel.h client/objects/object_client.cc client/objects/object_client.h
-    client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc core/action.cc core/action.h
-    core/apply.cc core/apply.h core/big_endian.h core/byte_reader.h core/check.cc core/check.h core/configuration.cc
-    core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc
-    core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h
-    core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
-    core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc
-    core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc core/snapshot.h
-    core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h
-    core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h
-    kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h
-    kvsm/command.proto kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h
-    kvsm/errors.cc kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h
-    kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
-    kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/page_counts.cc kvsm/page_counts.h kvsm/parse.h
-    kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc
-    kvsm/range_request.h kvsm/revocation.cc kvsm/revocation.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc
-    kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h
-    kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc
-    kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto
-    kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto
-    kvsm/api/permission.proto kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto
-    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h
-    kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc
-    kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h
-    kvsm/disk/key_cache.cc kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc
-    kvsm/disk/loader.h kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc
-    kvsm/disk/rows.h kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
-    kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
-    kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
-    kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
-    kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
-    kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
-    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc
-    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
-    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
-    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
-    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
-    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
-    kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
-    kvsm/znodes/model/rules.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
-    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
-    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h
-    runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
-    runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc
-    runtime/prometheus_text.h runtime/remedy.cc runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h
-    runtime/task_queue.h runtime/version.h runtime/limits/admission_queue.cc runtime/limits/admission_queue.h
-    runtime/limits/connection_turns.cc runtime/limits/connection_turns.h runtime/limits/memory_budget.cc
-    runtime/limits/memory_budget.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
-    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
-    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
-    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h
-    runtime/driver/background_source.h runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h
-    runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
-    runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
-    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc
-    runtime/driver/driver_start.cc runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h
-    runtime/driver/limits.cc runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h
-    runtime/driver/log_tail.h runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h
-    runtime/driver/pace.cc runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
+    client/admin/admin_caller.h client/admin/assignments.cc client/admin/assignments.h client/admin/decisions.cc
+    client/admin/decisions.h client/admin/member_plans.cc client/admin/plans.cc client/admin/plans.h
+    client/admin/survey.cc client/admin/survey.h client/objects/download.cc client/objects/object_caller.cc
+    client/objects/object_caller.h client/objects/object_channel.cc client/objects/object_channel.h
+    client/objects/object_client.cc client/objects/object_client.h client/objects/object_types.h
+    client/objects/transfers.h client/objects/upload.cc core/action.cc core/action.h core/apply.cc core/apply.h
+    core/big_endian.h core/byte_reader.h core/check.cc core/check.h core/configuration.cc core/configuration.h
+    core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc core/fingerprint.h
+    core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h core/membership.cc
+    core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h core/options.cc core/options.h
+    core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc core/read.h core/replication.cc
+    core/replication.h core/rpc_code.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc core/stalled_peers.h
+    core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc core/storage.h core/transfer.cc
+    core/transfer.h core/types.cc core/types.h core/varint.h kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc
+    kvsm/cluster_version.h kvsm/command.cc kvsm/command.h kvsm/command.proto kvsm/deferred_ranges.cc
+    kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h kvsm/errors.cc kvsm/errors.h kvsm/fields.h
+    kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc
+    kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc kvsm/machine.h kvsm/members.cc kvsm/members.h
+    kvsm/page_counts.cc kvsm/page_counts.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc
+    kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/revocation.cc kvsm/revocation.h
+    kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h
+    kvsm/txn.cc kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc
+    kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto
+    kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto
+    kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/reflection.proto
+    kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto kvsm/disk/batches.cc
+    kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h
+    kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
+    kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
+    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/prefetch.cc
+    kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h kvsm/disk/tombstones.cc
+    kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h kvsm/memory/memory_engine.cc
+    kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc
+    kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h kvsm/znodes/batch.cc kvsm/znodes/batch.h
+    kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc kvsm/znodes/journal.h kvsm/znodes/jute.cc
+    kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h kvsm/znodes/observer.h kvsm/znodes/path.cc
+    kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h kvsm/znodes/protocol.h kvsm/znodes/quota.h
+    kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc kvsm/znodes/request.h kvsm/znodes/row_format.cc
+    kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h kvsm/znodes/rows.h
+    kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h kvsm/znodes/state.cc
+    kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h kvsm/znodes/transaction.cc
+    kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h kvsm/znodes/model/generator.cc
+    kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc kvsm/znodes/model/log_model.h
+    kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc kvsm/znodes/model/rules.h
+    runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc
+    runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h
+    runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h runtime/link_progress.cc
+    runtime/link_progress.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
+    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/remedy.cc
+    runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
+    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
+    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
+    runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
+    runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
+    runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc
+    runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/background_source.h
+    runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h runtime/driver/cluster_note.cc
+    runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/deliveries.cc runtime/driver/deliveries.h
+    runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
+    runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/driver_start.cc
+    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
+    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
+    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc
+    runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
     runtime/driver/requests.h runtime/driver/restore_machine.cc runtime/driver/restore_machine.h
     runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
