@@ -207,6 +207,14 @@ interrupted() {
   expect 'the third attempt works' '"msg":"restored"' "$lockstepd" restore "$top/whole" "${arguments[@]}"
   start 1
   expect 'with the key' value ctl 1 get key
+  stop_member 1
+  mv "$cluster_folder/m1" "$top/kept"
+  expect 'another restore fails' 'incomplete or damaged' "$lockstepd" restore "$0" "${arguments[@]}"
+  cp -a "$top/kept/." "$cluster_folder/m1"
+  expect_refusal 1 'delete the file restore.state'
+  rm "$cluster_folder/m1/restore.state"
+  start 1
+  expect 'the files that were put back serve' value ctl 1 get key
 }
 
 migration() {

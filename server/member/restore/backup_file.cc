@@ -98,8 +98,9 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& pa
     return absl::DataLossError(absl::StrCat(
         path, is_etcds && input.size % kBlockBytes == 0
                   ? ": this is an etcd database without the SHA-256 that ends a complete backup. If it was copied out "
-                    "of a data directory, restore that directory, or the file with --skip-hash-check"
-                  : ": the backup is incomplete or damaged: use another copy"));
+                    "of a data directory, restore that directory, or the file with --skip-hash-check. If it was saved "
+                    "as a backup, it has been truncated: use another copy"
+                  : ": the backup is incomplete or damaged: use another copy. If it is compressed, unpack it first"));
   }
   if (!skip_hash_check || input.size % kBlockBytes == Sha256::kBytes) input.size -= Sha256::kBytes;
   if (is_etcds) return ReadEtcdDatabase(path, std::move(input), context);

@@ -106,12 +106,16 @@ class RestoreWait final : public PendingRestore {
   Timer timer_;
 };
 
-absl::Status RunAgain(const std::string& directory, std::string_view why) {
-  return WithRemedy(
-      absl::FailedPreconditionError(absl::StrCat(directory, ": ", std::string(why),
-                                                 ". Run 'lockstepd restore' again before you start this member, or "
-                                                 "empty the directory to start without the backup")),
-      {Remedy::Action::kRestore});
+absl::Status RunAgain(MemberEnvironment& env, const std::string& directory, std::string_view why) {
+  // A restore refuses a member's files, and they may be the only copy.
+  const std::string advice =
+      env.Exists(directory + "/member.json").value_or(false)
+          ? absl::StrCat("The directory also holds a member's files: to start from those, delete the file ",
+                         kRestoreStateFile, ". Otherwise restore into an empty directory")
+          : "Run 'lockstepd restore' again before you start this member, or empty the directory to start without the "
+            "backup";
+  return WithRemedy(absl::FailedPreconditionError(absl::StrCat(directory, ": ", std::string(why), ". ", advice)),
+                    {Remedy::Action::kRestore});
 }
 
 // Returns an error if the directory holds the snapshot of an unfinished restore, but not the restore's state file.
@@ -165,7 +169,7 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   // Another process may have finished the restore just before this one took the lock.
   if (absl::IsNotFound(plan.status())) return nullptr;
   if (absl::IsAborted(plan.status()) || absl::IsDataLoss(plan.status())) {
-    return RunAgain(directory, std::string(plan.status().message()));
+    return RunAgain(env, directory, std::string(plan.status().message()));
   }
   if (!plan.ok()) return plan.status();
 
