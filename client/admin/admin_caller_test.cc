@@ -249,7 +249,9 @@ TEST_F(AdminCallerTest, AReplacementIsNotCompleteWhileNoReplicaOfAGroupStarts) {
   const absl::Status status = Replace(1);
   EXPECT_TRUE(absl::StrContains(status.message(), "group 7 may have a member on process 1")) << status;
   EXPECT_EQ(Voters(8), (Numbers{2, 3, 4}));
-  EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); }).code(), StatusCode::kUnavailable);
+  const absl::Status drained = Call([](auto& admin, const auto& done) { admin.Drain(1, 0, done); });
+  EXPECT_EQ(drained.code(), StatusCode::kUnavailable);
+  EXPECT_TRUE(absl::StrContains(drained.message(), "process 1 does not respond")) << drained;
   EXPECT_EQ(Call([](auto& admin, const auto& done) { admin.Forget(1, done); }), absl::OkStatus());
   EXPECT_TRUE(absl::StrContains(lines_, status.message())) << lines_;
   EXPECT_TRUE(absl::StrContains(Follow(client::PlanDestroy()).message(), "destroyed on the processes that respond"));

@@ -1,4 +1,5 @@
 // These plans change a group's members.
+#include <algorithm>
 #include <set>
 #include <utility>
 

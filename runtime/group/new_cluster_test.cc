@@ -69,6 +69,22 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   ExpectKeys(left, 55);
 }
 
+TEST_F(NewClusterTest, LargerSegmentsTakeNoMoreSyncs) {
+  const uint32_t left = Lose(5, false);
+  const auto count_syncs = [&](uint64_t segment_bytes) {
+    MemoryDisk disk = cluster.content(left).Durable();
+    MemoryClock clock;
+    MemoryEntropy entropy(7);
+    ClusterDisk faults;
+    MemoryFiles files(disk, clock, faults);
+    const DataDirectoryOptions options{
+        .identity = {kNew, 0, {left, 0}}, .segment_bytes = segment_bytes, .former = FormerCluster{kFormer}};
+    EXPECT_EQ(OpenDataDirectory(files, entropy, options).status(), absl::OkStatus());
+    return faults.syncs;
+  };
+  EXPECT_EQ(count_syncs(4 << 20), count_syncs(1 << 20));
+}
+
 TEST_F(NewClusterTest, APowerLossBringsBackNoMarkerOfAFinishedConversion) {
   const uint32_t left = Lose(5, false);
   ASSERT_TRUE(TakeOver(left).ok());
@@ -226,29 +242,6 @@ class CrashingFaults final : public DiskFaults {
   }
   int left_;
 };
-
-TEST_F(NewClusterTest, LargerSegmentsTakeNoMoreSyncs) {
-  struct CountingFaults final : DiskFaults {
-    absl::Status OnSync(const std::string& /*path*/) override {
-      ++syncs;
-      return absl::OkStatus();
-    }
-    int syncs = 0;
-  };
-  const uint32_t left = Lose(5, false);
-  const auto count_syncs = [&](uint64_t segment_bytes) {
-    MemoryDisk disk = cluster.content(left).Durable();
-    MemoryClock clock;
-    MemoryEntropy entropy(7);
-    CountingFaults faults;
-    MemoryFiles files(disk, clock, faults);
-    const DataDirectoryOptions options{
-        .identity = {kNew, 0, {left, 0}}, .segment_bytes = segment_bytes, .former = FormerCluster{kFormer}};
-    EXPECT_EQ(OpenDataDirectory(files, entropy, options).status(), absl::OkStatus());
-    return faults.syncs;
-  };
-  EXPECT_EQ(count_syncs(4 << 20), count_syncs(1 << 20));
-}
 
 // The process crashes at any point and again during recovery, and then a power loss drops any part of the unsynced
 // data. The files must be complete, and belong to either the former cluster or the new one.
