@@ -271,4 +271,110 @@ OFFERS = {
             """,
         },
     },
+    "ef9bbf2": {
+        "headers": """
+            client/group_admin.h core/effect.h core/input.h core/start.h core/step.h lockstep/client/group_admin.h
+            lockstep/core/rpc_code.h lockstep/runtime/driver/deliveries.h lockstep/runtime/driver/outcome.h
+            lockstep/runtime/founding/roster.h lockstep/runtime/group/bootstrap/roster.h
+            lockstep/runtime/multi/admin/admin_options.h lockstep/runtime/multi/admin/reports.h
+            lockstep/runtime/posix/call_timeout.h lockstep/runtime/posix/thread_primitives.h
+            lockstep/runtime/posix/tls_files.h lockstep/server/embed/this_process.h
+            lockstep/sim/application/deployment.h lockstep/sim/draw.h lockstep/sim/swarm.h lockstep/sim_kv.h
+            runtime/checkpoint.h runtime/driver/consensus.h runtime/driver/outcome.h runtime/group/data_directory.h
+            runtime/group/group.h runtime/multi/admin/admin_options.h runtime/multi/group_id.h runtime/multi/group_set.h
+            runtime/node/event_logger.h runtime/posix/call_timeout.h runtime/posix/event_loop.h
+            runtime/posix/tls_files.h runtime/rocks/state_files.h server/embed/this_process.h
+            server/member/restore_options.h sim/application/deployment.h sim/campaign.h sim/rocks/disk_tables_options.h
+            spec/linearizability/budget.h spec/linearizability/certificate_checker.h spec/linearizability/check.h
+            spec/linearizability/history.h spec/linearizability/own_history.h
+        """,
+        "libraries": """
+            //:sim_kv
+        """,
+        "programs": """
+            //examples/standby:fuzz
+        """,
+        "commands": {
+            "./run help": """
+                groups objects
+            """,
+            "lockstepd --help": """
+                --dry-run --zookeeper-allow-failed-sasl --zookeeper-config --zookeeper-digest-algorithm
+                --zookeeper-enforce-auth-schemes --zookeeper-jaas-file --zookeeper-jaas-properties-file
+                --zookeeper-jaas-section --zookeeper-kerberos-auth-to-local --zookeeper-kerberos-remove-host
+                --zookeeper-kerberos-remove-realm --zookeeper-read-only-mode --zookeeper-sasl-super-users
+                --zookeeper-skip-acl
+            """,
+            "lockstep check --help": """
+                --drain --key-types --last-return --map --missing-flag --missing-key --value-types
+            """,
+            "lockstep fuzz --help": """
+                --save
+            """,
+            "lockstep groups --help": """
+                --cacert --cert --check-hosts --cluster --key --servers --timeout add backup create destroy
+                force-restart list move remove replace restore status
+            """,
+            "lockstep groups backup --help": """
+                --on --stale
+            """,
+            "lockstep groups force-restart --help": """
+                --on --yes
+            """,
+            "lockstep groups replace --help": """
+                --voters --with
+            """,
+            "lockstep groups restore --help": """
+                --from-group --on
+            """,
+            "lockstep objects --help": """
+                export list verify
+            """,
+            "lockstep objects export --help": """
+                --bulk --group --output --prefix
+            """,
+        },
+    },
+    "72a09da2": {
+        "headers": """
+            lockstep/runtime/machine/epoch.h lockstep/server/common/url.h lockstep/server/embed/local_files.h
+            lockstep/server/embed/messenger.h lockstep/sim/application/fault_script.h runtime/machine/epoch.h
+            server/embed/local_files.h server/embed/messenger.h
+        """,
+        "libraries": "",
+        "programs": "",
+        "commands": {
+            "./run help": """
+                adapters conform demo
+            """,
+            "./run bench": """
+                adapter environments overload
+            """,
+            "lockstepd --help": """
+                --observer --zookeeper-admin-path --zookeeper-admin-urls --zookeeper-client-auth
+                --zookeeper-port-unification --zookeeper-secure-client-address
+            """,
+            "lockstep check --help": """
+                --print-map
+            """,
+            "lockstep conform --help": """
+                --adapter --new-processes --output --patience --waive
+            """,
+            "lockstep fuzz --help": """
+                --adapter --counters --new-processes --patience --waive
+            """,
+            "lockstep groups --help": """
+                drain forget replicate verify
+            """,
+            "lockstep merge --help": """
+                --counters
+            """,
+            "lockstep replay --help": """
+                --adapter --new-processes --patience
+            """,
+            "lockstep shrink --help": """
+                --adapter --new-processes --patience --runs
+            """,
+        },
+    },
 }

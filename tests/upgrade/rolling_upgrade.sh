@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Tests rolling upgrades and rollbacks with real daemons. FIRST is lockstepd as released in commit 88e9bd0, SECOND
-# as released in commit 3eb15a3, THIRD as released in commit 77c0248, and FOURTH as released in commit ef9bbf2.
+# Tests rolling upgrades and rollbacks with real daemons. FIRST to FIFTH are lockstepd as released in the commits
+# 88e9bd0, 3eb15a3, 77c0248, ef9bbf2 and 72a09da2.
 #
-#   rolling_upgrade.sh LOCKSTEPD FIRST SECOND THIRD FOURTH
+#   rolling_upgrade.sh LOCKSTEPD FIRST SECOND THIRD FOURTH FIFTH
 #
 # shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 current="$(readlink -f "$1")" first="$(readlink -f "$2")" second="$(readlink -f "$3")" third="$(readlink -f "$4")"
-fourth="$(readlink -f "$5")"
+fourth="$(readlink -f "$5")" fifth="$(readlink -f "$6")"
 folder="$(mktemp -d)"
 # shellcheck source=/dev/null
 source "$here/../support/cluster.sh"
@@ -123,15 +123,20 @@ restore_with() { # PROGRAM
   write_and_verify 'after the restore'
 }
 
-# This release has the current cluster version, so a rollback needs no downgrade.
-for engine in memory disk; do
-  begin "from-ef9bbf2-$engine" "$fourth" --storage-engine="$engine" --bcrypt-cost=4
+# Tests a release that has the current cluster version, so that a rollback needs no downgrade.
+from_same_version() { # COMMIT PROGRAM ENGINE
+  begin "from-$1-$3" "$2" --storage-engine="$3" --bcrypt-cost=4
   roll upgraded "$current" 1 2
   enable_auth
   roll upgraded "$current" 3
   expect_upgraded
-  roll 'rolled back' "$fourth" 1 2 3
-  restore_with "$fourth"
+  roll 'rolled back' "$2" 1 2 3
+  restore_with "$2"
+}
+
+for engine in memory disk; do
+  from_same_version 72a09da2 "$fifth" "$engine"
+  from_same_version ef9bbf2 "$fourth" "$engine"
 done
 
 for engine in memory disk; do

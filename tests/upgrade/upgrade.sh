@@ -6,7 +6,7 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 [[ $# -eq 0 ]] || { echo 'usage: ./run upgrade' >&2; exit 2; }
 
-for commit in 88e9bd0 3eb15a3 77c0248 ef9bbf2; do
+for commit in 88e9bd0 3eb15a3 77c0248 ef9bbf2 72a09da2; do
   release="$LOCKSTEP_RELEASES/$commit"
   [[ -x $release/lockstepd ]] && continue
   echo "Building the daemon of $commit (once; this takes 5 to 15 minutes on two cores)" >&2
@@ -24,4 +24,4 @@ for commit in 88e9bd0 3eb15a3 77c0248 ef9bbf2; do
   )
   rm -rf "$source"
 done
-exec "$here/rolling_upgrade.sh" "$LOCKSTEPD" "$LOCKSTEP_RELEASES"/{88e9bd0,3eb15a3,77c0248,ef9bbf2}/lockstepd
+exec "$here/rolling_upgrade.sh" "$LOCKSTEPD" "$LOCKSTEP_RELEASES"/{88e9bd0,3eb15a3,77c0248,ef9bbf2,72a09da2}/lockstepd
