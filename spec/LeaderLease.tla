@@ -1,57 +1,95 @@
 ----------------------------- MODULE LeaderLease -----------------------------
 (***************************************************************************)
-(* A leader's lease stays safe although election timeouts differ between   *)
-(* the members and change at any time (runtime/driver/pace.h). It relies   *)
-(* only on their floor. Clocks are exact here; spec/proof/Leases.v covers  *)
-(* drift.                                                                  *)
+(* A leader's lease stays safe although the members' settings differ, and  *)
+(* change at restarts. The lease relies only on what followers promised.   *)
 (*                                                                         *)
-(* The leader and its followers are three voters. A rival needs the votes  *)
-(* of both followers, and a lease needs the answer of one.                 *)
+(* The leader and its followers are the voters. The leader gives up its    *)
+(* lease when it votes or restarts, so only followers vote for the rival.  *)
+(* An election timeout that has grown (Silence.tla) only delays a vote.    *)
+(*                                                                         *)
+(* Clocks are exact here; spec/proof/Leases.v covers drift. All times are  *)
+(* relative to the present, so runs of every length are checked.           *)
 (***************************************************************************)
-EXTENDS Integers
+EXTENDS Integers, FiniteSets
 
-CONSTANTS Follower, Timeout, LeaseTime, TimeMax
+CONSTANTS
+  Follower,
+  TimeoutMax,
+  Flaw         \* This is "none", or the name of a guard to remove.
 
 VARIABLES
-  now,
-  timeout,     \* Each follower's present election timeout.
-  rounds,      \* The times at which the leader has sent heartbeats.
-  heard,       \* The time at which each follower last received one.
-  answered,    \* The rounds that a follower has answered.
-  voted,       \* The followers that have voted for the rival.
-  leaseUntil
+  leaseTime,   \* The leader's configured lease time.
+  leaseLeft,   \* The time until its lease ends.
+  roundAge,    \* The time since its round of heartbeats began.
+  promise,     \* What each follower has promised in its reply to that round.
+  setting,     \* Each follower's configured timeout and lease time.
+  recorded,    \* The timeout on its disk.
+  held,        \* The time for which it still withholds its vote because it has restarted.
+  bound,       \* The time for which it still withholds its vote because it has promised.
+  voted        \* The followers that have voted for the rival, or are the rival.
 
-vars == <<now, timeout, rounds, heard, answered, voted, leaseUntil>>
+leaderVars == <<leaseTime, leaseLeft, roundAge, promise>>
+followerVars == <<setting, recorded, held, bound, voted>>
+vars == <<leaderVars, followerVars>>
+
+Min(a, b) == IF a < b THEN a ELSE b
+Max(a, b) == IF a > b THEN a ELSE b
+IsMajority(count) == 2 * count > Cardinality(Follower) + 1
+Zero == [f \in Follower |-> 0]
+
+\* A member without leases, or of an older release, has the lease time 0.
+Setting == {s \in [timeout : 1..TimeoutMax, lease : 0..TimeoutMax] : s.lease <= s.timeout}
 
 Init ==
-  /\ now = 0 /\ rounds = {} /\ answered = {} /\ voted = {} /\ leaseUntil = 0
-  /\ timeout \in [Follower -> Timeout] /\ heard = [f \in Follower |-> 0]
+  /\ leaseTime \in 1..TimeoutMax /\ leaseLeft = 0 /\ roundAge = 0 /\ promise = Zero
+  /\ setting \in [Follower -> Setting] /\ recorded = Zero /\ held = Zero /\ bound = Zero /\ voted = {}
 
-Tick == now < TimeMax /\ now' = now + 1 /\ UNCHANGED <<timeout, rounds, heard, answered, voted, leaseUntil>>
+Tick ==
+  /\ leaseLeft' = Max(leaseLeft - 1, 0) /\ roundAge' = Min(roundAge + 1, TimeoutMax)
+  /\ held' = [f \in Follower |-> Max(held[f] - 1, 0)]
+  /\ bound' = [f \in Follower |-> Max(bound[f] - 1, 0)]
+  /\ UNCHANGED <<leaseTime, promise, setting, recorded, voted>>
 
-Adapt(f) ==
-  /\ \E t \in Timeout : timeout' = [timeout EXCEPT ![f] = t]
-  /\ UNCHANGED <<now, rounds, heard, answered, voted, leaseUntil>>
+BeginRound == roundAge' = 0 /\ promise' = Zero /\ UNCHANGED <<leaseTime, leaseLeft, followerVars>>
 
-BeginRound == rounds' = rounds \cup {now} /\ UNCHANGED <<now, timeout, heard, answered, voted, leaseUntil>>
+\* The record rises at any time, but falls only after the wait that follows a restart.
+Record(f) ==
+  /\ setting[f].timeout > recorded[f] \/ held[f] = 0 \/ Flaw = "record falls early"
+  /\ recorded' = [recorded EXCEPT ![f] = setting[f].timeout]
+  /\ UNCHANGED <<leaderVars, setting, held, bound, voted>>
 
-Answer(f) ==
-  /\ f \notin voted
-  /\ \E r \in rounds : answered' = answered \cup {r}
-  /\ heard' = [heard EXCEPT ![f] = now]
-  /\ UNCHANGED <<now, timeout, rounds, voted, leaseUntil>>
+\* A reply without a promise changes nothing here, and neither does one that is lost.
+Promise(f) ==
+  /\ f \notin voted /\ setting[f].lease > 0
+  /\ recorded[f] >= setting[f].timeout \/ Flaw = "promise precedes record"
+  /\ promise' = [promise EXCEPT ![f] = setting[f].lease]
+  /\ bound' = [bound EXCEPT ![f] = setting[f].timeout]
+  /\ UNCHANGED <<leaseTime, leaseLeft, roundAge, setting, recorded, held, voted>>
 
+\* The leader counts itself. The largest such time is the one that the product uses.
 Extend ==
-  /\ \E r \in answered : leaseUntil' = r + LeaseTime
-  /\ UNCHANGED <<now, timeout, rounds, heard, answered, voted>>
+  /\ \E time \in 1..leaseTime :
+       /\ IsMajority(1 + Cardinality({f \in Follower : promise[f] >= time}))
+       /\ leaseLeft' = Max(leaseLeft, (IF Flaw = "leader uses own lease time" THEN leaseTime ELSE time) - roundAge)
+  /\ UNCHANGED <<leaseTime, roundAge, promise, followerVars>>
 
+Restart(f) ==
+  /\ \E s \in Setting :
+       /\ setting' = [setting EXCEPT ![f] = s]
+       /\ held' = [held EXCEPT ![f] = IF Flaw = "restart forgets timeout" THEN s.timeout
+                                      ELSE Max(recorded[f], s.timeout)]
+  /\ bound' = [bound EXCEPT ![f] = 0]
+  /\ UNCHANGED <<leaderVars, recorded, voted>>
+
+\* Evidence of the leader's crash may be fake, so a follower that nothing binds may vote at any time.
 Vote(f) ==
-  /\ now >= heard[f] + timeout[f] /\ voted' = voted \cup {f}
-  /\ UNCHANGED <<now, timeout, rounds, heard, answered, leaseUntil>>
+  /\ held[f] = 0
+  /\ bound[f] = 0 \/ Flaw = "evidence shortens promise"
+  /\ voted' = voted \cup {f}
+  /\ UNCHANGED <<leaderVars, setting, recorded, held, bound>>
 
-Next == Tick \/ BeginRound \/ Extend \/ \E f \in Follower : Adapt(f) \/ Answer(f) \/ Vote(f)
+Next == Tick \/ BeginRound \/ Extend \/ \E f \in Follower : Record(f) \/ Promise(f) \/ Restart(f) \/ Vote(f)
 Spec == Init /\ [][Next]_vars
 
-\* This holds if no element of Timeout is below LeaseTime.
-NoRivalWithinLease == voted = Follower => now >= leaseUntil
+NoRivalWithinLease == IsMajority(Cardinality(voted)) => leaseLeft = 0
 =============================================================================

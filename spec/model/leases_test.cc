@@ -5,70 +5,148 @@
 #include <algorithm>
 #include <array>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
 namespace lockstep::model {
 namespace {
 
-// Returns true if `holds` is true of every state that `expand` reaches. It passes each successor to its second
-// argument.
+// Returns the number of states that `expand` reaches from those in `open`, or nothing if `holds` is false of one.
+// `expand` passes each change of a state to its second argument.
 template <typename State, typename Expand, typename Holds>
-bool AlwaysHolds(const State& initial, const Expand& expand, const Holds& holds) {
-  std::set<State> seen = {initial};
-  std::vector<State> open = {initial};
+std::optional<size_t> Search(std::vector<State> open, const Expand& expand, const Holds& holds) {
+  std::set<State> seen(open.begin(), open.end());
   while (!open.empty()) {
     const State state = open.back();
     open.pop_back();
-    if (!holds(state)) return false;
+    if (!holds(state)) return std::nullopt;
     expand(state, [&](const auto& change) {
       State next = state;
       change(next);
       if (seen.insert(next).second) open.push_back(next);
     });
   }
-  return true;
+  return seen.size();
 }
 
+constexpr int kTimeoutMax = 2;
+
+enum class Flaw : uint8_t {
+  kNone,
+  kLeaderUsesOwnLeaseTime,
+  kEvidenceShortensPromise,
+  kRestartForgetsTimeout,
+  kPromisePrecedesRecord,
+  kRecordFallsEarly,
+};
+
+struct Setting {
+  int timeout = 0;
+  int lease = 0;
+  auto operator<=>(const Setting&) const = default;  // NOLINT(modernize-use-nullptr)
+};
+constexpr std::array<Setting, 5> kSettings = {{{1, 0}, {1, 1}, {2, 0}, {2, 1}, {2, 2}}};
+
+struct Follower {
+  Setting setting;
+  int promise = 0;
+  int recorded = 0;
+  int held = 0;
+  int bound = 0;
+  bool has_voted = false;
+  auto operator<=>(const Follower&) const = default;  // NOLINT(modernize-use-nullptr)
+};
+
 struct LeaderState {
-  int now = 0;
-  std::array<int, 2> timeout{4, 4};
-  unsigned rounds = 0;  // This and `answered` have a bit for each time.
-  std::array<int, 2> heard{};
-  unsigned answered = 0;
-  std::array<bool, 2> voted{};
-  int lease_until = 0;
+  int lease_time = 0;
+  int lease_left = 0;
+  int round_age = 0;
+  std::array<Follower, 2> followers;
   auto operator<=>(const LeaderState&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
-bool HasNoRivalWithinLease(int timeout_min) {
-  constexpr int kLeaseTime = 2;
-  constexpr int kTimeMax = 4;
-  const auto expand = [timeout_min](const LeaderState& s, const auto& step) {
-    if (s.now < kTimeMax) step([](LeaderState& n) { ++n.now; });
-    step([](LeaderState& n) { n.rounds |= 1U << n.now; });
-    for (int r = 0; r <= s.now; ++r) {
-      if ((s.answered >> r & 1) != 0) step([r](LeaderState& n) { n.lease_until = r + kLeaseTime; });
+template <typename Step>
+void ExpandLeader(const LeaderState& s, Flaw flaw, const Step& step) {
+  step([](LeaderState& n) {
+    n.lease_left = std::max(n.lease_left - 1, 0);
+    n.round_age = std::min(n.round_age + 1, kTimeoutMax);
+    for (Follower& follower : n.followers) {
+      follower.held = std::max(follower.held - 1, 0);
+      follower.bound = std::max(follower.bound - 1, 0);
     }
-    for (const size_t f : {0, 1}) {
-      for (int t = timeout_min; t <= 4; ++t) step([f, t](LeaderState& n) { n.timeout[f] = t; });
-      if (s.now >= s.heard[f] + s.timeout[f]) step([f](LeaderState& n) { n.voted[f] = true; });
-      for (int r = 0; r <= s.now && !s.voted[f]; ++r) {
-        if ((s.rounds >> r & 1) == 0) continue;
-        step([f, r](LeaderState& n) {
-          n.answered |= 1U << r;
-          n.heard[f] = n.now;
-        });
-      }
-    }
-  };
-  return AlwaysHolds(LeaderState(), expand,
-                     [](const LeaderState& s) { return !s.voted[0] || !s.voted[1] || s.now >= s.lease_until; });
+  });
+  step([](LeaderState& n) {
+    n.round_age = 0;
+    for (Follower& follower : n.followers) follower.promise = 0;
+  });
+  // The leader and either follower are a quorum.
+  const int promised = std::max(s.followers[0].promise, s.followers[1].promise);
+  for (int time = 1; time <= std::min(s.lease_time, promised); ++time) {
+    const int length = flaw == Flaw::kLeaderUsesOwnLeaseTime ? s.lease_time : time;
+    step([length](LeaderState& n) { n.lease_left = std::max(n.lease_left, length - n.round_age); });
+  }
 }
 
-TEST(LeaderLeaseTest, TimeoutsMayDifferAndChangeAboveTheirFloor) { EXPECT_TRUE(HasNoRivalWithinLease(2)); }
-TEST(LeaderLeaseTest, ATimeoutBelowTheFloorAllowsARival) { EXPECT_FALSE(HasNoRivalWithinLease(1)); }
+template <typename Step>
+void ExpandFollower(const Follower& f, Flaw flaw, const Step& step) {
+  if (f.setting.timeout > f.recorded || f.held == 0 || flaw == Flaw::kRecordFallsEarly) {
+    step([](Follower& n) { n.recorded = n.setting.timeout; });
+  }
+  const bool may_promise = f.recorded >= f.setting.timeout || flaw == Flaw::kPromisePrecedesRecord;
+  if (!f.has_voted && f.setting.lease > 0 && may_promise) {
+    step([](Follower& n) {
+      n.promise = n.setting.lease;
+      n.bound = n.setting.timeout;
+    });
+  }
+  for (const Setting setting : kSettings) {
+    step([setting, flaw](Follower& n) {
+      n.setting = setting;
+      n.held = flaw == Flaw::kRestartForgetsTimeout ? setting.timeout : std::max(n.recorded, setting.timeout);
+      n.bound = 0;
+    });
+  }
+  if (f.held == 0 && (f.bound == 0 || flaw == Flaw::kEvidenceShortensPromise)) {
+    step([](Follower& n) { n.has_voted = true; });
+  }
+}
+
+// Returns the number of states, or nothing if a rival can be elected within the lease.
+std::optional<size_t> SearchLeaderLease(Flaw flaw) {
+  std::vector<LeaderState> initial;
+  for (int lease_time = 1; lease_time <= kTimeoutMax; ++lease_time) {
+    for (const Setting first : kSettings) {
+      for (const Setting second : kSettings) {
+        initial.push_back({.lease_time = lease_time, .followers = {{{.setting = first}, {.setting = second}}}});
+      }
+    }
+  }
+  const auto expand = [flaw](const LeaderState& s, const auto& step) {
+    ExpandLeader(s, flaw, step);
+    for (const size_t f : {0, 1}) {
+      ExpandFollower(s.followers[f], flaw,
+                     [&](const auto& change) { step([&](LeaderState& n) { change(n.followers[f]); }); });
+    }
+  };
+  return Search(initial, expand, [](const LeaderState& s) {
+    return !s.followers[0].has_voted || !s.followers[1].has_voted || s.lease_left == 0;
+  });
+}
+
+TEST(LeaderLeaseTest, SettingsMayDifferAndChange) {
+  constexpr size_t kStatesOfTlc = 195'674;
+  EXPECT_EQ(SearchLeaderLease(Flaw::kNone), kStatesOfTlc);
+}
+
+TEST(LeaderLeaseTest, EachGuardIsNeeded) {
+  for (const Flaw flaw : {Flaw::kLeaderUsesOwnLeaseTime, Flaw::kEvidenceShortensPromise, Flaw::kRestartForgetsTimeout,
+                          Flaw::kPromisePrecedesRecord, Flaw::kRecordFallsEarly}) {
+    EXPECT_EQ(SearchLeaderLease(flaw), std::nullopt) << static_cast<int>(flaw);
+  }
+}
 
 constexpr int kPeriod = 2;
 constexpr int kExtension = 1;
@@ -167,12 +245,13 @@ bool IsSessionKept(Bug bug) {
     ExpandCluster(s, step);
     ExpandServer(s, bug, step);
   };
-  return AlwaysHolds(SessionState(), expand, [](const SessionState& s) {
+  const auto holds = [](const SessionState& s) {
     const bool has_ended = std::ranges::any_of(Prefix(s.copy, s.applied), [](const LeaseEntry& entry) {
       return entry.kind == Kind::kMove || entry.kind == Kind::kExpiry;
     });
     return has_ended || s.now >= s.lease_until || s.now < KeptUntil(s.logs.back());
-  });
+  };
+  return Search<SessionState>({SessionState()}, expand, holds).has_value();
 }
 
 TEST(SessionLeaseTest, TheTimeoutNeverStartsWhileTheServerMayAnswer) { EXPECT_TRUE(IsSessionKept(Bug::kNone)); }
