@@ -42,6 +42,9 @@ class TaskQueue {
   }
   // The identity that the next task will have: tasks below it were there before.
   TaskId next_id() const { return next_id_; }
+  // The next two methods let two queues share one order. Call NumberAfter before each task is added to either.
+  void NumberAfter(const TaskQueue& other) { next_id_ = std::max(next_id_, other.next_id_); }
+  bool Precedes(const TaskQueue& other) const { return first_order() < other.first_order(); }
   // Takes the first task out. Requires: there is one.
   Task TakeFirst(TaskId* id = nullptr) {
     if (is_line_first()) {
@@ -63,6 +66,10 @@ class TaskQueue {
 
   bool is_line_first() const {
     return !line_.empty() && (tasks_.empty() || line_.front().order < tasks_.begin()->first);
+  }
+  Order first_order() const {
+    if (is_line_first()) return line_.front().order;
+    return tasks_.empty() ? Order(INT64_MAX, 0) : tasks_.begin()->first;
   }
   Task TakeFromLine(InLine& place) {
     Task task = std::exchange(place.task, nullptr);

@@ -87,7 +87,7 @@ absl::Status Node::OpenFiles(StateMachine& machine) {
   if (options_.stamps_directories) {
     if (absl::Status status = CheckStamps(*files_, named.directory); !status.ok()) return status;
   }
-  auto group = Group::Open({loop_, loop_, entropy_, *files_, &machine}, named);
+  auto group = Group::Open({loop_, loop_.urgent(), entropy_, *files_, &machine}, named);
   if (!group.ok()) return group.status();
   group_ = *std::move(group);
   return absl::OkStatus();
@@ -118,7 +118,7 @@ absl::StatusOr<std::shared_ptr<TlsContext>> Node::LoadCertificates(const TlsPoli
 absl::Status Node::StartGroup(StateMachine& machine) {
   auto tls = LoadCertificates(options_.tls_policy);
   if (!tls.ok()) return tls.status();
-  network_ = std::make_unique<TcpNetwork>(loop_, *std::move(tls));
+  network_ = std::make_unique<TcpNetwork>(loop_, *std::move(tls), TcpOptions{.is_urgent = true});
   if (options_.wrap_network) shared_network_ = options_.wrap_network(*network_);
   Network& network = shared_network_ != nullptr ? *shared_network_ : static_cast<Network&>(*network_);
   if (NeedsMachineFiles(options_, machine)) {

@@ -51,7 +51,7 @@ void Connecting::TryNext() {
       continue;
     }
     trying_.emplace(fd, address);
-    loop_.Watch(fd, EPOLLOUT, [this, fd](uint32_t) { OnReady(fd); });
+    loop_.Watch(fd, EPOLLOUT, [this, fd](uint32_t) { OnReady(fd); }, /*is_urgent=*/true);
     if (next_ < addresses_.size()) timer_.Set(kNextAttemptMicros, [this] { TryNext(); });
     return;
   }

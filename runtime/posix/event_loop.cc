@@ -15,6 +15,7 @@ namespace {
 
 // A busy client stays ready while it waits for its turn, and must not hide the others from one wait.
 constexpr int kEventsMax = 1024;
+constexpr int kUrgentEventsMax = 64;
 // For each of the three parts of a turn: descriptors that are ready, tasks that are due, and idle tasks.
 constexpr int64_t kTasksMicros = LoopTurns::kLongMicros / 4;
 // Less would leave a flood of requests in its sockets until it is stale, and more would delay every step of a request.
@@ -26,8 +27,9 @@ constexpr int64_t kTellAgainMicros = 50'000;
 EventLoop::EventLoop(SystemCalls& calls)
     : calls_(calls),
       epoll_fd_(calls.EpollCreate(EPOLL_CLOEXEC)),
+      urgent_epoll_fd_(calls.EpollCreate(EPOLL_CLOEXEC)),
       wake_fd_(calls.EventFd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  if (epoll_fd_ < 0 || wake_fd_ < 0) {
+  if (epoll_fd_ < 0 || urgent_epoll_fd_ < 0 || wake_fd_ < 0) {
     status_ = ErrnoStatus(errno, "event loop", "open a descriptor to wait with");
     return;
   }
@@ -41,6 +43,7 @@ EventLoop::EventLoop(SystemCalls& calls)
 
 EventLoop::~EventLoop() {
   if (wake_fd_ >= 0) calls_.Close(wake_fd_);
+  if (urgent_epoll_fd_ >= 0) calls_.Close(urgent_epoll_fd_);
   if (epoll_fd_ >= 0) calls_.Close(epoll_fd_);
 }
 
@@ -54,14 +57,30 @@ Now EventLoop::ReadMonotonic() const { return {ReadMicros(clock_), 0}; }
 
 int64_t EventLoop::ReadWallMillis() const { return ReadMicros(CLOCK_REALTIME) / 1000; }
 
-TaskId EventLoop::RunAfter(int64_t delay_micros, Task task) {
-  const int64_t now = ReadMicros(clock_);
-  return delay_micros > 0 ? tasks_.Add(now + delay_micros, std::move(task)) : tasks_.AddDue(now, std::move(task));
+TaskId EventLoop::RunAfter(int64_t delay_micros, Task task) { return Add(tasks_, delay_micros, std::move(task)); }
+
+TaskId EventLoop::UrgentScheduler::RunAfter(int64_t delay_micros, Task task) {
+  return loop_.Add(loop_.urgent_tasks_, delay_micros, std::move(task));
 }
 
-void EventLoop::RunWhenIdle(Task task) {
-  if (idle_tasks_.empty()) idle_tasks_due_ = turn_begun_ + kGatherMicros;
-  idle_tasks_.push_back(std::move(task));
+TaskId EventLoop::Add(TaskQueue& queue, int64_t delay_micros, Task task) {
+  const int64_t now = ReadMicros(clock_);
+  queue.NumberAfter(&queue == &tasks_ ? urgent_tasks_ : tasks_);
+  return delay_micros > 0 ? queue.Add(now + delay_micros, std::move(task)) : queue.AddDue(now, std::move(task));
+}
+
+void EventLoop::Cancel(TaskId id) {
+  tasks_.Cancel(id);
+  urgent_tasks_.Cancel(id);
+}
+
+int64_t EventLoop::NextDue() const {
+  return std::min(tasks_.next_due().value_or(INT64_MAX), urgent_tasks_.next_due().value_or(INT64_MAX));
+}
+
+void EventLoop::RunWhenIdle(Task task, bool is_urgent) {
+  if (!has_idle_tasks()) idle_tasks_due_ = turn_begun_ + kGatherMicros;
+  is_urgent ? urgent_idle_tasks_.push_back(std::move(task)) : idle_tasks_.push_back(std::move(task));
 }
 
 void EventLoop::Post(Task task) {
@@ -78,8 +97,8 @@ void EventLoop::Wake() {
   LOCKSTEP_CHECK(calls_.Write(wake_fd_, &one, sizeof one) >= 0 || errno == EAGAIN);
 }
 
-void EventLoop::Watch(int fd, uint32_t events, Ready handler) {
-  const auto watched = std::make_shared<Watched>(Watched{std::move(handler), events});
+void EventLoop::Watch(int fd, uint32_t events, Ready handler, bool is_urgent) {
+  const auto watched = std::make_shared<Watched>(Watched{std::move(handler), events, is_urgent});
   watched_[fd] = watched;
   Tell(fd, watched);
 }
@@ -96,6 +115,10 @@ void EventLoop::Tell(int fd, const std::shared_ptr<Watched>& watched) {
   event.data.fd = fd;
   if (calls_.EpollCtl(epoll_fd_, watched->is_known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd, &event) == 0) {
     watched->is_known = true;
+    // If this fails, the descriptor is still served in its order.
+    if (watched->is_urgent && calls_.EpollCtl(urgent_epoll_fd_, EPOLL_CTL_MOD, fd, &event) != 0) {
+      calls_.EpollCtl(urgent_epoll_fd_, EPOLL_CTL_ADD, fd, &event);
+    }
     return;
   }
   // No memory, or as many as a user may watch (/proc/sys/fs/epoll/max_user_watches): both pass.
@@ -110,7 +133,9 @@ void EventLoop::Tell(int fd, const std::shared_ptr<Watched>& watched) {
 }
 
 void EventLoop::Unwatch(int fd) {
-  if (watched_.erase(fd) == 0) return;
+  const auto node = watched_.extract(fd);
+  if (node.empty()) return;
+  if (node.mapped()->is_urgent) calls_.EpollCtl(urgent_epoll_fd_, EPOLL_CTL_DEL, fd, nullptr);
   calls_.EpollCtl(epoll_fd_, EPOLL_CTL_DEL, fd, nullptr);
 }
 
@@ -139,12 +164,30 @@ void EventLoop::WaitForEvents(int64_t timeout_micros) {
 
 // Many busy connections are a long turn, too: the last of them come first in the next one.
 void EventLoop::RunReady() {
+  const bool may_hide_others = ready_.size() == kEventsMax;
   while (!ready_.empty()) {
     const Event event = std::move(ready_.front());
     ready_.pop_front();
     // An earlier handler or task may have ended this one.
     if (const std::shared_ptr<Watched> watched = event.watched.lock()) watched->handler(event.events);
-    if (!ready_.empty() && ReadMicros(clock_) - turn_begun_ > kTasksMicros) return;
+    if (!ready_.empty() && ReadMicros(clock_) - turn_begun_ > kTasksMicros) break;
+  }
+  if (may_hide_others || !ready_.empty()) RunUrgentReady();
+}
+
+void EventLoop::RunUrgentReady() {
+  std::array<epoll_event, kUrgentEventsMax> events;
+  const int count = calls_.EpollWait(urgent_epoll_fd_, events.data(), kUrgentEventsMax, 0);
+  LOCKSTEP_CHECK(count >= 0 || errno == EINTR);
+  // A handler may close a descriptor and get its number again, so all are looked up first.
+  std::vector<Event> ready;
+  for (int i = 0; i < count; ++i) {
+    const epoll_event& event = events[static_cast<size_t>(i)];
+    const auto at = watched_.find(event.data.fd);
+    if (at != watched_.end()) ready.push_back({at->second, event.events});
+  }
+  for (const Event& event : ready) {
+    if (const std::shared_ptr<Watched> watched = event.watched.lock()) watched->handler(event.events);
   }
 }
 
@@ -159,10 +202,19 @@ void EventLoop::RunPosted() {
 
 void EventLoop::RunDue() {
   const int64_t now = ReadMicros(clock_);
-  for (int i = 1; tasks_.next_due().value_or(now + 1) <= now; ++i) {
+  for (int i = 1; NextDue() <= now; ++i) {
     // Many short tasks are a long turn, too: the others are due in the next one, behind what has arrived meanwhile.
-    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return;
-    tasks_.TakeFirst()();
+    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return RunUrgentDue(now);
+    (urgent_tasks_.Precedes(tasks_) ? urgent_tasks_ : tasks_).TakeFirst()();
+  }
+}
+
+void EventLoop::RunUrgentDue(int64_t due_micros) {
+  const int64_t begin = ReadMicros(clock_);
+  // Without a backlog of other tasks, urgent ones have had the whole part of the turn already.
+  while (tasks_.Precedes(urgent_tasks_) && urgent_tasks_.next_due().value_or(INT64_MAX) <= due_micros) {
+    urgent_tasks_.TakeFirst()();
+    if (ReadMicros(clock_) - begin > kTasksMicros) return;
   }
 }
 
@@ -177,14 +229,14 @@ void EventLoop::RunQueued() {
 }
 
 bool EventLoop::IsTimeForIdleTasks(int64_t now) const {
-  if (idle_tasks_.empty()) return false;
-  return now >= idle_tasks_due_ || tasks_.next_due().value_or(now + 1) > now ||
-         stopped_.load(std::memory_order_acquire);
+  if (!has_idle_tasks()) return false;
+  return now >= idle_tasks_due_ || NextDue() > now || stopped_.load(std::memory_order_acquire);
 }
 
 // Those that they ask for wait for the next turn; so do the last ones of very many.
 void EventLoop::RunIdleTasks(int64_t now) {
   const size_t count = idle_tasks_.size();
+  for (const Task& task : std::exchange(urgent_idle_tasks_, {})) task();
   for (size_t i = 1; i <= count; ++i) {
     if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return;
     const Task task = std::move(idle_tasks_.front());
@@ -209,17 +261,16 @@ void EventLoop::Run() {
   int64_t now = ReadMicros(clock_);
   int64_t queued_resume_micros = 0;
   while (!stopped_.load(std::memory_order_acquire)) {
-    const auto due = tasks_.next_due();
-    int64_t timeout = -1;
-    if (due.has_value()) timeout = std::max<int64_t>(0, *due - now);
-    if (ready_.empty()) WaitForEvents(idle_tasks_.empty() && queued_tasks_.empty() ? timeout : 0);
+    const int64_t due = NextDue();
+    const int64_t timeout = due == INT64_MAX ? -1 : std::max<int64_t>(0, due - now);
+    if (ready_.empty()) WaitForEvents(!has_idle_tasks() && queued_tasks_.empty() ? timeout : 0);
     turn_begun_ = ReadMicros(clock_);
     RunReady();
     RunPosted();
     // After one request has overrun its part of the turn, the work that has begun gets as much time, if it needs it.
     if (!queued_tasks_.empty()) {
       const int64_t begin = ReadMicros(clock_);
-      if (begin >= queued_resume_micros || tasks_.next_due().value_or(INT64_MAX) > begin) {
+      if (begin >= queued_resume_micros || NextDue() > begin) {
         RunQueued();
         const int64_t end = ReadMicros(clock_);
         queued_resume_micros = end + (end - begin) - 2 * kQueuedMicros;

@@ -1,6 +1,9 @@
 // The production Scheduler and Clock: one thread that waits for file descriptors and for time.
 //
 // Everything of a host runs within Run(). Other threads reach it by Post(), and by nothing else.
+//
+// Work is done in the order of its arrival, and a turn leaves what does not fit to the next one. Urgent work, which is
+// Raft's, gets a part of every turn however long that backlog is, so that load does not look like a failure.
 #ifndef LOCKSTEP_RUNTIME_POSIX_EVENT_LOOP_H_
 #define LOCKSTEP_RUNTIME_POSIX_EVENT_LOOP_H_
 
@@ -42,13 +45,15 @@ class EventLoop final : public Clock, public Scheduler {
   Now ReadMonotonic() const override;
   int64_t ReadWallMillis() const override;
   TaskId RunAfter(int64_t delay_micros, Task task) override;
-  void Cancel(TaskId id) override { tasks_.Cancel(id); }
+  void Cancel(TaskId id) override;
+  // Returns the scheduler for urgent tasks. They keep their order with the others, unless those overrun a turn.
+  Scheduler& urgent() { return urgent_scheduler_; }
 
   // Runs `task` once no other task is due, before the loop waits or stops. While the loop stays busy, it runs at the
   // end of the first turn that ends kGatherMicros or more after this one began. For work that is cheaper in larger
   // pieces.
   static constexpr int64_t kGatherMicros = 500;
-  void RunWhenIdle(Task task);
+  void RunWhenIdle(Task task, bool is_urgent = false);
 
   // Runs `task` soon. Such tasks run in order, and together take only a short part of each turn. Use it for work that
   // never runs out under overload, so that it does not delay each step of the work that has begun.
@@ -58,9 +63,10 @@ class EventLoop final : public Clock, public Scheduler {
   void Post(Task task);
 
   // Calls `handler` with epoll's events whenever `fd` has some of `events` (EPOLLIN, EPOLLOUT, edge or level as asked).
-  // While the kernel has no memory for one more, that begins later.
+  // While the kernel has no memory for one more, that begins later. An urgent handler may also be called with events
+  // that an earlier call has dealt with.
   using Ready = std::function<void(uint32_t events)>;
-  void Watch(int fd, uint32_t events, Ready handler);
+  void Watch(int fd, uint32_t events, Ready handler, bool is_urgent = false);
   void ChangeWatch(int fd, uint32_t events);
   void Unwatch(int fd);
 
@@ -75,9 +81,19 @@ class EventLoop final : public Clock, public Scheduler {
   void ResetTurns();
 
  private:
+  class UrgentScheduler final : public Scheduler {
+   public:
+    explicit UrgentScheduler(EventLoop& loop) : loop_(loop) {}
+    TaskId RunAfter(int64_t delay_micros, Task task) override;
+    void Cancel(TaskId id) override { loop_.Cancel(id); }
+
+   private:
+    EventLoop& loop_;
+  };
   struct Watched {
     Ready handler;
     uint32_t events = 0;
+    bool is_urgent = false;
     bool is_known = false;  // To the kernel.
     bool waits = false;     // To be told to the kernel again.
   };
@@ -87,13 +103,19 @@ class EventLoop final : public Clock, public Scheduler {
   };
 
   int64_t ReadMicros(clockid_t clock) const;
+  TaskId Add(TaskQueue& queue, int64_t delay_micros, Task task);
+  // Returns when the first task is due, or INT64_MAX.
+  int64_t NextDue() const;
+  bool has_idle_tasks() const { return !idle_tasks_.empty() || !urgent_idle_tasks_.empty(); }
   void Tell(int fd, const std::shared_ptr<Watched>& watched);
   void Wake();
   int Wait(epoll_event* events, int64_t timeout_micros);
   void WaitForEvents(int64_t timeout_micros);
   void RunReady();
+  void RunUrgentReady();
   void RunPosted();
   void RunDue();
+  void RunUrgentDue(int64_t due_micros);
   void RunQueued();
   bool IsTimeForIdleTasks(int64_t now) const;
   void RunIdleTasks(int64_t now);
@@ -102,14 +124,18 @@ class EventLoop final : public Clock, public Scheduler {
   SystemCalls& calls_;
   absl::Status status_;
   int epoll_fd_ = -1;
+  int urgent_epoll_fd_ = -1;  // This watches the urgent descriptors again, and is asked only during a backlog.
   int wake_fd_ = -1;
   clockid_t clock_ = CLOCK_BOOTTIME;
   bool waits_finely_ = true;  // By epoll_pwait2; else in milliseconds.
   std::map<int, std::shared_ptr<Watched>> watched_;
   std::deque<Event> ready_;
   TaskQueue tasks_;
+  TaskQueue urgent_tasks_;
+  UrgentScheduler urgent_scheduler_{*this};
   std::deque<Task> queued_tasks_;
   std::deque<Task> idle_tasks_;
+  std::vector<Task> urgent_idle_tasks_;
   int64_t idle_tasks_due_ = 0;  // Even if the loop is busy then.
   int64_t turn_begun_ = 0;
   LoopTurns turns_;

@@ -188,6 +188,50 @@ TEST_F(GatheringTest, ManyBusyDescriptorsAndTasksMakeNoLongTurnAndNoneIsPassedOv
   EXPECT_EQ(served, fds);
 }
 
+// Each of many clients always has 2 ms of work ready, in each of the loop's queues. An urgent message is read,
+// handled and answered within a few turns all the same.
+TEST_F(GatheringTest, UrgentWorkDoesNotWaitBehindABacklog) {
+  constexpr int kClients = 500;
+  std::vector<int> fds;
+  std::function<void()> task = [&] {
+    calls.micros += 2'000;
+    loop.RunAfter(0, task);
+  };
+  std::function<void()> idle_task = [&] {
+    calls.micros += 2'000;
+    loop.RunWhenIdle(idle_task);
+  };
+  for (int i = 0; i < kClients; ++i) {
+    loop.Watch(fds.emplace_back(eventfd(1, EFD_NONBLOCK)), EPOLLIN, [this](uint32_t) { calls.micros += 2'000; });
+    loop.RunAfter(0, task);
+    loop.RunWhenIdle(idle_task);
+  }
+  const int peer = fds.emplace_back(eventfd(0, EFD_NONBLOCK));
+  const auto receive = [&](uint32_t) {
+    eventfd_t count = 0;
+    if (eventfd_read(peer, &count) != 0) return;
+    loop.urgent().RunAfter(0, [this] { loop.RunWhenIdle([this] { loop.Stop(); }, /*is_urgent=*/true); });
+  };
+  loop.Watch(peer, EPOLLIN, receive, /*is_urgent=*/true);
+  loop.urgent().RunAfter(10'000, [peer] { eventfd_write(peer, 1); });
+  const int64_t begin = calls.micros;
+  loop.Run();
+  EXPECT_LE(calls.micros - begin, 4 * LoopTurns::kLongMicros);
+  for (const int fd : fds) close(fd);
+}
+
+TEST_F(GatheringTest, WithoutABacklogUrgentTasksKeepTheirOrder) {
+  std::string order;
+  for (const char name : std::string("aBCdeF")) {
+    Scheduler& scheduler = name < 'a' ? loop.urgent() : loop;
+    const TaskId id = scheduler.RunAfter(0, [&order, name] { order += name; });
+    if (name == 'C' || name == 'd') scheduler.Cancel(id);
+  }
+  loop.RunAfter(0, [this] { loop.Stop(); });
+  loop.Run();
+  EXPECT_EQ(order, "aBeF");
+}
+
 struct Reader final : ConnectionHandler {
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return space; }

@@ -63,7 +63,7 @@ void TcpConnection::Begin(int fd, std::unique_ptr<TlsSession> tls, Ready ready, 
   stage_ = Stage::kShaking;
   shaken_micros_ = loop_.ReadMonotonic().micros;
   watching_write_ = true;
-  loop_.Watch(fd_, EPOLLIN | EPOLLOUT, [this](uint32_t events) { OnEvents(events); });
+  loop_.Watch(fd_, EPOLLIN | EPOLLOUT, [this](uint32_t events) { OnEvents(events); }, is_urgent_);
 }
 
 absl::Status TcpConnection::CheckHost(const std::string& address) const {
@@ -77,7 +77,7 @@ std::string TcpConnection::peer_address() const {
 }
 
 void TcpConnection::Fail(const absl::Status& why) {
-  loop_.RunAfter(0, lifetime_.Guard([this, why] { End(why); }));
+  scheduler_.RunAfter(0, lifetime_.Guard([this, why] { End(why); }));
 }
 
 void TcpConnection::WatchFor(bool writing) {
@@ -139,7 +139,7 @@ void TcpConnection::GoOn() {
   connecting_.reset();
   WatchFor(!out_.empty());
   // What came with the handshake waits within TLS, where epoll does not see it.
-  loop_.RunAfter(0, lifetime_.Guard([this] {
+  scheduler_.RunAfter(0, lifetime_.Guard([this] {
     if (stage_ == Stage::kUp) Read();
   }));
   const Ready ready = std::exchange(ready_, nullptr);
@@ -200,7 +200,7 @@ void TcpConnection::ReadSoon() {
     Read();
   });
   if (handler_ != nullptr && handler_->serves_client()) return loop_.RunInTurn(std::move(read));
-  loop_.RunAfter(0, std::move(read));
+  scheduler_.RunAfter(0, std::move(read));
 }
 
 void TcpConnection::Write(std::vector<SharedBytes> parts) {
@@ -218,10 +218,11 @@ void TcpConnection::Write(std::vector<SharedBytes> parts) {
 void TcpConnection::FlushSoon() {
   if (flush_scheduled_ || watching_write_) return;
   flush_scheduled_ = true;
-  loop_.RunWhenIdle(lifetime_.Guard([this] {
+  const auto flush = [this] {
     flush_scheduled_ = false;
     Flush();
-  }));
+  };
+  loop_.RunWhenIdle(lifetime_.Guard(flush), is_urgent_);
 }
 
 void TcpConnection::Flush() {

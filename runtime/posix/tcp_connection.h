@@ -21,7 +21,8 @@ namespace lockstep::runtime {
 class TcpConnection final : public Connection {
  public:
   // Not connected yet: Begin does that. `handler` may be null until SetHandler.
-  TcpConnection(EventLoop& loop, ConnectionHandler* handler) : loop_(loop), handler_(handler) {}
+  TcpConnection(EventLoop& loop, ConnectionHandler* handler, bool is_urgent = false)
+      : loop_(loop), scheduler_(is_urgent ? loop.urgent() : loop), is_urgent_(is_urgent), handler_(handler) {}
   ~TcpConnection() override;
 
   // Tries `addresses`. `connected` takes what comes of it, to Begin or Fail; it does not hear once this object has
@@ -72,6 +73,8 @@ class TcpConnection final : public Connection {
   void CloseSocket();
 
   EventLoop& loop_;
+  Scheduler& scheduler_;
+  const bool is_urgent_;
   ConnectionHandler* handler_;
   Lifetime lifetime_;
   Stage stage_ = Stage::kNone;

@@ -60,8 +60,8 @@ TcpListener::TcpListener(EventLoop& loop, int fd, std::string address, std::shar
       accept_(std::move(accept)),
       pause_(loop),
       sweep_(loop),
-      turn_(loop) {
-  loop_.Watch(fd_, EPOLLIN, [this](uint32_t) { AcceptAll(); });
+      turn_(options.is_urgent ? loop.urgent() : loop) {
+  loop_.Watch(fd_, EPOLLIN, [this](uint32_t) { AcceptAll(); }, options.is_urgent);
 }
 
 TcpListener::~TcpListener() {
@@ -93,7 +93,7 @@ void TcpListener::AcceptAll() {
 void TcpListener::StartHandshake(int fd) {
   SetOptions(loop_.calls(), fd, options_);
   const uint64_t number = next_number_++;
-  auto connection = std::make_unique<TcpConnection>(loop_, nullptr);
+  auto connection = std::make_unique<TcpConnection>(loop_, nullptr, options_.is_urgent);
   TcpConnection& fresh = *connection;
   handshaking_[number] = {std::move(connection), loop_.ReadMonotonic().micros};
   if (tls_ != nullptr) {

@@ -88,7 +88,7 @@ void TcpNetwork::RefreshCertificates() {
 TcpNetwork::~TcpNetwork() { lifetime_.End(); }
 
 std::unique_ptr<Connection> TcpNetwork::Connect(const std::string& address, ConnectionHandler& handler) {
-  auto connection = std::make_unique<TcpConnection>(loop_, &handler);
+  auto connection = std::make_unique<TcpConnection>(loop_, &handler, options_.is_urgent);
   if (IsUnixAddress(address)) {
     // The path stays relative while it can, because a socket's address has room for only about 100 bytes.
     std::filesystem::path path = address.substr(kUnixPrefix.size());

@@ -20,6 +20,8 @@ struct TcpOptions {
   // While accepting is paused, `paused` is called with the reason every kPauseMicros. The callback may be null.
   static constexpr int64_t kPauseMicros = 100'000;
   std::function<void(const absl::Status&)> paused;
+  // If true, the connections carry Raft's messages, and do not wait behind the event loop's backlog.
+  bool is_urgent = false;
 };
 
 class SystemCalls;

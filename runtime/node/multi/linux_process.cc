@@ -76,9 +76,9 @@ absl::Status LinuxProcess::OpenGroups(MachineFactory make_machine) {
   }
   auto tls = LoadCertificates(options_.tls_policy);
   if (!tls.ok()) return tls.status();
-  network_ = std::make_unique<TcpNetwork>(loop_, *std::move(tls));
+  network_ = std::make_unique<TcpNetwork>(loop_, *std::move(tls), TcpOptions{.is_urgent = true});
   auto groups = GroupSet::Open({.clock = loop_,
-                                .scheduler = loop_,
+                                .scheduler = loop_.urgent(),
                                 .entropy = entropy_,
                                 .network = *network_,
                                 .files = *log_files_,
