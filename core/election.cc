@@ -117,6 +117,16 @@ void AskAgain(Context& context, NodeId voter) {
   Send(context, voter, RequestOf(state));
 }
 
+// Two pre-candidates that grant each other's pre-votes would both campaign. The one with the earlier log, or else the
+// higher id, stays out. It does so only once in a term, because the rival may be unable to win.
+void DeferIfOutranked(State& state, const Message& message, const RequestVote& request) {
+  const bool is_rival = state.role == Role::kPreCandidate && message.term == state.current_term;
+  const bool is_outranked = request.last_log != state.last_log() || message.source < state.id;
+  if (!state.options.defers_to_rivals || !is_rival || !is_outranked || state.deferred_term > state.current_term) return;
+  state.candidacy.defers = true;
+  state.deferred_term = state.current_term + 1;
+}
+
 // Leaves following behind; a half received snapshot would only be in the way.
 void StopFollowing(Context& context) {
   RejectForwardedReads(context, effect::Reason::kLeadershipLost);
@@ -236,6 +246,7 @@ void ReceiveRequestVote(Context& context, const Message& message, const RequestV
     }
   }
   Send(context, message.source, reply);
+  if (request.pre_vote && reply.granted) DeferIfOutranked(state, message, request);
   if (request.pre_vote && !up_to_date) AskAgain(context, message.source);
   CampaignIfBlocking(context, request);
 }
@@ -246,6 +257,7 @@ void ReceiveRequestVoteReply(Context& context, const Message& message, const Req
                            ? state.role == Role::kPreCandidate && reply.election_term == state.current_term + 1
                            : state.role == Role::kCandidate && reply.election_term == state.current_term;
   if (!awaited) return;
+  if (reply.granted && state.candidacy.defers) return;
   RecordVote(state.candidacy, message.source, reply.granted);
   CountVotes(context);
 }

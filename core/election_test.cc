@@ -294,5 +294,23 @@ TEST(ElectionTest, TimeoutNowSkipsThePreVote) {
   EXPECT_TRUE(node.Only<RequestVote>(3).leader_transfer);
 }
 
+TEST(ElectionTest, OfTwoPreCandidatesTheOutrankedOneStaysOutOnceInATerm) {
+  for (const uint32_t rival : {1, 3}) {
+    Node node(2, Disk(Voters({1, 2, 3}), 1, {1}), {.defers_to_rivals = true});
+    const auto cross = [&] {
+      node.Take(input::ElectionTimeout{});
+      node.Receive(rival, 1, RequestVote{2, {1, 1}, true});
+      EXPECT_TRUE(node.Only<RequestVoteReply>(rival).granted);
+      node.Receive(rival, 1, RequestVoteReply{2, true, true});
+    };
+    cross();
+    if (rival == 1) {
+      EXPECT_EQ(node.state.role, Role::kPreCandidate);
+      cross();
+    }
+    EXPECT_EQ(node.state.role, Role::kCandidate);
+  }
+}
+
 }  // namespace
 }  // namespace lockstep

@@ -59,6 +59,7 @@ struct Fields {
            o.snapshot_trailing_entries, o.snapshot_trailing_bytes, o.snapshot_chunk_bytes, o.resident_entries,
            o.lease_micros);
     if (o.stalled_checks_max != 0) Add(f, o.stalled_checks_max);
+    if (o.defers_to_rivals || o.rules_revision != 0) AddAll(f, o.defers_to_rivals, o.rules_revision);
   }
 
   // Messages.
@@ -73,7 +74,10 @@ struct Fields {
     AddAll(f, m.accepted, m.match_index, m.rejected_index, m.hint);
   }
   static void Add(Fingerprinter& f, const Heartbeat& m) { AddAll(f, m.commit_index, m.round); }
-  static void Add(Fingerprinter& f, const HeartbeatReply& m) { AddAll(f, m.round); }
+  static void Add(Fingerprinter& f, const HeartbeatReply& m) {
+    Add(f, m.round);
+    if (m.promise_micros != 0) Add(f, m.promise_micros);
+  }
   static void Add(Fingerprinter& f, const InstallSnapshot& m) {
     AddAll(f, m.last_included, m.configuration, m.offset, m.bytes, m.total_bytes);
   }
@@ -103,6 +107,7 @@ struct Fields {
     AddAll(f, p.mode, p.match_index, p.next_index, p.sent_commit_index, p.probe_sent, p.recently_active, p.acked_round,
            p.inflight, p.inflight_bytes, p.snapshot, p.loading_first, p.loading_last);
     if (p.stalled_checks != 0 || p.snapshot_offset_max != 0) AddAll(f, p.stalled_checks, p.snapshot_offset_max);
+    if (p.promise_micros != 0) Add(f, p.promise_micros);
   }
   static void Add(Fingerprinter& f, const Peer& p) { AddAll(f, p.id, p.progress); }
   static void Add(Fingerprinter& f, const PendingProposal& p) { AddAll(f, p.index, p.request_id); }
@@ -121,7 +126,10 @@ struct Fields {
            l.confirmed_round, l.reads, l.lease_until_micros, l.lease_revoked);
   }
   static void Add(Fingerprinter& f, const Vote& v) { AddAll(f, v.voter, v.granted); }
-  static void Add(Fingerprinter& f, const CandidateState& c) { AddAll(f, c.votes, c.leader_transfer); }
+  static void Add(Fingerprinter& f, const CandidateState& c) {
+    AddAll(f, c.votes, c.leader_transfer);
+    if (c.defers) Add(f, c.defers);
+  }
   static void Add(Fingerprinter& f, const IncomingSnapshot& s) {
     AddAll(f, s.source, s.last_included, s.configuration, s.total_bytes, s.next_offset, s.store_write_id, s.storing_end,
            s.installing);
@@ -132,6 +140,7 @@ struct Fields {
     AddAll(f, s.id, s.options, s.start, s.current_term, s.voted_for, s.log, s.snapshot, s.storage, s.role, s.leader,
            s.commit_index, s.apply_index, s.applied_index, s.snapshot_wanted, s.vote_withheld, s.halted, s.leading,
            s.candidacy, s.following, s.incoming, s.transfer, s.confirmed_reads, s.next_read_position);
+    if (s.deferred_term != 0) Add(f, s.deferred_term);
   }
 
   // Inputs.

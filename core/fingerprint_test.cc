@@ -114,6 +114,11 @@ const std::function<void(State&)> kChanges[] = {
     [](State& s) { s.transfer->aged = true; },
     [](State& s) { s.confirmed_reads[0].lease_until_micros++; },
     [](State& s) { s.next_read_position++; },
+    [](State& s) { s.deferred_term++; },
+    [](State& s) { s.candidacy.defers = true; },
+    [](State& s) { s.leading.peers[0].progress.promise_micros++; },
+    [](State& s) { s.options.defers_to_rivals = true; },
+    [](State& s) { s.options.rules_revision--; },
 };
 
 TEST(FingerprintTest, EqualStatesHaveEqualFingerprintsAndEveryFieldCounts) {

@@ -130,8 +130,9 @@ void ReceiveHeartbeat(Context& context, const Message& message, const Heartbeat&
     return;
   }
   SetCommitIndex(context, request.commit_index);
-  Send(context, message.source, HeartbeatReply{request.round});
-  ResendForwardedReads(context);
+  const bool is_current = state.options.rules_revision != 0;
+  Send(context, message.source, HeartbeatReply{request.round, is_current ? state.options.lease_micros : 0});
+  if (!is_current) ResendForwardedReads(context);
 }
 
 void AcknowledgeDurable(Context& context) {

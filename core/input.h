@@ -24,7 +24,7 @@ struct ElectionTimeout {
   bool lags = false;
   friend bool operator==(const ElectionTimeout&, const ElectionTimeout&) = default;
 };
-// A leader's heartbeat interval has passed.
+// A heartbeat interval has passed: of a leader, or of a follower that waits for the answers to its reads.
 struct HeartbeatTimeout {
   friend bool operator==(const HeartbeatTimeout&, const HeartbeatTimeout&) = default;
 };

@@ -100,7 +100,10 @@ absl::Status Check(const Message&, const ReadReply& reply) {
   return absl::OkStatus();
 }
 
-absl::Status Check(const Message&, const HeartbeatReply&) { return absl::OkStatus(); }
+absl::Status Check(const Message&, const HeartbeatReply& reply) {
+  if (reply.promise_micros < 0) return Invalid("HeartbeatReply.promise_micros is negative");
+  return absl::OkStatus();
+}
 absl::Status Check(const Message&, const TimeoutNow&) { return absl::OkStatus(); }
 absl::Status Check(const Message&, const ReadRequest&) { return absl::OkStatus(); }
 
@@ -144,7 +147,9 @@ struct BodyText {
   std::string operator()(const Heartbeat& m) const {
     return absl::StrCat(" round ", m.round, " commit ", m.commit_index);
   }
-  std::string operator()(const HeartbeatReply& m) const { return absl::StrCat(" round ", m.round); }
+  std::string operator()(const HeartbeatReply& m) const {
+    return absl::StrCat(" round ", m.round, m.promise_micros != 0 ? absl::StrCat(" promise ", m.promise_micros) : "");
+  }
   std::string operator()(const InstallSnapshot& m) const {
     return absl::StrCat(" last included ", ToString(m.last_included), " bytes ", m.offset, "+", m.bytes, " of ",
                         m.total_bytes, " configuration ", ToString(m.configuration.configuration));

@@ -71,6 +71,8 @@ struct Heartbeat {
 
 struct HeartbeatReply {
   uint64_t round = 0;
+  // The sender helps to elect no other leader for this long after the round began, by the leader's clock.
+  int64_t promise_micros = 0;
 
   friend bool operator==(const HeartbeatReply&, const HeartbeatReply&) = default;
 };

@@ -128,7 +128,7 @@ MessageBody AnyBody(Term term) {
     case 4:
       return Heartbeat{Number(0, 60), Number(0, 60)};
     case 5:
-      return HeartbeatReply{Number(0, 60)};
+      return HeartbeatReply{Number(0, 60), static_cast<int64_t>(Number(0, 3))};
     case 6:
       return AnyInstallSnapshot(term);
     case 7:

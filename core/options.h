@@ -8,6 +8,9 @@
 
 namespace lockstep {
 
+// This is the revision of the protocol's rules that a node follows today.
+inline constexpr uint32_t kRulesRevision = 1;
+
 struct Options {
   bool pre_vote = true;      // Ask before campaigning, so that a returning node disturbs nobody. [Thesis §9.6]
   bool check_quorum = true;  // A leader without a quorum steps down; followers protect a live leader. [Thesis §6.2]
@@ -36,14 +39,25 @@ struct Options {
   // before they are sent. 0: all are at hand. May differ between nodes.
   uint64_t resident_entries = 0;
 
-  // How long a leader may serve reads after a quorum heard from it, in host microseconds: less than the smallest
+  // How long a leader may serve reads after a quorum heard from it, in host microseconds: less than this node's
   // election timeout by the largest drift between two clocks. 0: no lease reads. Needs check_quorum. [Thesis §6.4.1]
+  // A follower promises its leader this much, and a lease lasts no longer than a quorum has promised, so the value may
+  // differ between nodes. A host that restarts a node with a shorter timeout must first let the longer one pass.
   int64_t lease_micros = 0;
 
   // With check_quorum, a peer that responds but makes no progress for this many consecutive quorum check intervals,
   // while entries wait to be committed, no longer counts toward the leader's quorum. stalled_peers.h lists the cases
   // that get more time. If this is 0, every peer that responds counts. It may differ between nodes.
   uint32_t stalled_checks_max = 3;
+
+  // If true, a pre-candidate that is asked for a pre-vote by a better rival gives up its own attempt, once in a term.
+  // Both would otherwise campaign and split the vote, most of all on long links. Set it with pre_vote, unless a test
+  // must decide every election. It may differ between nodes.
+  bool defers_to_rivals = false;
+
+  // Leave this as it is. It is 0 only in the replay of what a release up to 0.3.0 has recorded: there, leases rely on
+  // equal settings instead of promises, and a follower repeats its reads after heartbeats instead of timeouts.
+  uint32_t rules_revision = kRulesRevision;
 
   friend bool operator==(const Options&, const Options&) = default;
 };

@@ -15,6 +15,23 @@ bool LeaseHolds(const State& state, Now now) {
          now.micros + now.error_micros < state.leading.lease_until_micros;
 }
 
+// Extends the lease by what a quorum has promised for the latest round. A further answer may promise more.
+void RenewLease(State& state) {
+  LeaderState& leading = state.leading;
+  const int64_t own = state.options.lease_micros;
+  if (own == 0 || leading.lease_revoked || leading.round == 0) return;
+  const uint64_t promised = state.configuration().QuorumValue([&](NodeId id) -> uint64_t {
+    if (id == state.id) return own;
+    const Peer* peer = FindPeer(leading.peers, id);
+    const bool has_answered = peer != nullptr && peer->progress.acked_round == leading.round;
+    return has_answered ? std::min(own, peer->progress.promise_micros) : 0;
+  });
+  if (promised == 0) return;
+  const int64_t until = leading.round_began_micros + static_cast<int64_t>(promised);
+  // What was promised in an earlier round still holds.
+  if (leading.lease_until_micros == 0 || until > leading.lease_until_micros) leading.lease_until_micros = until;
+}
+
 // The read index of `read` is confirmed.
 void Confirm(Context& context, const PendingRead& read) {
   if (read.origin == context.state.id) {
@@ -59,6 +76,8 @@ void Read(Context& context, const input::Read& request) {
   const uint64_t position = state.next_read_position++;
   state.following.reads.push_back({request.request_id, position, false});
   Send(context, state.leader, ReadRequest{state.start, position});
+  const bool is_first = state.following.reads.size() == 1;
+  if (is_first && state.options.rules_revision != 0) SetTimer(context, effect::Timer::kHeartbeat);
 }
 
 void ReceiveReadRequest(Context& context, const Message& message, const ReadRequest& request) {
@@ -128,9 +147,11 @@ void ConfirmRounds(Context& context) {
     const Peer* peer = FindPeer(state.leading.peers, id);
     return peer == nullptr ? 0 : peer->progress.acked_round;
   });
+  const bool has_promises = state.options.rules_revision != 0;
+  if (has_promises && answered == leading.round) RenewLease(state);
   if (answered <= leading.confirmed_round || answered > leading.round) return;
   leading.confirmed_round = answered;
-  if (answered == leading.round && state.options.lease_micros > 0 && !leading.lease_revoked) {
+  if (!has_promises && answered == leading.round && state.options.lease_micros > 0 && !leading.lease_revoked) {
     leading.lease_until_micros = leading.round_began_micros + state.options.lease_micros;
   }
   const auto waiting =
@@ -185,6 +206,12 @@ void ResendForwardedReads(Context& context) {
     if (read.aged) Send(context, state.leader, ReadRequest{state.start, read.position});
     read.aged = true;
   }
+}
+
+void AwaitForwardedReads(Context& context) {
+  if (context.state.following.reads.empty() || context.state.options.rules_revision == 0) return;
+  SetTimer(context, effect::Timer::kHeartbeat);
+  ResendForwardedReads(context);
 }
 
 void RejectForwardedReads(Context& context, effect::Reason reason) {

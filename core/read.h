@@ -40,8 +40,12 @@ void RejectLeaseReads(Context& context, effect::Reason reason);
 // The leadership ends: reads that are not confirmed are refused.
 void RejectReads(Context& context, effect::Reason reason);
 
-// A heartbeat came: asks again for what has been unanswered since the one before.
+// Asks again for what has been unanswered since the previous call.
 void ResendForwardedReads(Context& context);
+
+// A follower's heartbeat timer has ended: resends its reads, and sets the timer again if any are open. Only time may
+// cause a repetition, because each can begin a round, whose heartbeats would otherwise cause the next.
+void AwaitForwardedReads(Context& context);
 
 // The leader asked is gone: reads sent on to it are refused.
 void RejectForwardedReads(Context& context, effect::Reason reason);

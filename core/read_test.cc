@@ -112,15 +112,22 @@ TEST(ReadTest, AConfirmedReadThatMayNeverBeReachedEndsWithTheElectionTimeout) {
   EXPECT_EQ(node.All<effect::Outcome>()[0].reason, effect::Reason::kTimedOut);
 }
 
-TEST(ReadTest, AnUnansweredForwardedReadIsSentAgainWithTheSecondHeartbeat) {
+TEST(ReadTest, OnlyHeartbeatTimeoutsRepeatAnUnansweredForwardedRead) {
   Node node(2, Disk(Voters({1, 2, 3}), 2, {1}));
   node.Receive(1, 2, Heartbeat{1, 1});
   node.Take(input::Read{7, input::ReadMode::kReadIndex});
   const ReadRequest request = node.Only<ReadRequest>(1);
-  node.Receive(1, 2, Heartbeat{1, 2});
+  EXPECT_EQ(node.All<effect::SetTimer>(), (std::vector<effect::SetTimer>{{effect::Timer::kHeartbeat}}));
+  for (uint64_t round = 2; round < 10; ++round) {
+    node.Receive(1, 2, Heartbeat{1, round});
+    EXPECT_TRUE(node.SentTo<ReadRequest>(1).empty());
+  }
+  node.Take(input::HeartbeatTimeout{});
   EXPECT_TRUE(node.SentTo<ReadRequest>(1).empty());
-  node.Receive(1, 2, Heartbeat{1, 3});
+  node.Take(input::HeartbeatTimeout{});
   EXPECT_EQ(node.Only<ReadRequest>(1), request);
+  node.Receive(1, 2, ReadReply{request.start, request.position, true, 1});
+  EXPECT_TRUE(node.Take(input::HeartbeatTimeout{}).empty());
 }
 
 TEST(ReadTest, ALeaderConfirmsAForwardedReadOnceForADuplicate) {
@@ -158,7 +165,7 @@ class LeaseTest : public ::testing::Test {
   static Node Leased() {
     Node node = ReadyLeader(WithLeases());
     node.Take(input::HeartbeatTimeout{}, {1000, 5});
-    node.Receive(2, 2, HeartbeatReply{node.state.leading.round});
+    node.Receive(2, 2, HeartbeatReply{node.state.leading.round, 100});
     return node;
   }
 };
@@ -174,12 +181,33 @@ TEST_F(LeaseTest, ALeaseServesUntilItMayHaveEnded) {
   EXPECT_EQ(node.SentTo<Heartbeat>(2).size(), 1u);
 }
 
+TEST_F(LeaseTest, AFollowerPromisesItsOwnLease) {
+  Node node(2, Disk(Voters({1, 2, 3}), 2, {1}), WithLeases());
+  node.Receive(1, 2, Heartbeat{1, 1});
+  EXPECT_EQ(node.Only<HeartbeatReply>(1).promise_micros, 100);
+}
+
+TEST_F(LeaseTest, ALeaseLastsNoLongerThanAQuorumHasPromised) {
+  Node node = ReadyLeader(WithLeases());
+  const LeaderState& leading = node.state.leading;
+  node.Take(input::HeartbeatTimeout{}, {1000, 0});
+  node.Receive(2, 2, HeartbeatReply{leading.round, 0});
+  EXPECT_EQ(leading.lease_until_micros, 0);
+  node.Receive(3, 2, HeartbeatReply{leading.round, 40});
+  EXPECT_EQ(leading.lease_until_micros, 1040);
+  node.Take(input::HeartbeatTimeout{}, {1010, 0});
+  node.Receive(2, 2, HeartbeatReply{leading.round, 20});
+  EXPECT_EQ(leading.lease_until_micros, 1040) << "the earlier promise holds, and counts for its own round only";
+  node.Receive(3, 2, HeartbeatReply{leading.round, 500});
+  EXPECT_EQ(leading.lease_until_micros, 1110) << "the leader's own clock allows no more";
+}
+
 TEST_F(LeaseTest, TimeoutNowEndsTheLeaseForTheRestOfTheTerm) {
   Node node = Leased();
   node.Take(input::TransferLeadership{9, N(2)});
   ASSERT_EQ(node.SentTo<TimeoutNow>(2).size(), 1u);
   node.Take(input::HeartbeatTimeout{}, {1010, 5});
-  node.Receive(2, 2, HeartbeatReply{node.state.leading.round});
+  node.Receive(2, 2, HeartbeatReply{node.state.leading.round, 100});
   node.Take(input::Read{7, input::ReadMode::kLease}, {1011, 5});
   EXPECT_TRUE(node.All<effect::Outcome>().empty());
 }

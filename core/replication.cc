@@ -178,7 +178,7 @@ void ReceiveAppendEntriesReply(Context& context, const Message& message, const A
 
 void HeartbeatTimeout(Context& context) {
   State& state = context.state;
-  if (state.role != Role::kLeader) return;
+  if (state.role != Role::kLeader) return AwaitForwardedReads(context);
   SetTimer(context, effect::Timer::kHeartbeat);
   if (state.storage.failing) RetryWrites(context);
   BeginRound(context);
@@ -192,6 +192,7 @@ void ReceiveHeartbeatReply(Context& context, const Message& message, const Heart
   Progress& progress = peer->progress;
   progress.recently_active = true;
   progress.probe_sent = false;
+  if (reply.round >= progress.acked_round) progress.promise_micros = reply.promise_micros;
   progress.acked_round = std::max(progress.acked_round, reply.round);
   if (progress.mode == ProgressMode::kSnapshot) {
     ResendChunkIfStalled(context, *peer);

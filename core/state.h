@@ -106,6 +106,7 @@ struct Progress {
   // The largest snapshot offset that the peer has acknowledged since match_index last rose. A transfer that starts
   // over is no progress until it passes this offset. Both fields stay 0 if Options::stalled_checks_max is 0.
   uint64_t snapshot_offset_max = 0;
+  int64_t promise_micros = 0;  // The peer has promised this much with its answer to `acked_round`.
 
   friend bool operator==(const Progress&, const Progress&) = default;
 };
@@ -147,7 +148,7 @@ struct ConfirmedRead {
 struct ForwardedRead {
   RequestId request_id = 0;
   uint64_t position = 0;
-  bool aged = false;  // A heartbeat has come since it was sent: with the next one it is sent again.
+  bool aged = false;  // A heartbeat timeout has passed since it was sent: with the next one it is sent again.
   friend bool operator==(const ForwardedRead&, const ForwardedRead&) = default;
 };
 
@@ -188,6 +189,7 @@ struct Vote {
 struct CandidateState {
   std::vector<Vote> votes;  // One for each voter that has answered, ascending.
   bool leader_transfer = false;
+  bool defers = false;  // This pre-candidate leaves the election to a better rival, and counts no more pre-votes.
   friend bool operator==(const CandidateState&, const CandidateState&) = default;
 };
 
@@ -245,6 +247,7 @@ struct State {
 
   std::vector<ConfirmedRead> confirmed_reads;
   uint64_t next_read_position = 1;  // For forwarded reads: used once each.
+  Term deferred_term = 0;           // The node has last left the election for this term to a rival.
 
   const Configuration& configuration() const { return log.configuration().configuration; }
   LogPosition last_log() const { return {log.last_index(), log.last_term()}; }

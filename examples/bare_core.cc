@@ -40,7 +40,8 @@ class Host {
  public:
   Host(NodeId id, Disk& disk) : disk_(disk), random_(id.number) {
     std::random_device entropy;  // The Raft core needs a unique random number each time a node starts.
-    auto state = lockstep::Start(id, lockstep::Options(), uint64_t{entropy()} << 32 | entropy(), disk.core, effects_);
+    auto state =
+        lockstep::Start(id, {.defers_to_rivals = true}, uint64_t{entropy()} << 32 | entropy(), disk.core, effects_);
     if (!state.ok()) std::cerr << state.status() << "\n", std::exit(1);
     state_ = *std::move(state);
     CarryOut();

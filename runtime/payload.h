@@ -44,6 +44,7 @@ struct Envelope {
   // Of a HeartbeatReply, and an AppendEntriesReply that refuses: the form of the checkpoints that its sender takes.
   std::string checkpoint_form;
   TransitToken transit_token;  // The token may be null.
+  bool is_behind = false;      // The sender of this HeartbeatReply could not serve at once if it became the leader.
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };

@@ -171,6 +171,8 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("options.resident_entries", s.options.resident_entries);
   visit("options.lease_micros", s.options.lease_micros);
   visit("options.stalled_checks_max", s.options.stalled_checks_max);
+  visit("options.defers_to_rivals", s.options.defers_to_rivals);
+  visit("options.rules_revision", s.options.rules_revision);
   visit("safety_micros", s.safety_micros);
   visit("liveness_bound_micros", s.liveness_bound_micros);
   visit("calm_timeouts", s.calm_timeouts);

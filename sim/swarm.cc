@@ -103,6 +103,7 @@ void DrawLimits(Choices& choices, Scenario& scenario) {
   Options& options = scenario.options;
   options.pre_vote = choices.Below(5) != 0;
   options.check_quorum = choices.Below(5) != 0;
+  options.defers_to_rivals = true;
   if (choices.Below(4) == 0) return;
   static constexpr uint32_t kPages[] = {1, 1, 2, 3, 8, 1024};
   static constexpr uint64_t kPageBytes[] = {1, 64, 200, 1 << 20};

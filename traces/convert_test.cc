@@ -60,7 +60,9 @@ TEST(Convert, OptionsComeBack) {
                         .snapshot_chunk_bytes = 9,
                         .resident_entries = 10,
                         .lease_micros = 11,
-                        .stalled_checks_max = 13};
+                        .stalled_checks_max = 13,
+                        .defers_to_rivals = true,
+                        .rules_revision = 14};
   proto::Options proto;
   ToProto(options, &proto);
   EXPECT_EQ(FromProto(proto), options);

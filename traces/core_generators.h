@@ -65,7 +65,7 @@ class Draw {
       case 4:
         return Heartbeat{Number<uint64_t>(), Number<uint64_t>()};
       case 5:
-        return HeartbeatReply{Number<uint64_t>()};
+        return HeartbeatReply{Number<uint64_t>(), Number<uint32_t>()};
       case 6:
         return InstallSnapshot{Position(), ConfigurationAt(), Number<uint64_t>(), Number<uint32_t>(),
                                Number<uint64_t>()};

@@ -82,7 +82,7 @@ MessageBody GetBody(const proto::Message& from, Problem& problem) {
     case proto::Message::kHeartbeat:
       return Heartbeat{from.heartbeat().commit_index(), from.heartbeat().round()};
     case proto::Message::kHeartbeatReply:
-      return HeartbeatReply{from.heartbeat_reply().round()};
+      return HeartbeatReply{from.heartbeat_reply().round(), from.heartbeat_reply().promise_micros()};
     case proto::Message::kInstallSnapshot: {
       const proto::InstallSnapshot& body = from.install_snapshot();
       return InstallSnapshot{FromProto(body.last_included()), FromProto(body.configuration()), body.offset(),
@@ -286,6 +286,8 @@ Options FromProto(const proto::Options& from) {
   to.snapshot_chunk_bytes = from.snapshot_chunk_bytes();
   to.resident_entries = from.resident_entries();
   to.stalled_checks_max = from.stalled_checks_max();
+  to.defers_to_rivals = from.defers_to_rivals();
+  to.rules_revision = from.rules_revision();
   to.lease_micros = from.lease_micros();
   return to;
 }

@@ -45,6 +45,7 @@ Fingerprint StateDigest(const State& state) {
   brief.transfer = state.transfer;
   brief.confirmed_reads = state.confirmed_reads;
   brief.next_read_position = state.next_read_position;
+  brief.deferred_term = state.deferred_term;
   return FingerprintOf(brief);
 }
 

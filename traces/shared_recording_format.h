@@ -33,7 +33,7 @@ enum class SharedEntryKind : uint8_t {
   // is followed by these varints:
   // - the input's time and its error bound;
   // - for a message, the number and incarnation of its source and of its destination, and its term;
-  // - the fields of the message's body, in the order of core/message.h.
+  // - the fields of the message's body, in the order of core/message.h. A reply with a promise has no compact form.
   kHeartbeatTimeout = 4,
   kHeartbeat = 5,
   kHeartbeatReply = 6,

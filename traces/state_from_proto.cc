@@ -84,6 +84,7 @@ absl::StatusOr<Peer> Get(const proto::Peer& from) {
   progress.loading_last = from.loading_last();
   progress.stalled_checks = from.stalled_checks();
   progress.snapshot_offset_max = from.snapshot_offset_max();
+  progress.promise_micros = from.promise_micros();
   return to;
 }
 
@@ -172,6 +173,7 @@ absl::StatusOr<State> FromProto(const proto::State& from) {
     to.candidacy.votes.push_back({FromProto(each.voter()), each.granted()});
   }
   to.candidacy.leader_transfer = from.candidacy().leader_transfer();
+  to.candidacy.defers = from.candidacy().defers();
   to.following.verified_index = from.following().verified_index();
   to.following.acked_index = from.following().acked_index();
   for (const auto& each : from.following().reads()) {
@@ -187,6 +189,7 @@ absl::StatusOr<State> FromProto(const proto::State& from) {
     to.confirmed_reads.push_back({each.request_id(), each.read_index(), each.lease_until_micros()});
   }
   to.next_read_position = from.next_read_position();
+  to.deferred_term = from.deferred_term();
   if (absl::Status status = CheckPlaces(to); !status.ok()) return status;
   return to;
 }

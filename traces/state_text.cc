@@ -63,6 +63,7 @@ std::string PeerLine(const Peer& peer) {
                                   progress.match_index, " next ", progress.next_index, " told commit ",
                                   progress.sent_commit_index, " answered round ", progress.acked_round);
   if (!progress.inflight.empty()) absl::StrAppend(&line, ", ", progress.inflight.size(), " in flight");
+  if (progress.promise_micros != 0) absl::StrAppend(&line, ", promised ", progress.promise_micros, " us");
   if (progress.probe_sent) line += ", probe sent";
   if (progress.recently_active) line += ", active";
   if (progress.stalled_checks != 0) absl::StrAppend(&line, ", no progress at ", progress.stalled_checks, " checks");

@@ -73,6 +73,7 @@ void Put(const Peer& from, proto::Peer* to) {
   to->set_loading_last(progress.loading_last);
   to->set_stalled_checks(progress.stalled_checks);
   to->set_snapshot_offset_max(progress.snapshot_offset_max);
+  to->set_promise_micros(progress.promise_micros);
 }
 
 void Put(const PendingProposal& from, proto::PendingProposal* to) {
@@ -110,6 +111,7 @@ void Put(const CandidateState& from, proto::CandidateState* to) {
     vote->set_granted(each.granted);
   }
   to->set_leader_transfer(from.leader_transfer);
+  to->set_defers(from.defers);
 }
 
 void Put(const FollowerState& from, proto::FollowerState* to) {
@@ -172,6 +174,7 @@ void ToProto(const State& from, proto::State* to) {
     read->set_lease_until_micros(each.lease_until_micros);
   }
   to->set_next_read_position(from.next_read_position);
+  to->set_deferred_term(from.deferred_term);
 }
 
 }  // namespace lockstep::traces

@@ -59,6 +59,7 @@ void Put(const Heartbeat& from, proto::Message* message) {
 
 void Put(const HeartbeatReply& from, proto::Message* message) {
   message->mutable_heartbeat_reply()->set_round(from.round);
+  message->mutable_heartbeat_reply()->set_promise_micros(from.promise_micros);
 }
 
 void Put(const InstallSnapshot& from, proto::Message* message) {
@@ -358,6 +359,8 @@ void ToProto(const Options& from, proto::Options* to) {
   to->set_snapshot_chunk_bytes(from.snapshot_chunk_bytes);
   to->set_resident_entries(from.resident_entries);
   to->set_stalled_checks_max(from.stalled_checks_max);
+  to->set_defers_to_rivals(from.defers_to_rivals);
+  to->set_rules_revision(from.rules_revision);
   to->set_lease_micros(from.lease_micros);
 }
 

@@ -69,7 +69,8 @@ lockstep::Options OptionsOf(uint64_t variant, bool leases) {
           .snapshot_interval_entries = pick({0, 3, 10, 40}),
           .snapshot_trailing_entries = pick({0, 0, 5}),
           .snapshot_chunk_bytes = pick({1 << 20, 400}),
-          .lease_micros = leases ? 850'000 : 0};
+          .lease_micros = leases ? 850'000 : 0,
+          .defers_to_rivals = true};
 }
 
 void LoadRecord(std::istringstream record, lockstep::DurableState& disk) {

@@ -86,7 +86,7 @@ class Codec {
   void Visit(lockstep::AppendEntries& v) { All(v.previous, v.commit_index, v.entries, v.configurations); }
   void Visit(lockstep::AppendEntriesReply& v) { All(v.accepted, v.match_index, v.rejected_index, v.hint); }
   void Visit(lockstep::Heartbeat& v) { All(v.commit_index, v.round); }
-  void Visit(lockstep::HeartbeatReply& v) { All(v.round); }
+  void Visit(lockstep::HeartbeatReply& v) { All(v.round, v.promise_micros); }
   void Visit(lockstep::InstallSnapshot& v) { All(v.last_included, v.configuration, v.offset, v.bytes, v.total_bytes); }
   void Visit(lockstep::InstallSnapshotReply& v) { All(v.last_included, v.next_offset, v.installed); }
   void Visit(lockstep::TimeoutNow& /*v*/) {}

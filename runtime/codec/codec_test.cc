@@ -105,7 +105,7 @@ Envelope DrawEnvelope() {
       message.body = Heartbeat{number(), number()};
       break;
     case 5:
-      message.body = HeartbeatReply{number()};
+      message.body = HeartbeatReply{number(), static_cast<int64_t>(number() / 2)};
       break;
     case 6:
       message.body = DrawInstallSnapshot(term, envelope.payloads);

@@ -77,7 +77,10 @@ struct PutBody {
     out.mutable_heartbeat()->set_commit_index(m.commit_index);
     out.mutable_heartbeat()->set_round(m.round);
   }
-  void operator()(const HeartbeatReply& m) const { out.mutable_heartbeat_reply()->set_round(m.round); }
+  void operator()(const HeartbeatReply& m) const {
+    out.mutable_heartbeat_reply()->set_round(m.round);
+    out.mutable_heartbeat_reply()->set_promise_micros(m.promise_micros);
+  }
   void operator()(const InstallSnapshot& m) const {
     proto::InstallSnapshot& body = *out.mutable_install_snapshot();
     Put(m.last_included, *body.mutable_last_included());
@@ -161,7 +164,7 @@ absl::StatusOr<MessageBody> TakeBody(const Header& in) {
     case Header::kHeartbeat:
       return Heartbeat{in.heartbeat().commit_index(), in.heartbeat().round()};
     case Header::kHeartbeatReply:
-      return HeartbeatReply{in.heartbeat_reply().round()};
+      return HeartbeatReply{in.heartbeat_reply().round(), in.heartbeat_reply().promise_micros()};
     case Header::kInstallSnapshot:
       return Take(in.install_snapshot());
     case Header::kInstallSnapshotReply: {
@@ -224,6 +227,7 @@ std::vector<SharedBytes> EncodeMessage(const Envelope& envelope) {
   Put(envelope.message.dest, *header.mutable_dest());
   header.set_term(envelope.message.term);
   header.set_group(envelope.group);
+  header.set_is_behind(envelope.is_behind);
   if (!envelope.checkpoint_form.empty()) header.set_checkpoint_form(envelope.checkpoint_form);
   std::visit(PutBody{header}, envelope.message.body);
   std::vector<SharedBytes> parts;
@@ -250,6 +254,7 @@ absl::StatusOr<Envelope> DecodeMessage(const Frame& frame) {
   if (!body.ok()) return body.status();
   Envelope envelope{header.group(), {Take(header.source()), Take(header.dest()), header.term(), *std::move(body)}, {}};
   if (!header.checkpoint_form().empty()) envelope.checkpoint_form = header.checkpoint_form();
+  envelope.is_behind = header.is_behind();
   if (absl::Status status = ValidateMessage(envelope.message); !status.ok()) return status;
   if (absl::Status status = TakePayloads(header, frame.payload, envelope); !status.ok()) return status;
   return envelope;

@@ -161,9 +161,11 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
           {now, error, from.number, from.incarnation, to.number, to.incarnation, term, commit_index, round});
     }
     if (const auto* const reply = std::get_if<HeartbeatReply>(&body)) {
-      const auto& [round] = *reply;
-      return AddShortStep(SharedEntryKind::kHeartbeatReply, group, step, check,
-                          {now, error, from.number, from.incarnation, to.number, to.incarnation, term, round});
+      const auto& [round, promise_micros] = *reply;
+      if (promise_micros == 0) {
+        return AddShortStep(SharedEntryKind::kHeartbeatReply, group, step, check,
+                            {now, error, from.number, from.incarnation, to.number, to.incarnation, term, round});
+      }
     }
   }
   // The protobuf arena starts with this block on the stack. Nearly all inputs fit into it, and need no heap allocation.

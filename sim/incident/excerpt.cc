@@ -269,6 +269,7 @@ std::vector<Directive> Excerpt::SetupLines() const {
   }
   if (!options_.pre_vote) lines.push_back(ScenarioLine(Verb::kOption, 0, 0, "pre_vote"));
   if (!options_.check_quorum) lines.push_back(ScenarioLine(Verb::kOption, 0, 0, "check_quorum"));
+  if (options_.defers_to_rivals) lines.push_back(ScenarioLine(Verb::kOption, 0, 1, "defers_to_rivals"));
   // A server whose state is unknown is assumed to have the committed entries.
   const Server* most_committed = nullptr;
   for (const auto& [member, server] : servers_) {

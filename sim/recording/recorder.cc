@@ -15,8 +15,7 @@ namespace {
 namespace proto = traces::proto;
 using traces::ToProto;
 
-constexpr uint32_t kTraceMinorVersion = 2;
-constexpr uint32_t kAdapterMinorVersion = 3;
+constexpr uint32_t kTraceMinorVersion = 4;
 
 void ToProto(const State& from, proto::NodeState* to) {
   to->set_role(ToProto(from.role));
@@ -82,7 +81,7 @@ void Recorder::Begin(const Scenario& scenario, const char* program_version, uint
   record_.Clear();
   proto::Header* header = record_.mutable_header();
   header->set_program_version(program_version);
-  header->set_minor_version(scenario.adapter_stack ? kAdapterMinorVersion : kTraceMinorVersion);
+  header->set_minor_version(kTraceMinorVersion);
   if (adapter != nullptr) *header->mutable_adapter() = *adapter;
   header->set_build(build);
   header->set_seed(scenario.seed);

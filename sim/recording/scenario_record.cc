@@ -35,7 +35,8 @@ bool IsYounger(std::string_view name) {
   return name == "member_stack" || name == "by_client" || name == "disk_engine" || name == "durable_every" ||
          name == "calm_timeouts" || name == "by_members" || name == "clients_per_caller" || name == "caller_window" ||
          name == "suspends_lease_holders" || name == "options.stalled_checks_max" || name == "multi_stack" ||
-         name == "application_stack" || IsOptional(name);
+         name == "application_stack" || name == "options.defers_to_rivals" || name == "options.rules_revision" ||
+         IsOptional(name);
 }
 
 struct Range {

@@ -53,6 +53,8 @@ bool CheckSendEffect(StepView& view, const effect::Send& send) {
     HearHeartbeatReply(view, send);
   } else if (std::holds_alternative<ReadReply>(send.message.body)) {
     return CheckReadReply(view, send);
+  } else if (std::holds_alternative<ReadRequest>(send.message.body)) {
+    return CheckReadRequest(view, send);
   } else if (std::holds_alternative<RequestVote>(send.message.body)) {
     if (view.body<RequestVote>() != nullptr) view.Reach(Goal::kVoterAskedAgain);
   } else if (std::holds_alternative<TimeoutNow>(send.message.body)) {

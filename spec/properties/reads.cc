@@ -122,6 +122,20 @@ bool CheckReadOutcome(StepView& view, const effect::Outcome& outcome, OpenReques
   return CheckCovers(view, outcome.request_id, outcome.index, request.required);
 }
 
+bool CheckReadRequest(StepView& view, const effect::Send& send) {
+  // Earlier releases left this bound to the host.
+  if (view.state.options.rules_revision == 0) return true;
+  const auto is_copy = [&send](const Effect& effect) {
+    const auto* other = std::get_if<effect::Send>(&effect);
+    return other != nullptr && other->message == send.message;
+  };
+  const bool has_reason = view.event<input::Read>() != nullptr || view.event<input::HeartbeatTimeout>() != nullptr;
+  if (has_reason && std::count_if(view.effects.begin(), view.effects.end(), is_copy) == 1) return true;
+  return view.Fail(Property::kReadMessagesBoundedProp,
+                   absl::StrCat("repeats ", lockstep::ToString(send.message), " by ",
+                                lockstep::ToString(view.input.event), ", without a heartbeat timeout in between"));
+}
+
 bool CheckReadReply(StepView& view, const effect::Send& send) {
   const auto& reply = std::get<ReadReply>(send.message.body);
   if (!reply.accepted) return true;

@@ -23,6 +23,9 @@ bool CheckConfirmedReads(StepView& view);
 bool CheckReadOutcome(StepView& view, const effect::Outcome& outcome, OpenRequest& request);
 bool CheckReadReply(StepView& view, const effect::Send& send);
 
+// ReadMessagesBoundedProp: a follower sends a read when it is asked, and then once for each heartbeat timeout at most.
+bool CheckReadRequest(StepView& view, const effect::Send& send);
+
 // LeaseSafety, its first part: a lease counts from the beginning of the round that renews it, by the leader's own
 // clock. Moves on: before.round, round_began_micros, lease_until_micros.
 bool CheckLease(StepView& view);

@@ -39,6 +39,10 @@ void Serve(Scene& scene, uint32_t node, RequestId id, Index index, int64_t lease
   });
 }
 
+void RepeatRead(Scene& scene, const Event& cause) {
+  scene.Take(2, cause, [](State& state, EffectSink& effects) { Scene::Send(state, effects, 1, ReadRequest{1, 1}); });
+}
+
 void AskByLease(Scene& scene) {
   scene.Take(1, input::Read{5, input::ReadMode::kLease}, [](State& state, EffectSink& effects) {
     effects.Add(
@@ -78,6 +82,10 @@ TEST(ReadsTest, EachPropertyIsTrippedByWhatIsPlanted) {
                              Serve(scene, 1, 5, 2);
                            },
                            [](Scene& scene) { Serve(scene, 1, 5, 2); }},
+                          // Something other than time causes a read to be repeated.
+                          {Property::kReadMessagesBoundedProp, Leading,
+                           [](Scene& scene) { RepeatRead(scene, input::HeartbeatTimeout{}); },
+                           [](Scene& scene) { RepeatRead(scene, input::PeerUnreachable{}); }},
                           // An answer to an earlier round confirms a later read.
                           {Property::kReadFreshness,
                            [](Scene& scene) {

@@ -73,6 +73,7 @@ namespace lockstep::spec {
   X(HaltOnlyOnLossProp, Durability, Run)                 \
   X(ReadFreshness, Reads, Prop)                          \
   X(LeaseSafety, Reads, Run)                             \
+  X(ReadMessagesBoundedProp, Reads, Prop)                \
   X(RequestEndsOnce, Requests, Run)                      \
   X(AckedNeverLost, Requests, Run)                       \
   X(ExactlyOnce, Requests, Run)                          \

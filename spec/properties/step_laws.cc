@@ -209,6 +209,7 @@ bool UnusedPartsAreDefault(const State& state) {
   }
   const bool campaigns = state.role == Role::kCandidate || state.role == Role::kPreCandidate;
   if (!campaigns && (!state.candidacy.votes.empty() || state.candidacy.leader_transfer)) return false;
+  if (state.role != Role::kPreCandidate && state.candidacy.defers) return false;
   const FollowerState& following = state.following;
   if (state.role != Role::kFollower &&
       (following.verified_index != 0 || following.acked_index != 0 || !following.reads.empty())) {

@@ -102,6 +102,9 @@ bool StepCheck::ActOn(const input::QuorumCheckTimeout&) {
 bool StepCheck::ActOn(const input::Receive& receive) {
   const Message& message = receive.message;
   if (message.dest != node_.id || message.source == node_.id || !ValidateMessage(message).ok()) return false;
+  // To the specification, a pre-vote that a deferring node does not count has been lost.
+  const auto* vote = std::get_if<RequestVoteReply>(&message.body);
+  if (vote != nullptr && vote->granted && after_.candidacy.defers) return false;
   model::Message& mapped = TheScratch().received;
   MapMessage(message, mapped);
   return model::Receive(context_, mapped);

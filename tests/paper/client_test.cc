@@ -124,7 +124,8 @@ TEST(ReadOnlyQueries, AStaleLeaderRefusesWhenItLearnsOfItsSuccessor) {
 TEST(ReadOnlyQueries, AFollowerAsksTheLeaderForAReadIndexAndWaitsUntilItHasAppliedThatFar) {
   Expect({
       .before = {.leader = 2, .log = {1, 1}, .commit_index = 1, .last_applied = 1},
-      .events = {{input::Read{.request_id = 20}, {To(2, 1, ReadRequest{.start = 1, .position = 1})}},
+      .events = {{input::Read{.request_id = 20},
+                  {To(2, 1, ReadRequest{.start = 1, .position = 1}), Restart(Timer::kHeartbeat)}},
                  {From(2, 1, ReadReply{.start = 1, .position = 1, .accepted = true, .read_index = 2}), {}},
                  {From(2, 1, Heartbeat{.commit_index = 2, .round = 1}),
                   {Restart(Timer::kElection), Apply{2, 2}, To(2, 1, HeartbeatReply{1})}},
@@ -156,7 +157,7 @@ TEST(Leases, ALeaderThatAMajorityHasAnsweredServesReadsUntilALeaseAfterTheRoundB
       .before = kSettledLeader,
       .events =
           {{input::HeartbeatTimeout{}, heartbeat, Now{.micros = 5000, .error_micros = 10}},
-           {From(2, 1, HeartbeatReply{1}), {}, Now{.micros = 5500, .error_micros = 10}},
+           {From(2, 1, HeartbeatReply{1, 1000}), {}, Now{.micros = 5500, .error_micros = 10}},
            {kLeaseRead,
             {Outcome{
                 .request_id = 20, .kind = OutcomeKind::kDone, .leader = {1}, .index = 1, .lease_until_micros = 5990}},
@@ -172,7 +173,7 @@ TEST(Leases, OnceTheLeaseMayHaveEndedAReadNeedsARound) {
   Expect({
       .before = kSettledLeader,
       .events = {{input::HeartbeatTimeout{}, heartbeat, Now{.micros = 5000, .error_micros = 10}},
-                 {From(2, 1, HeartbeatReply{1}), {}, Now{.micros = 5500, .error_micros = 10}},
+                 {From(2, 1, HeartbeatReply{1, 1000}), {}, Now{.micros = 5500, .error_micros = 10}},
                  {kLeaseRead, Round(2), Now{.micros = 5985, .error_micros = 10}}},
       .after = kSettledLeader,
       .options = kLeases,

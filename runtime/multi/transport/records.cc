@@ -78,7 +78,9 @@ OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t applicatio
     AppendLittle(record.head, heartbeat->round);
     return record;
   }
-  if (const auto* reply = std::get_if<HeartbeatReply>(&message.body)) {
+  // A reply that says more than its round takes the general form, which every release can read.
+  const auto* reply = std::get_if<HeartbeatReply>(&message.body);
+  if (reply != nullptr && reply->promise_micros == 0 && !envelope.is_behind) {
     const size_t bytes = kHeartbeatReplyBytes + envelope.checkpoint_form.size();
     record.head = RecordPrefix(TransportRecordKind::kHeartbeatReply, label, bytes, 0, bytes);
     AppendLittle(record.head, message.term);

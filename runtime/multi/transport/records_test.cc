@@ -41,6 +41,7 @@ absl::StatusOr<Envelope> DecodeFirst(const Frame& frame) {
 std::vector<Envelope> SmallMessages() {
   return {Labelled(Heartbeat{7, 8}),
           Labelled(HeartbeatReply{8}),
+          Labelled(HeartbeatReply{8, 400'000}),
           Labelled(HeartbeatReply{8}, "form"),
           Labelled(RequestVote{2, {5, 1}, true, false}),
           Labelled(AppendEntriesReply{false, 0, 9, {4, 1}}, "form"),
