@@ -35,6 +35,8 @@ class MessageReceiver {
   virtual void Receive(Envelope envelope) = 0;
   // Contact with `peer` was lost, or something for it was dropped.
   virtual void LoseContact(NodeId peer) = 0;
+  // The connections of `peer` have closed and its port refuses new ones, as after a crash. A proxy can fake that.
+  virtual void OnPeerGone(NodeId /*peer*/) {}
 };
 
 }  // namespace lockstep::runtime

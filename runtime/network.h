@@ -33,6 +33,8 @@ class ConnectionHandler {
   virtual void OnProgress() = 0;
   // It has ended, other than by its owner's wish; nothing comes after this.
   virtual void OnClosed(const absl::Status& why) = 0;
+  // The host has answered that nothing listens at the address. OnClosed follows, so the connection must stay.
+  virtual void OnRefused() {}
   // Returns true if the other side is a client, whose backlog of requests gives way to all other work.
   virtual bool serves_client() const { return false; }
 };

@@ -182,7 +182,11 @@ void MemoryHost::Meet(const std::shared_ptr<MemoryLink>& link, const std::string
   if (link->sides[0].handler == nullptr) return;
   const auto at = network_.listeners_.find(address);
   const absl::Status refused = absl::UnavailableError(absl::StrCat(address, ": nobody answers there"));
-  if (at == network_.listeners_.end()) return Break(link, 0, refused);
+  if (at == network_.listeners_.end()) {
+    ++refusals_;
+    link->sides[0].handler->OnRefused();
+    return Break(link, 0, refused);
+  }
   MemoryHost* other = at->second.host;
   const auto delay = network_.faults_.DelayMicros(name_, other->name_);
   if (!delay.has_value()) return Break(link, network_.faults_.BreakMicros(name_), refused);

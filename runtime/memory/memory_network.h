@@ -81,6 +81,8 @@ class MemoryHost final : public Network {
 
   // Tells this host at once of its half-open connections, as TCP's keep-alive does in the end.
   void ExpireKeepAlives();
+  // Returns how many of this host's connections have found no listener.
+  uint64_t refusals() const { return refusals_; }
 
  private:
   friend class MemoryConnection;
@@ -102,6 +104,7 @@ class MemoryHost final : public Network {
   MemoryNetwork& network_;
   Scheduler& scheduler_;
   const std::string name_;
+  uint64_t refusals_ = 0;
   Lifetime lifetime_;
   std::map<uint64_t, std::shared_ptr<MemoryLink>> links_;  // By their numbers: their order must not be chance's.
 };

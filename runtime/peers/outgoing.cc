@@ -230,8 +230,8 @@ void Outgoing::End(const absl::Status& why) {
   reconnect_micros_ = std::min(2 * reconnect_micros_, options_.reconnect_max_micros);
   timer_.Set(delay, [this, was_up] {
     ended_.reset();
-    // Kept frames cause one attempt. After that they wait for other traffic, so that a dead peer is left alone.
-    if (queued_bytes_ > 0 || (was_up && !repeatable_.empty())) Connect();
+    // One attempt repeats the kept frames, or shows that the peer has crashed. After that, a dead peer is left alone.
+    if (queued_bytes_ > 0 || was_up) Connect();
   });
   callbacks_.trouble(why, was_up);
   if (was_up || dropped) callbacks_.lost(why);

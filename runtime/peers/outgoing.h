@@ -48,6 +48,8 @@ class Outgoing final : private ConnectionHandler {
     std::function<absl::Status(uint32_t version)> check_version;
     // Reports that the connection is up and has taken every queued frame. It may call Send, and may be null.
     std::function<void()> writable;
+    // Reports that nothing listens at the peer's address. It may be null.
+    std::function<void()> refused;
   };
   Outgoing(Scheduler& scheduler, Entropy& entropy, Network& network, std::string address, OutgoingOptions options,
            Callbacks callbacks);
@@ -97,6 +99,9 @@ class Outgoing final : private ConnectionHandler {
   void OnBytes(size_t count) override;
   void OnProgress() override;
   void OnClosed(const absl::Status& why) override { End(why); }
+  void OnRefused() override {
+    if (connection_ != nullptr && callbacks_.refused != nullptr) callbacks_.refused();
+  }
 
   uint64_t unconfirmed_bytes() const;
   void Enqueue(Queued queued, bool urgent);

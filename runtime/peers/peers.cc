@@ -196,13 +196,21 @@ Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
                             [this, dest](uint32_t version) { return CheckApplicationVersion(dest, version); },
                             [this, dest, channel] {
                               if (multiplexer_ != nullptr) multiplexer_->OnWritable(dest, channel);
-                            }});
+                            },
+                            [this, dest] { OnRefused(dest); }});
   }
   return *outgoing;
 }
 
 void Peers::LoseContact(NodeId peer) {
   for (const auto& [group, receiver] : receivers_) receiver->LoseContact(peer);
+}
+
+void Peers::OnRefused(NodeId peer) {
+  // A peer that is still connected to this node lives, whatever is wrong with its address.
+  if (ApplicationVersionOf(peer).has_value()) return;
+  if (multiplexer_ != nullptr) multiplexer_->OnGone(peer);
+  for (const auto& [group, receiver] : receivers_) receiver->OnPeerGone(peer);
 }
 
 void Peers::Deliver(Envelope&& envelope) {

@@ -102,6 +102,8 @@ class Multiplexer {
   virtual void OnWritable(NodeId peer, Channel channel) = 0;
   // Reports that frames which were sent to `peer` may have been lost.
   virtual void OnLost(NodeId peer, Channel channel) = 0;
+  // Reports what MessageReceiver::OnPeerGone does.
+  virtual void OnGone(NodeId /*peer*/) {}
 };
 
 class Peers final : public GroupTransport {
@@ -170,6 +172,7 @@ class Peers final : public GroupTransport {
   struct Peer;
 
   void LoseContact(NodeId peer);
+  void OnRefused(NodeId peer);
   void Deliver(Envelope&& envelope);
   enum class NoteMode : uint8_t { kPlain, kInOrder, kRepeatable };
   void QueueNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes, NoteMode mode);

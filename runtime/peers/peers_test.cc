@@ -62,6 +62,7 @@ class Node final : public MessageReceiver, public PeersObserver {
   }
   void Receive(Envelope envelope) override { received.push_back(std::move(envelope)); }
   void LoseContact(NodeId peer) override { lost.push_back(peer); }
+  void OnPeerGone(NodeId peer) override { gone.push_back(peer); }
   void OnConnected(NodeId, Channel) override { ++connected; }
   void OnTrouble(const std::string& whom, const absl::Status& why) override {
     trouble = whom + ": " + std::string(why.message());
@@ -75,6 +76,7 @@ class Node final : public MessageReceiver, public PeersObserver {
   std::unique_ptr<Peers> peers;
   std::vector<Envelope> received;
   std::vector<NodeId> lost;
+  std::vector<NodeId> gone;
   int connected = 0;
   std::string trouble;
   std::vector<int64_t> troubled_at;
@@ -121,6 +123,30 @@ TEST_F(PeersTest, ARoundTripMayTakeLongerThanTheSilenceThatEndsAConnection) {
   ASSERT_TRUE(one.lost.empty());
   clock.Advance(one.options.silence_micros + 2 * one.options.ping_micros);
   EXPECT_FALSE(one.lost.empty());
+}
+
+TEST_F(PeersTest, OnlyAPeerWhoseConnectionsCloseAndWhosePortRefusesIsGone) {
+  const auto talk = [this] {
+    one.peers->Send(Beat(1));
+    two->peers->Send({7, {{2, 0}, {1, 0}, 3, HeartbeatReply{1}}, {}});
+    clock.Advance(2'000'000);
+  };
+  Meet();
+  one.peers->SetAddress({2, 0}, "node:mistyped");
+  talk();
+  one.gone.clear();
+  talk();
+  EXPECT_TRUE(one.gone.empty()) << "its address is wrong, but it is connected";
+  Meet();
+  lines.cut = true;
+  talk();
+  EXPECT_TRUE(one.gone.empty()) << "it is silent";
+  lines.cut = false;
+  talk();
+  talk();
+  two.reset();
+  clock.Advance(100'000);
+  EXPECT_EQ(one.gone, (std::vector<NodeId>{{2, 0}}));
 }
 
 TEST_F(PeersTest, UnsettingAnAddressThatThePeerAnnouncesKeepsTheConnections) {

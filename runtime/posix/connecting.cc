@@ -32,6 +32,7 @@ void Connecting::Close(int fd) {
 }
 
 void Connecting::Refused(const SocketAddress& address, int error, const char* what) {
+  if (error == ECONNREFUSED || error == ENOENT) has_found_no_listener_ = true;
   absl::StrAppend(&refusals_, refusals_.empty() ? "" : "; ", ToText(address), ": cannot ", what, ": ",
                   std::strerror(error));
 }
@@ -51,7 +52,8 @@ void Connecting::TryNext() {
       continue;
     }
     trying_.emplace(fd, address);
-    loop_.Watch(fd, EPOLLOUT, [this, fd](uint32_t) { OnReady(fd); }, /*is_urgent=*/true);
+    loop_.Watch(
+        fd, EPOLLOUT, [this, fd](uint32_t) { OnReady(fd); }, /*is_urgent=*/true);
     if (next_ < addresses_.size()) timer_.Set(kNextAttemptMicros, [this] { TryNext(); });
     return;
   }

@@ -32,6 +32,9 @@ class Connecting {
   Connecting(const Connecting&) = delete;
   Connecting& operator=(const Connecting&) = delete;
 
+  // Returns true if a host has answered that nothing listens at its address.
+  bool has_found_no_listener() const { return has_found_no_listener_; }
+
  private:
   void TryNext();
   void OnReady(int fd);
@@ -45,6 +48,7 @@ class Connecting {
   size_t next_ = 0;
   std::map<int, SocketAddress> trying_;  // Maps the socket of each attempt in progress to its address.
   std::string refusals_;
+  bool has_found_no_listener_ = false;
   Timer timer_;
 };
 

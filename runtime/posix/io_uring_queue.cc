@@ -27,7 +27,8 @@ class IoUringQueue final : public SyncQueue {
  public:
   // Requires: `ring` is set up.
   IoUringQueue(EventLoop& loop, io_uring ring) : loop_(loop), ring_(ring), plain_(MakeThreadQueue(loop)) {
-    loop_.Watch(ring_.ring_fd, EPOLLIN, [this](uint32_t) { TakeCompletions(); }, /*is_urgent=*/true);
+    loop_.Watch(
+        ring_.ring_fd, EPOLLIN, [this](uint32_t) { TakeCompletions(); }, /*is_urgent=*/true);
   }
 
   ~IoUringQueue() override {

@@ -63,7 +63,8 @@ void TcpConnection::Begin(int fd, std::unique_ptr<TlsSession> tls, Ready ready, 
   stage_ = Stage::kShaking;
   shaken_micros_ = loop_.ReadMonotonic().micros;
   watching_write_ = true;
-  loop_.Watch(fd_, EPOLLIN | EPOLLOUT, [this](uint32_t events) { OnEvents(events); }, is_urgent_);
+  loop_.Watch(
+      fd_, EPOLLIN | EPOLLOUT, [this](uint32_t events) { OnEvents(events); }, is_urgent_);
 }
 
 absl::Status TcpConnection::CheckHost(const std::string& address) const {
@@ -77,7 +78,10 @@ std::string TcpConnection::peer_address() const {
 }
 
 void TcpConnection::Fail(const absl::Status& why) {
-  scheduler_.RunAfter(0, lifetime_.Guard([this, why] { End(why); }));
+  scheduler_.RunAfter(0, lifetime_.Guard([this, why] {
+    if (handler_ != nullptr && connecting_ != nullptr && connecting_->has_found_no_listener()) handler_->OnRefused();
+    End(why);
+  }));
 }
 
 void TcpConnection::WatchFor(bool writing) {

@@ -61,7 +61,8 @@ TcpListener::TcpListener(EventLoop& loop, int fd, std::string address, std::shar
       pause_(loop),
       sweep_(loop),
       turn_(options.is_urgent ? loop.urgent() : loop) {
-  loop_.Watch(fd_, EPOLLIN, [this](uint32_t) { AcceptAll(); }, options.is_urgent);
+  loop_.Watch(
+      fd_, EPOLLIN, [this](uint32_t) { AcceptAll(); }, options.is_urgent);
 }
 
 TcpListener::~TcpListener() {

@@ -179,6 +179,10 @@ void MultiTransport::OnWritable(NodeId process, Channel channel) { queues_->OnWr
 
 void MultiTransport::OnLost(NodeId process, Channel channel) { queues_->OnLost(process, channel); }
 
+void MultiTransport::OnGone(NodeId process) {
+  for (const auto& [group, replica] : replicas_) replica->OnProcessGone(process);
+}
+
 // ---- Client addresses ----------------------------------------------------------------------------------
 
 void MultiTransport::ExchangeClientAddresses(std::string own, std::function<void(std::vector<std::string>)> changed) {

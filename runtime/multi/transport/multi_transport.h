@@ -143,6 +143,7 @@ class MultiTransport final : private Multiplexer {
   void OnConnected(NodeId process, Channel channel) override;
   void OnWritable(NodeId process, Channel channel) override;
   void OnLost(NodeId process, Channel channel) override;
+  void OnGone(NodeId process) override;
 
   // Returns the position in `replicas_` at which the replica of `group` is, or would be inserted.
   Replicas::iterator PlaceOf(uint64_t group);

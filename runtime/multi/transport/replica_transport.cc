@@ -113,6 +113,12 @@ void ReplicaTransport::LoseContact(Route& route) {
   if (receiver_ != nullptr) receiver_->LoseContact(route.peer);
 }
 
+void ReplicaTransport::OnProcessGone(NodeId process) {
+  for (const auto& [peer, route] : routes_) {
+    if (receiver_ != nullptr && ProcessOf(peer) == process) receiver_->OnPeerGone(peer);
+  }
+}
+
 // ---- Receiving -----------------------------------------------------------------------------------------
 
 void ReplicaTransport::SetReceiver(uint64_t group, MessageReceiver* receiver) {

@@ -71,6 +71,8 @@ class ReplicaTransport final : public GroupTransport {
   void Prefetch(NodeId peer) const;
   // Handles a notification from CatchUpLimiter that this group has gained or lost its catch-up permit (slot).
   void OnSlotChanged(bool has_slot);
+  // Reports MessageReceiver::OnPeerGone for the replicas on `process`.
+  void OnProcessGone(NodeId process);
 
  private:
   // Permission says whether this replica, as a leader, may send catch-up traffic to a peer.
