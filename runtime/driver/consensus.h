@@ -27,12 +27,18 @@ struct Headway {
   int64_t latency_micros = 0;
   // On a follower, this is the link to the leader. On a leader, it has the backlogs of all voters, and no losses.
   LinkReport link;
+  // This is the election timeout in force, which recent delays lengthen. It is 0 if the node does not measure them.
+  int64_t timeout_micros = 0;
+  // The oldest entry that the node knows to be committed has waited this long to be applied, or none waits if it is 0.
+  int64_t apply_delay_micros = 0;
 };
 
 class Consensus {
  public:
   virtual ~Consensus() = default;
-  // Replicates and applies `command`; the answer has the state machine's reply.
+  // Replicates and applies `command`; the answer has the state machine's reply. The command enters the log in the
+  // current term or never. A node that loses its leadership answers once its log shows the outcome, and with "unknown"
+  // only if a snapshot overtakes the entry, or if the node makes no progress for five election timeouts.
   virtual absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) = 0;
   // Runs `query` on the state machine; the answer has its reply.
   virtual absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) = 0;

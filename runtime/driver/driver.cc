@@ -7,8 +7,10 @@
 #include "core/check.h"
 #include "core/step.h"
 #include "runtime/driver/catch_up_throttle.h"
+#include "runtime/driver/handover.h"
+#include "runtime/driver/latencies.h"
 #include "runtime/driver/limits.h"
-#include "runtime/driver/pace.h"
+#include "runtime/driver/timeouts.h"
 #include "runtime/machine/durable_machine.h"
 #include "runtime/prefetch.h"
 
@@ -18,6 +20,8 @@ namespace {
 // The log rests when no commit has ended for so long.
 constexpr int64_t kRestMicros = 10'000;
 constexpr int64_t kElectionTimeoutsPerStorageRetry = 10;
+// A node is behind once its state machine has kept an entry waiting for this fraction of an election timeout.
+constexpr int64_t kMachineDelaysPerTimeout = 4;
 
 bool IsHeartbeatOrReply(const Event& event) {
   const auto* const receive = std::get_if<input::Receive>(&event);
@@ -94,6 +98,7 @@ void Driver::Prefetch() const {
   if (!effects_.empty()) PrefetchObjects(&effects_[0], std::min<size_t>(effects_.size(), 3));
   PrefetchRange(&input_, &applier_ + 1);
   PrefetchRange(&backlog_, this + 1);
+  PrefetchObjects(timeouts_.get());
 }
 
 void Driver::Turn() {
@@ -152,38 +157,37 @@ void Driver::TakeTimeouts() {
 
 // Sets a timer again that has ended while slow disks or links are still making progress.
 void Driver::PostponeTimeouts() {
-  if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kElection)]; is_due) {
-    const int64_t now = ReadClock().micros;
-    const int64_t delay =
-        std::max(pace_->ElectionDelay(now, drawn_election_micros_, state_), Lags() ? pace_->SuccessionDelay(now) : 0);
+  if (timed_out_[static_cast<size_t>(effect::Timer::kElection)]) {
+    int64_t delay = timeouts_->ElectionDelay(state_);
+    if (delay == 0 && Lags()) delay = handover_->SuccessionDelay(ReadClock().micros, state_);
     LOCKSTEP_CHECK(delay >= 0);
-    is_due = delay == 0;
-    if (!is_due) election_timer_.Set(delay, [this] { TimeOut(effect::Timer::kElection); });
+    if (delay != 0) SetElectionTimer(delay);
   }
   if (bool& is_due = timed_out_[static_cast<size_t>(effect::Timer::kHeartbeat)]; is_due) {
-    const int64_t delay = pace_->HeartbeatDelay(ReadClock().micros, state_, peer_activity_);
+    const int64_t delay = timeouts_->HeartbeatDelay(ReadClock().micros, state_);
     LOCKSTEP_CHECK(delay >= 0);
     is_due = delay == 0;
     if (!is_due) heartbeat_timer_.Set(delay, [this] { TimeOut(effect::Timer::kHeartbeat); });
   }
-  if (timed_out_[static_cast<size_t>(effect::Timer::kQuorumCheck)] &&
-      (pace_->PostponesQuorumCheck(ReadClock().micros, state_, peer_activity_) ||
-       deliveries_.PostponesQuorumCheck(state_, peer_activity_))) {
+  if (!timed_out_[static_cast<size_t>(effect::Timer::kQuorumCheck)]) return;
+  const int64_t now = ReadClock().micros;
+  if (timeouts_->PostponesQuorumCheck(now, state_, handover_->AwaitsTarget(now)) ||
+      deliveries_.PostponesQuorumCheck(state_, peer_activity_)) {
     effect::SetTimer again{effect::Timer::kQuorumCheck};
     Do(again);
     HandOverIfUnfit();
-    if (!pace_->HasTargetDeclined(ReadClock().micros, state_, peer_activity_)) return;
-    const RequestId id = state_.transfer->request_id;
-    const absl::Status why =
-        absl::UnknownError(absl::StrCat("it may yet happen, but node ", ToString(state_.transfer->target),
-                                        " has not campaigned: see its log, and try again"));
-    Enqueue(input::Cancel{id});
-    Finish(id, {.status = why, .reason = effect::Reason::kTimedOut, .leader = state_.leader});
+    EndDeclinedTransfer();
   }
 }
 
+void Driver::SetElectionTimer(int64_t micros) {
+  timed_out_[static_cast<size_t>(effect::Timer::kElection)] = false;
+  election_timer_.Set(micros, [this] { TimeOut(effect::Timer::kElection); });
+}
+
 Headway Driver::headway() const {
-  Headway headway{.latency_micros = pace_->latency_micros()};
+  Headway headway{.latency_micros = latencies_->entry_micros(), .timeout_micros = timeouts_->timeout_micros()};
+  if (state_.applied_index < state_.commit_index) headway.apply_delay_micros = apply_delay_.micros(ReadClock().micros);
   if (state_.role != Role::kLeader && state_.leader != kNoNode) headway.link = host_.sender.link(state_.leader);
   for (const Peer& peer : state_.leading.peers) {
     if (state_.configuration().IsVoter(peer.id)) headway.link.backlog_steps += host_.sender.link(peer.id).backlog_steps;
@@ -195,8 +199,16 @@ bool Driver::Lags() const {
   return snapshotter_.restoring() || state_.lags() || stalls_.is_stalled() || backlog_.is_full();
 }
 
+bool Driver::IsSlowToApply() const {
+  return machine_delay_.micros(input_.now.micros) > options_.election_timeout_micros / kMachineDelaysPerTimeout;
+}
+
+bool Driver::IsBehind() const { return Lags() || IsSlowToApply() || applier_.is_full() || state_.storage.failing; }
+
 void Driver::QueueProposals() {
-  if (proposed_.empty() || !throttle_->Admits(proposed_.size(), proposed_bytes_)) return;
+  // A node that does not lead refuses its proposals at once, so none of them can enter the log in a later term.
+  if (proposed_.empty() || (state_.role == Role::kLeader && !throttle_->Admits(proposed_.size(), proposed_bytes_)))
+    return;
   input::Propose propose;
   std::vector<Payload> payloads;
   propose.proposals.reserve(proposed_.size());
@@ -214,7 +226,6 @@ void Driver::QueueProposals() {
 void Driver::TakeInput(Queued&& queued) {
   // No effect of a step takes another input, which would overwrite the payloads of the first.
   LOCKSTEP_CHECK(input_payloads_.empty());
-  if (pace_->Forgoes(queued.event)) return;
   input_.now = ReadClock();
   input_.event = std::move(queued.event);
   const Index last_before = state_.log.last_index();
@@ -225,16 +236,23 @@ void Driver::TakeInput(Queued&& queued) {
   effects_.clear();
   const bool was_failing = state_.storage.failing;
   Step(state_, input_, effects_);
+  timeouts_->OnStep(input_, state_, effects_);
+  peer_activity_.ExtendWindow(timeouts_->timeout_micros() - options_.election_timeout_micros);
   if (!IsIdleStep(input_.event, effects_)) {
-    pace_->OnStep(input_, state_, effects_);
-    throttle_->OnStep(input_.now.micros, options_.election_timeout_micros + 2 * pace_->latency_micros(), state_);
+    latencies_->OnStep(input_, state_, effects_);
+    handover_->OnStep(input_, state_, effects_);
+    throttle_->OnStep(input_.now.micros, timeouts_->timeout_micros() + 2 * latencies_->entry_micros(), state_);
   }
   // Of a write that fails the log itself has told why.
   if (!was_failing && state_.storage.failing && !std::holds_alternative<input::WriteFailed>(input_.event)) {
     OnStorage(absl::DeadlineExceededError("the disk stalls: for an election timeout it has done no write of the log"));
   }
   if (!queued.payloads.empty()) AssignPayloads(std::move(queued.payloads), last_before);
+  if (std::holds_alternative<input::Propose>(input_.event)) RecordEntriesOfProposals(last_before);
   backlog_.Update(state_);
+  apply_delay_.Update(input_.now.micros, state_.applied_index, state_.commit_index);
+  machine_delay_.Update(input_.now.micros, state_.applied_index,
+                        std::min(state_.commit_index, state_.storage.durable_index));
   if (catch_up_index_ == 0) FindCatchUpIndex();
   leadership_.Look(state_);
   if (step_observer_ != nullptr) step_observer_->OnStep(input_, state_, effects_);
@@ -264,7 +282,8 @@ void Driver::TakeInput(Queued&& queued) {
   }
   input_payloads_.clear();
   if (!confirming_.empty()) FinishConfirmations();
-  if (!held_transfers_.empty()) ReleaseHeldTransfers();
+  if (holds_transfers_) ReleaseHeldTransfers();
+  if (std::holds_alternative<input::HeartbeatTimeout>(input_.event)) HandOverIfReplaying();
   if (std::holds_alternative<input::QuorumCheckTimeout>(input_.event)) HandOverIfUnfit();
   if (const auto* done = std::get_if<input::WriteDone>(&input_.event)) FreeSends(done->write_id, true);
   if (const auto* failed = std::get_if<input::WriteFailed>(&input_.event)) FreeSends(failed->write_id, false);
@@ -331,6 +350,7 @@ void Driver::Stop(absl::Status why) {
   election_timer_.Stop();
   heartbeat_timer_.Stop();
   quorum_check_timer_.Stop();
+  outcome_timer_.Stop();
   applier_.Stop();
   exporter_.Stop();
   inputs_.clear();
@@ -353,6 +373,8 @@ void Driver::Receive(Envelope envelope) {
   if (std::holds_alternative<HeartbeatReply>(message.body) ||
       std::holds_alternative<AppendEntriesReply>(message.body)) {
     if (state_.configuration().IsMember(message.source)) peer_activity_.OnResponse(message.source);
+    if (std::holds_alternative<HeartbeatReply>(message.body))
+      peer_activity_.SetBehind(message.source, envelope.is_behind);
   }
   // This is backpressure: the leader takes the message for lost, and sends the entries again after later heartbeats.
   const auto* const append = std::get_if<AppendEntries>(&message.body);
@@ -390,6 +412,11 @@ bool Driver::MayGiveCheckpoints() const {
 void Driver::LoseContact(NodeId peer) {
   peer_activity_.OnContactLost(peer);
   Enqueue(input::PeerUnreachable{peer});
+}
+
+void Driver::OnPeerGone(NodeId peer) {
+  if (!stopped_.ok() || peer != state_.leader || !timeouts_->OnLeaderGone(state_)) return;
+  SetElectionTimer(timeouts_->BeginElectionTimer(DrawElectionTimeout(), state_));
 }
 
 }  // namespace lockstep::runtime

@@ -26,6 +26,7 @@
 #include "core/state.h"
 #include "runtime/driver/applier.h"
 #include "runtime/driver/apply_backlog.h"
+#include "runtime/driver/apply_delay.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/deliveries.h"
 #include "runtime/driver/host.h"
@@ -45,7 +46,10 @@
 namespace lockstep::runtime {
 
 class CatchUpThrottle;
-class Pace;
+class Handover;
+class Latencies;
+class OpenOutcomes;
+class Timeouts;
 
 class Driver final : public Consensus, public MessageReceiver {
  public:
@@ -63,6 +67,9 @@ class Driver final : public Consensus, public MessageReceiver {
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override;
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override;
+  // Works like Propose, for a command that its caller can safely repeat at another member. The answer is "unknown" as
+  // soon as this node stops leading.
+  absl::StatusOr<RequestId> ProposeRepeatable(SharedBytes command, AnswerDone done);
   // Succeeds once the state includes everything that was committed before this call. It asks the state machine nothing.
   absl::StatusOr<RequestId> AwaitCurrentState(AnswerDone done);
   // Succeeds once a quorum has confirmed, after this call, that the leader of this node's term still leads. Unlike a
@@ -85,6 +92,7 @@ class Driver final : public Consensus, public MessageReceiver {
   // ---- From the network.
   void Receive(Envelope envelope) override;
   void LoseContact(NodeId peer) override;
+  void OnPeerGone(NodeId peer) override;
 
   const State& state() const override { return state_; }
   Headway headway() const override;
@@ -117,12 +125,6 @@ class Driver final : public Consensus, public MessageReceiver {
     Term term = 0;  // By lease: in which this node led.
     bool is_stale = false;
   };
-  // A leadership transfer whose target lags or has not responded lately. The core would pause writes for it.
-  struct HeldTransfer {
-    RequestId id = 0;
-    NodeId target;
-    Index commit_index = 0;  // The target must have stored what was committed at the time of the request.
-  };
 
   Driver(const Host& host, const DriverOptions& options, const StoredLog& stored, DriverObserver* observer);
   absl::Status Begin(const StoredLog& stored);
@@ -138,7 +140,13 @@ class Driver final : public Consensus, public MessageReceiver {
   void TimeOut(effect::Timer timer);
   void TakeTimeouts();
   void PostponeTimeouts();
+  void SetElectionTimer(int64_t micros);
+  // Returns true if far more waits for the state machine than it can apply soon.
   bool Lags() const;
+  // Returns true if an entry has been waiting long for the state machine alone.
+  bool IsSlowToApply() const;
+  // Returns true if this node could not serve at once as the leader: it lags, is slow to apply, or cannot write.
+  bool IsBehind() const;
   void ShrinkCache(Index disposable);
   void QueueProposals();
   void TakeInput(Queued&& queued);
@@ -176,11 +184,22 @@ class Driver final : public Consensus, public MessageReceiver {
   // driver_handover.cc: leadership transfers, and what follows from a stalled state machine.
   void ReleaseHeldTransfers();
   void ExpireHeldTransfer(RequestId id);
+  void EndDeclinedTransfer();
   void OnStallChanged();
   void HandOverIfUnfit();
+  void HandOverIfReplaying();
+  void HandOverTo(NodeId successor);
+
+  // driver_outcomes.cc: the proposals of a former leader.
+  void RecordEntriesOfProposals(Index last_before);
+  // Returns true if `outcome` leaves a proposal open that the log may yet decide, and then keeps that proposal.
+  bool AwaitsOutcome(const effect::Outcome& outcome, const Request& request);
+  void WatchOpenOutcomes();
+  void DecideOpenOutcomes();
 
   // driver_requests.cc: callers' requests.
   absl::StatusOr<RequestId> Ask(Request request);
+  absl::StatusOr<RequestId> AddProposal(SharedBytes command, Request request);
   void FinishConfirmations();
   void AnswerLookups();
   void AskInBackground();
@@ -230,6 +249,8 @@ class Driver final : public Consensus, public MessageReceiver {
   Snapshotter snapshotter_;
   StateExporter exporter_;
   ApplyBacklog backlog_;
+  ApplyDelay apply_delay_;    // This measures the committed entries,
+  ApplyDelay machine_delay_;  // and this measures those of them that are durable here.
   Index catch_up_index_ = 0;
   const std::string checkpoint_form_;               // That this node gives and takes; empty: none.
   std::map<NodeId, std::string> checkpoint_forms_;  // That others have said they take.
@@ -251,15 +272,16 @@ class Driver final : public Consensus, public MessageReceiver {
 
   PeerActivity peer_activity_;
   Deliveries deliveries_;
-  const std::unique_ptr<Pace> pace_;
+  const std::unique_ptr<Latencies> latencies_;
+  const std::unique_ptr<Timeouts> timeouts_;
+  const std::unique_ptr<Handover> handover_;
   const std::unique_ptr<CatchUpThrottle> throttle_;
-  std::vector<HeldTransfer> held_transfers_;
-  NodeId avoided_successor_;         // This node was the last leader before this one, or the last target of a handover.
-  std::optional<Index> blocked_at_;  // Holds the applied index if nothing could be applied at the last HandOverIfUnfit.
-  int64_t next_handover_micros_ = INT64_MIN;
+  std::unique_ptr<OpenOutcomes> open_outcomes_;  // This is null until the node has lost its leadership.
+  bool holds_transfers_ = false;                 // This saves the steps of an idle group a look at `handover_`.
 
   Leadership leadership_;
-  int64_t drawn_election_micros_ = 0;  // The core has last set the election timer for this long.
+  Timer outcome_timer_;
+  Timer former_promise_timer_;  // While this is set, the node neither votes nor asks for votes.
   Timer election_timer_;
   Timer heartbeat_timer_;
   Timer quorum_check_timer_;

@@ -6,8 +6,8 @@
 #include "core/check.h"
 #include "core/progress.h"
 #include "runtime/driver/driver.h"
-#include "runtime/driver/pace.h"
 #include "runtime/driver/read_ahead.h"
+#include "runtime/driver/timeouts.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
 namespace lockstep::runtime {
@@ -17,6 +17,7 @@ void Driver::CarryOutAll() {
     std::visit([this](auto& which) { Do(which); }, effect);
     if (!stopped_.ok()) return;
   }
+  if (outcome_timer_.is_set()) DecideOpenOutcomes();
   BeginApply();
 }
 
@@ -141,14 +142,15 @@ void Driver::Do(effect::Send& send) {
     snapshotter_.SendChunk(std::move(send.message), options_.group);
     return;
   }
-  const auto* const read = std::get_if<ReadRequest>(&send.message.body);
-  const bool is_repeated = read != nullptr && !std::holds_alternative<input::Read>(input_.event);
-  if (is_repeated && !pace_->AdmitRepeatedRead(input_.now.micros, read->position)) return;
+  const MessageBody& body = send.message.body;
+  const bool is_election = std::holds_alternative<RequestVote>(body) || std::holds_alternative<RequestVoteReply>(body);
+  if (is_election && former_promise_timer_.is_set()) return;
   Envelope envelope{options_.group, std::move(send.message), {}};
   if (const auto* append = std::get_if<AppendEntries>(&envelope.message.body)) {
     if (!AttachEntries(*append, envelope.payloads)) return;
   }
   if (TellsForm(envelope.message.body)) envelope.checkpoint_form = checkpoint_form_;
+  envelope.is_behind = std::holds_alternative<HeartbeatReply>(envelope.message.body) && IsBehind();
   if (send.after != 0) {
     writes_.Hold(send.after, std::move(envelope));
   } else {
@@ -232,9 +234,7 @@ void Driver::Do(effect::SetTimer& timer) {
   timed_out_[static_cast<size_t>(timer.timer)] = false;
   switch (timer.timer) {
     case effect::Timer::kElection:
-      drawn_election_micros_ = DrawElectionTimeout();
-      election_timer_.Set(drawn_election_micros_, [this] { TimeOut(effect::Timer::kElection); });
-      return;
+      return SetElectionTimer(timeouts_->BeginElectionTimer(DrawElectionTimeout(), state_));
     case effect::Timer::kHeartbeat:
       heartbeat_timer_.Set(options_.heartbeat_micros, [this] {
         Prefetch();
@@ -306,7 +306,7 @@ void Driver::Do(effect::ConfigurationChanged& changed) {
 
 void Driver::Do(effect::RoleChanged& changed) {
   if (changed.role != Role::kLeader) snapshotter_.StopSending();
-  if (changed.leader != kNoNode && changed.leader != options_.id) avoided_successor_ = changed.leader;
+  if (!proposed_.empty()) ScheduleTurn();
   if (observer_ != nullptr) observer_->OnRoleChanged(changed);
 }
 

@@ -31,10 +31,20 @@ absl::StatusOr<RequestId> Driver::Ask(Request request) {
 }
 
 absl::StatusOr<RequestId> Driver::Propose(SharedBytes command, AnswerDone done) {
+  return AddProposal(std::move(command), Request{.done = std::move(done)});
+}
+
+absl::StatusOr<RequestId> Driver::ProposeRepeatable(SharedBytes command, AnswerDone done) {
+  return AddProposal(std::move(command), Request{.done = std::move(done), .is_repeatable = true});
+}
+
+absl::StatusOr<RequestId> Driver::AddProposal(SharedBytes command, Request request) {
   if (backlog_.is_full() && state_.role == Role::kLeader && stopped_.ok()) {
     return absl::ResourceExhaustedError("too many committed entries wait for the state machine: try again later");
   }
-  const auto id = Ask({RequestKind::kProposal, command.size(), "", std::move(done)});
+  request.kind = RequestKind::kProposal;
+  request.bytes = command.size();
+  const auto id = Ask(std::move(request));
   if (!id.ok()) return id;
   command = log_clock_.Time(state_, std::move(command));
   const auto bytes = static_cast<uint32_t>(command.size());
@@ -154,7 +164,7 @@ void Driver::Do(effect::Outcome& outcome) {
     lookups_.push_back({outcome.request_id, outcome.lease_until_micros, state_.current_term});
     return;
   }
-  Finish(outcome.request_id, {StatusOf(outcome), outcome.reason, outcome.leader, outcome.index, ""});
+  if (!AwaitsOutcome(outcome, *request)) Finish(outcome.request_id, AnswerOf(outcome));
 }
 
 void Driver::AnswerLookups() {

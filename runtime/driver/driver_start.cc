@@ -6,9 +6,12 @@
 #include "runtime/driver/catch_up_throttle.h"
 #include "runtime/driver/cluster_note.h"
 #include "runtime/driver/driver.h"
+#include "runtime/driver/handover.h"
+#include "runtime/driver/latencies.h"
 #include "runtime/driver/limits.h"
-#include "runtime/driver/pace.h"
+#include "runtime/driver/open_outcomes.h"
 #include "runtime/driver/state_at_start.h"
+#include "runtime/driver/timeouts.h"
 #include "runtime/machine/durable_machine.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/machine/sessions.h"
@@ -87,7 +90,10 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       backlog_(options.backlog_entries_max, options.backlog_bytes_max),
       checkpoint_form_(CheckpointFormOf(host_)),
       peer_activity_(host.clock, std::max(options.election_timeout_micros / 2, 2 * options.heartbeat_micros)),
-      pace_(std::make_unique<Pace>(options.election_timeout_micros)),
+      latencies_(std::make_unique<Latencies>(options.election_timeout_micros)),
+      timeouts_(std::make_unique<Timeouts>(options.election_timeout_micros, FirstElectionMicros(options), *latencies_,
+                                           peer_activity_)),
+      handover_(std::make_unique<Handover>(options.election_timeout_micros, *latencies_, peer_activity_)),
       throttle_(std::make_unique<CatchUpThrottle>(host.scheduler, peer_activity_,
                                                   CatchUpThrottle::Callbacks{[this] { ScheduleTurn(); },
                                                                              [this](NodeId member) {
@@ -101,6 +107,8 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                    [this](Term term) {
                      if (observer_ != nullptr) observer_->OnSteppingDown(term);
                    }}),
+      outcome_timer_(host.scheduler),
+      former_promise_timer_(host.scheduler),
       election_timer_(host.shared != nullptr ? host.shared->timeouts : host.scheduler),
       heartbeat_timer_(host.shared != nullptr ? host.shared->heartbeats : host.scheduler),
       quorum_check_timer_(host.shared != nullptr ? host.shared->timeouts : host.scheduler) {}
@@ -181,6 +189,7 @@ absl::Status Driver::Begin(const StoredLog& stored) {
     if (!status.ok()) return status;
   }
   host_.snapshots.DropBefore(durable.snapshot.last_included.index);
+  if (options_.former_promise_micros > 0) former_promise_timer_.Set(options_.former_promise_micros, [] {});
   if (observer_ != nullptr) observer_->OnStarted(durable, state_, effects_);
   CarryOutAll();
   ScheduleTurn();

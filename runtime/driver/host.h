@@ -42,7 +42,10 @@ struct Host {
 struct DriverOptions {
   NodeId id;
   uint64_t group = 0;
-  Options core;
+  Options core = {.defers_to_rivals = true};
+  // A node tolerates a silent leader for at least this long, and for longer after recent delays. Without a lease, it
+  // waits for only a fraction of it once the leader's port refuses connections. Choose the longest pause of a process
+  // or a link that should cause no election. The value may differ between nodes.
   int64_t election_timeout_micros = 500'000;
   // Each draw exceeds the timeout by less than this share of it: little is soon over, much seldom splits a vote [Raft
   // §9.3].
@@ -71,7 +74,20 @@ struct DriverOptions {
   // both. Node sets it, and sets `former_cluster` to the cluster whose state it takes over.
   uint64_t cluster = 0;
   uint64_t former_cluster = 0;
+  // If this is not 0 and less than the election timeout, a node that has just started and can have promised no lease
+  // waits only this long for a leader. Choose several round trips, so that the others can reach the node first.
+  int64_t first_election_micros = 0;
+  // The node takes part in no election for this long after its start. Group sets it if the node had a longer election
+  // timeout before, on which a leader's lease may still rely (group/promise_record.h).
+  int64_t former_promise_micros = 0;
 };
+
+// Returns the least time that a node which has just started waits for a leader.
+inline int64_t FirstElectionMicros(const DriverOptions& options) {
+  const bool is_shorter =
+      options.first_election_micros > 0 && options.first_election_micros < options.election_timeout_micros;
+  return is_shorter ? options.first_election_micros : options.election_timeout_micros;
+}
 
 // Who is told what happens, for logs, metrics, traces and checks. None of it may call the driver.
 class DriverObserver {
@@ -88,7 +104,7 @@ class DriverObserver {
   virtual void OnConfigurationChanged(const ConfigurationEntry&) {}
   // From when until when this node may act as the leader of `term` outside the log, too (driver/leadership.h): no other
   // one may meanwhile. Begins once everything committed before is applied; may come again in the same term. Only where
-  // leases are on (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on all nodes.
+  // leases are on (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on a quorum.
   virtual void OnLeading(Term) {}
   virtual void OnSteppingDown(Term) {}
   // The disk fails, is full or stalls (an error), or works again (OK).

@@ -7,7 +7,6 @@
 // gets OnSteppingDown before the next leader gets OnLeading. If the whole process is paused, however, the lease may
 // expire meanwhile. On resuming, the node calls OnSteppingDown first, but the program's other threads may write before
 // that call, although there is a new leader. To be safe, the external storage must reject writes from earlier terms.
-// storage must reject writes from earlier terms.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_
 #define LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_
 

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <utility>
+#include <tuple>
 
 #include "absl/container/inlined_vector.h"
 #include "core/state.h"
@@ -34,19 +34,32 @@ class PeerActivity {
     if (at != responses_.end()) responses_.erase(at);
   }
 
-  bool IsResponsive(NodeId peer) const { return HasRespondedWithin(peer, window_micros_); }
+  // Records what the peer's last response has said (Envelope::is_behind).
+  void SetBehind(NodeId peer, bool is_behind) {
+    const auto at = std::ranges::find(responses_, peer, &Response::peer);
+    if (at != responses_.end()) at->is_behind = is_behind;
+  }
+  // Makes the window this much longer than it was at first.
+  void ExtendWindow(int64_t micros) { extension_micros_ = micros; }
+
+  bool IsBehind(NodeId peer) const {
+    const auto at = std::ranges::find(responses_, peer, &Response::peer);
+    return at != responses_.end() && at->is_behind;
+  }
+  bool IsResponsive(NodeId peer) const { return HasRespondedWithin(peer, window_micros_ + extension_micros_); }
   bool HasRespondedWithin(NodeId peer, int64_t micros) const {
     const auto at = std::ranges::find(responses_, peer, &Response::peer);
     return at != responses_.end() && clock_.ReadMonotonic().micros - at->micros <= micros;
   }
 
-  // Returns the responsive voter with the longest log, or kNoNode. It returns `avoided` only if there is no other.
+  // Returns a responsive voter, or kNoNode. It prefers one that is not behind, then one that is not `avoided`, and then
+  // the one with the longest log.
   NodeId FindSuccessor(const State& leader, NodeId avoided) const {
     NodeId best;
-    std::pair<bool, Index> best_rank;
+    std::tuple<bool, bool, Index> best_rank;
     for (const Peer& peer : leader.leading.peers) {
       if (!leader.configuration().voters.contains(peer.id) || !IsResponsive(peer.id)) continue;
-      const std::pair rank(peer.id != avoided, peer.progress.match_index);
+      const std::tuple rank(!IsBehind(peer.id), peer.id != avoided, peer.progress.match_index);
       if (best != kNoNode && rank <= best_rank) continue;
       best = peer.id;
       best_rank = rank;
@@ -58,10 +71,12 @@ class PeerActivity {
   struct Response {
     NodeId peer;
     int64_t micros = 0;
+    bool is_behind = false;
   };
 
   const Clock& clock_;
   const int64_t window_micros_;
+  int64_t extension_micros_ = 0;
   absl::InlinedVector<Response, 4> responses_;  // Holds the last response of each peer.
 };
 

@@ -42,6 +42,9 @@ using AnswerDone = std::function<void(Answer)>;
 
 // What to tell the caller: a status whose message says what happened and what to do.
 absl::Status StatusOf(const effect::Outcome& outcome);
+inline Answer AnswerOf(const effect::Outcome& outcome) {
+  return {StatusOf(outcome), outcome.reason, outcome.leader, outcome.index, ""};
+}
 
 enum class RequestKind : uint8_t { kProposal, kRead, kOther };
 
@@ -50,6 +53,8 @@ struct Request {
   uint64_t bytes = 0;  // That it counts against the budget.
   std::string query;   // kRead.
   AnswerDone done;
+  bool is_repeatable = false;  // kProposal: see Driver::ProposeRepeatable.
+  LogPosition entry = {};      // kProposal: where the log has it, once it does.
 };
 
 struct RequestLimits {

@@ -19,6 +19,7 @@
 #include "runtime/group/kind_exchange.h"
 #include "runtime/group/machine_kind.h"
 #include "runtime/group/members.h"
+#include "runtime/group/promise_record.h"
 #include "runtime/group/sole_voter.h"
 #include "runtime/group/state_comparison.h"
 #include "runtime/machine/sessions.h"
@@ -93,7 +94,7 @@ class Group::EncodedRequests final : public Consensus {
   explicit EncodedRequests(Group& group) : group_(group) {}
 
   absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override {
-    return group_.ProposeEncoded(std::move(command), std::move(done));
+    return group_.ProposeEncoded(std::move(command), std::move(done), /*is_repeatable=*/true);
   }
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
     return group_.Read(std::move(query), level, std::move(done));
@@ -184,8 +185,8 @@ absl::Status Group::StartPeers() {
   peers.announced_address = options_.announced_address;
   peers.send_bytes_max = options_.send_bytes_max;
   peers.reconnect_min_micros = options_.reconnect_min_micros;
-  peers.reconnect_max_micros = options_.reconnect_max_micros;
   peers.hello_timeout_micros = options_.hello_timeout_micros;
+  peers.reconnect_max_micros = std::min(options_.reconnect_max_micros, FirstElectionMicros(options_.driver) / 3);
   peers.FitToElectionTimeout(options_.driver.election_timeout_micros);
   // A sole voter needs no peer to commit, so only the peers that it has forgotten can stop it.
   peers.hears_strangers = [this] { return IsSoleVoter(state()); };
@@ -208,6 +209,11 @@ absl::Status Group::StartPeers() {
 }
 
 absl::Status Group::StartFounder() {
+  // The owner of a shared log keeps one record for all of its groups.
+  if (records_ == nullptr) {
+    promises_ = std::make_unique<PromiseRecord>(host_.files, host_.scheduler);
+    if (const auto former = promises_->Cover(options_); !former.ok()) return NamingDirectory(options_, former.status());
+  }
   if (options_.unsafe_may_vote_twice && !data_.founding.formed) {
     // This node skips the bootstrap, so it must not tell the other initial members that the bootstrap has completed.
     // Clearing its list of the members' disk identifiers prevents that.
@@ -243,15 +249,18 @@ absl::Status Group::StartDriver() {
   options.cluster = options_.cluster;
   options.former_cluster = options_.former.has_value() ? options_.former->cluster : 0;
   options.requests.command_bytes_max = CommandBytesMax(options_);
-  if (options_.derives_lease && options.core.lease_micros == 0 && options.core.check_quorum) {
-    options.core.lease_micros = options.election_timeout_micros / 5 * 4;
+  options.core.lease_micros = LeaseMicrosOf(options_);
+  if (promises_ != nullptr) {
+    const absl::StatusOr<int64_t> former = promises_->Cover(options_);
+    if (!former.ok()) return NamingDirectory(options_, former.status());
+    options.former_promise_micros = *former;
   }
   const GroupHooks& hooks = parts_->hooks;
   SnapshotStore& snapshots = hooks.wrap_snapshots ? hooks.wrap_snapshots(*snapshots_) : *snapshots_;
   const auto get_state = [this]() -> const State& { return state(); };
   RollbackDetector::Host detector{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_};
   if (host_.shared != nullptr) detector.poll_micros = options_.member_poll_micros;
-  detector.poll_micros = std::min(detector.poll_micros, (options.election_timeout_micros + 1) / 2);
+  detector.poll_micros = std::min(detector.poll_micros, (FirstElectionMicros(options) + 1) / 2);
   const auto report = [this](const absl::Status& news) {
     // A member that has forgotten may have helped the others to diverge before it was found out.
     if (absl::IsDataLoss(news) && comparison_ != nullptr) comparison_->RequestRound();
@@ -282,7 +291,7 @@ absl::Status Group::StartDriver() {
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
-  rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, options.election_timeout_micros,
+  rollback_detector_->Guard({*driver_, founder_->record(), host_.entropy, FirstElectionMicros(options),
                              options_.unsafe_may_vote_twice, records_ != nullptr && records_->is_survivor()});
 
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
@@ -389,14 +398,14 @@ absl::Status Group::ServeClients(Network& network, const std::string& address, c
   };
   const auto get_state = [this]() -> const State& { return state(); };
   member.state = get_state;
-  auto port = std::make_unique<ClientPort>(
-      host_.scheduler, network, std::move(member),
-      ClientPortOptions{.cluster = options_.cluster,
-                        .self = options_.id,
-                        .listen_address = address,
-                        .command_bytes_max = CommandBytesMax(options_),
-                        .clock = &host_.clock,
-                        .election_timeout_micros = options_.driver.election_timeout_micros});
+  auto port =
+      std::make_unique<ClientPort>(host_.scheduler, network, std::move(member),
+                                   ClientPortOptions{.cluster = options_.cluster,
+                                                     .self = options_.id,
+                                                     .listen_address = address,
+                                                     .command_bytes_max = CommandBytesMax(options_),
+                                                     .clock = &host_.clock,
+                                                     .election_timeout_micros = FirstElectionMicros(options_.driver)});
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   client_port_ = std::move(port);
   client_addresses_ = std::make_unique<ClientAddresses>(

@@ -49,6 +49,7 @@ class Founder;
 class KindExchange;
 class Members;
 class StateComparison;
+class PromiseRecord;
 class RollbackDetector;
 
 // GroupHost holds the resources that a group needs to open its data directory. All of them outlive the group.
@@ -234,7 +235,7 @@ class Group final : public Consensus {
   void StartMachineParts();
   void StopMachineParts();
   void StopAsOlderCopy(const absl::Status& why);
-  absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done);
+  absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done, bool is_repeatable = false);
   // Rejects a request that arrives before the node is ready. `done` gets the error later, from a scheduled task.
   absl::StatusOr<RequestId> Refuse(uint64_t bytes, AnswerDone done);
   void AnswerRefused();
@@ -254,6 +255,7 @@ class Group final : public Consensus {
   std::unique_ptr<Peers> peers_;
   GroupTransport* transport_ = nullptr;  // Points to `peers_` or to GroupParts::transport.
   std::unique_ptr<Founder> founder_;
+  std::unique_ptr<PromiseRecord> promises_;
   std::unique_ptr<Driver> driver_;
   State idle_state_;      // state() returns this value while there is no driver.
   absl::Status stopped_;  // Holds the error if the group has stopped permanently and has no driver.

@@ -20,6 +20,7 @@ absl::Status CheckTimeouts(const GroupOptions& options) {
   if (options.driver.election_spread_percent < 1 || options.driver.election_spread_percent > 1000) {
     return Invalid("`driver.election_spread_percent` is not within 1 to 1000");
   }
+  if (options.driver.first_election_micros < 0) return Invalid("`driver.first_election_micros` is negative");
   if (options.reconnect_min_micros <= 0 || options.reconnect_max_micros < options.reconnect_min_micros) {
     return Invalid("`reconnect_min_micros` is not within 1 to `reconnect_max_micros`");
   }
@@ -33,6 +34,12 @@ absl::Status CheckTimeouts(const GroupOptions& options) {
 
 bool IsEncoded(CommandEncoding encoding, std::string_view command) {
   return encoding == CommandEncoding::kDetect ? IsMarkedSessionCommand(command) : encoding == CommandEncoding::kSession;
+}
+
+int64_t LeaseMicrosOf(const GroupOptions& options) {
+  const Options& core = options.driver.core;
+  const bool derives = options.derives_lease && core.lease_micros == 0 && core.check_quorum;
+  return derives ? options.driver.election_timeout_micros / 5 * 4 : core.lease_micros;
 }
 
 absl::Status ValidateGroupOptions(const GroupOptions& options) {

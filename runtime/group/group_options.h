@@ -80,7 +80,8 @@ struct GroupOptions {
   bool stops_if_diverged = false;
   // If true and no leader lease is configured (`driver.core.lease_micros` is 0), the leader gets a lease of 4/5 of the
   // election timeout. This enables the observer's OnLeading, which is called only if there is a lease. Lease reads use
-  // only an explicitly configured lease; without one, they are served as linearizable reads.
+  // only an explicitly configured lease; without one, they are served as linearizable reads. With any lease, the
+  // failover after a crash takes a whole election timeout, because the followers keep their promises.
   bool derives_lease = false;
 
   // ---- The data directory, network addresses and TLS certificate checks.
@@ -97,7 +98,7 @@ struct GroupOptions {
   // If true, a peer's certificate must be valid for the host in that peer's address.
   bool checks_certificate_hosts = false;
 
-  // ---- Timeouts and limits. They should be the same on all nodes.
+  // ---- Timeouts and limits. The limits should be the same on all nodes.
 
   DriverOptions driver;               // Group fills in the node id, the group id and the cluster ids.
   uint64_t segment_bytes = 64 << 20;  // Each log segment file has this size.
@@ -112,6 +113,9 @@ struct GroupOptions {
   // waits for ten intervals for the new node to answer.
   int64_t member_poll_micros = 500'000;
 };
+
+// Returns the lease that a driver with these options has, configured or derived, or 0 if it has none.
+int64_t LeaseMicrosOf(const GroupOptions& options);
 
 // Returns InvalidArgument, naming the field, if no group can run with these options. It does not check `directory` or
 // the syntax of addresses, which depend on the file system and the network.

@@ -28,11 +28,12 @@ absl::StatusOr<RequestId> Group::Propose(SharedBytes command, AnswerDone done) {
   });
 }
 
-absl::StatusOr<RequestId> Group::ProposeEncoded(SharedBytes command, AnswerDone done) {
+absl::StatusOr<RequestId> Group::ProposeEncoded(SharedBytes command, AnswerDone done, bool is_repeatable) {
   if (sessions_ != nullptr && !IsSessionCommand(command.view())) {
     return absl::InvalidArgumentError("the command is not encoded for a SessionMachine (machine/sessions.h)");
   }
   if (driver_ == nullptr) return Refuse(command.size(), std::move(done));
+  if (is_repeatable) return driver_->ProposeRepeatable(std::move(command), std::move(done));
   return driver_->Propose(std::move(command), std::move(done));
 }
 
@@ -40,9 +41,8 @@ absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, Answer
   if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
   if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
     return Refuse(query.size(), std::move(done));
-  // Serve lease reads as linearizable reads unless the lease duration is configured explicitly. The duration that
-  // `derives_lease` computes from the election timeout is safe for reads only if all members have the same timeout,
-  // which is not guaranteed.
+  // Serve lease reads as linearizable reads unless the lease duration is configured explicitly. A lease is safe
+  // for reads only if the clocks' drift is bounded, and only the program can vouch for that.
   if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
   return driver_->Read(std::move(query), level, std::move(done));
 }

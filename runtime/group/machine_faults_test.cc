@@ -96,6 +96,34 @@ TEST_F(MachineFaultsTest, ALeaderWhoseApplyHangsReportsItAndHandsOver) {
   EXPECT_EQ(Read(1, "k", ReadLevel::kStale).reply, "w");
 }
 
+TEST_F(MachineFaultsTest, HandOverPassesOverAMemberThatIsStillApplying) {
+  options_.driver.machine_thread = true;
+  Bootstrap();
+  for (const uint32_t slow : {2, 3}) {
+    ProcessOf(slow).machine_thread.Hang();
+    ASSERT_EQ(Put(1), absl::OkStatus());
+    clock_.Advance(kSecond);
+    EXPECT_EQ(Await([this](const AnswerDone& done) { At(1).HandOver(done); }), absl::OkStatus());
+    EXPECT_EQ(At(1).state().leader, Id(5 - slow));
+    ProcessOf(slow).machine_thread.Resume();
+    clock_.Advance(kSecond);
+    MakeLeader(1);
+  }
+}
+
+TEST_F(MachineFaultsTest, ANewLeaderThatIsStillApplyingHandsOver) {
+  options_.driver.machine_thread = true;
+  Bootstrap();
+  ProcessOf(2).machine_thread.Hang();
+  links_.isolated = {"3"};
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  processes_.erase(1);
+  links_.isolated = {};
+  ASSERT_TRUE(clock_.RunUntil([this] { return At(2).state().role == Role::kLeader; })) << "only it has the whole log";
+  clock_.Advance(kSecond);
+  EXPECT_EQ(Put(3), absl::OkStatus());
+}
+
 TEST_F(MachineFaultsTest, AHangingRestoreIsReported) {
   options_.driver.machine_thread = true;
   Bootstrap();

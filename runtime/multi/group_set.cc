@@ -57,6 +57,7 @@ struct GroupSet::Impl {
   TickScheduler ticks;
   SharedResources shared;
   DataDisk data_disk{.request_bytes = &shared.request_bytes};
+  PromiseRecord promises{environment.files, environment.scheduler};
   MultiTransport transport;
   const ReplicaHost host;
   ReplicaTable replicas;
@@ -88,6 +89,7 @@ GroupSet::Impl::Impl(GroupSetEnvironment given_environment, GroupSetOptions give
            transport,
            shared,
            data_disk,
+           promises,
            [this](GroupId group) {
              if (client_port != nullptr) client_port->OnGroupChanged(group);
            },

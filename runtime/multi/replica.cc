@@ -112,7 +112,10 @@ absl::Status Replica::Start(bool is_new, bool checks_bulk_data) {
   context_.stored = {descriptor->founding.disk, std::max(opened->stored.log.last_index(), snapshot_index)};
 
   const GroupSetHooks& hooks = host_.environment.hooks;
-  const GroupOptions options = MakeGroupOptions(host_.options, options_, group_id_, id_);
+  GroupOptions options = MakeGroupOptions(host_.options, options_, group_id_, id_);
+  const absl::StatusOr<int64_t> former_promise = host_.promises.Cover(options);
+  if (!former_promise.ok()) return former_promise.status();
+  options.driver.former_promise_micros = *former_promise;
   if (hooks.make_observer) observer_ = hooks.make_observer(group_id_, options);
   GroupHooks group_hooks = hooks.make_group_hooks ? hooks.make_group_hooks(group_id_, id_) : GroupHooks();
   LogStore& log = hooks.wrap_log ? hooks.wrap_log(group_id_, id_, *log_, opened->stored) : *log_;

@@ -16,6 +16,7 @@
 #include "runtime/group/backup.h"
 #include "runtime/group/group.h"
 #include "runtime/group/machine_kind.h"
+#include "runtime/group/promise_record.h"
 #include "runtime/lifetime.h"
 #include "runtime/multi/data_disk.h"
 #include "runtime/multi/environment.h"
@@ -37,6 +38,7 @@ struct ReplicaHost {
   MultiTransport& transport;
   SharedResources& shared;
   DataDisk& data_disk;
+  PromiseRecord& promises;
   // These two callbacks are called from within a Group, and must not call that Group.
   std::function<void(GroupId)> role_changed;
   std::function<void(GroupId)> left_group;  // Reports that the replica has learned that it was removed from its group.

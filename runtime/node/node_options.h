@@ -20,7 +20,9 @@ namespace lockstep::runtime {
 struct NodeOptions : GroupOptions {
   NodeOptions() {
     derives_lease = true;
-    // A failover then takes less than 0.6 s. Raise it if a round trip between members exceeds a few milliseconds.
+    driver.election_timeout_micros = 1'000'000;
+    driver.first_election_micros = 500'000;
+    // A failover then takes little more than the timeout. Raise it if a round trip exceeds a few milliseconds.
     driver.election_spread_percent = 15;
   }
 

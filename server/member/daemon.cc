@@ -39,6 +39,8 @@ constexpr std::string_view kForMembers =
     "This port is for members: the certificate must be valid for the host of a member's peer URL.\n";
 // Half of etcd's spread: of few members, two seldom begin within a round trip of each other even so.
 constexpr uint32_t kElectionSpreadPercent = 50;
+// A member that starts waits for a quarter of the election timeout, but long enough for the others to reach it.
+constexpr int64_t kFirstElectionMicrosMin = 250'000;
 
 }  // namespace
 
@@ -245,6 +247,7 @@ absl::Status Daemon::OpenNode() {
   options.checks_certificate_names = !settings_.listen_peers.front().is_secure;
   options.checks_certificate_hosts = ChecksPeerHosts(settings_);
   options.driver.election_timeout_micros = settings_.election_timeout_micros;
+  options.driver.first_election_micros = std::max(kFirstElectionMicrosMin, settings_.election_timeout_micros / 4);
   options.driver.election_spread_percent = kElectionSpreadPercent;
   options.driver.heartbeat_micros = settings_.heartbeat_micros;
   options.driver.core.resident_entries = kResidentEntries;

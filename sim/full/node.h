@@ -214,7 +214,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void OnSteppingDown(Term term) override;
   void CheckActsAlone();
   void CheckNamesDurable();
-  void CheckTimers(const Input& input);
+  void CheckTimers(const Input& input, const State& state);
   void NoteTimers(const EffectSink& effects);
   void OnStopped(const absl::Status& why) override;
   void OnFounding(const absl::Status& news) override;
@@ -259,6 +259,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   int64_t slow_apply_until_ = 0;
   int64_t busy_until_ = 0;
   std::array<int64_t, 3> timers_set_at_{};  // By effect::Timer.
+  uint64_t refusals_at_contact_ = 0;        // The network had refused this many connections when a leader last spoke.
   Now looked_up_at_;                        // When the state machine was last asked.
   sim::Clock clock_;
   runtime::MemoryDisk disk_;

@@ -35,6 +35,7 @@ void StackNode::OnStarted(const DurableState& durable, const State& state, const
   if (world_.observer != nullptr) world_.observer->OnStart({world_.now, id_, durable, state, effects});
   const spec::DiskView view{durable.term, durable.voted_for, durable.snapshot, durable.log};
   NoteTimers(effects);
+  refusals_at_contact_ = host_->refusals();
   if (!world_.Check(world_.monitor.Started(world_.step, view, state, effects))) return;
   world_.Refined(id_, world_.refinement.Started(state));
   world_.CheckPortably(state, /*starts=*/true);
@@ -105,7 +106,7 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
     return world_.Fail("DeliveredWasSentProp", id_,
                        "a message of " + ToString(receive->message.source) + " that it did not send so");
   }
-  CheckTimers(input);
+  CheckTimers(input, state);
   NoteTimers(effects);
   faults_.SetVoteWithEntries(state.storage.pending_vote_write != 0 && !state.storage.pending_log_writes.empty());
   world_.monitor.Stepped(world_.step, input, state, effects);
@@ -126,7 +127,10 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
 }
 
 // Who sets a timer anew has heard a leader, or promised a vote: nothing that it was set to before may end that sooner.
-void StackNode::CheckTimers(const Input& input) {
+// Only a node without a lease may ask for pre-votes earlier, if a port has refused it since the last heartbeat.
+void StackNode::CheckTimers(const Input& input, const State& state) {
+  const bool may_hurry =
+      state.options.lease_micros == 0 && state.options.pre_vote && host_->refusals() != refusals_at_contact_;
   const auto check = [&](effect::Timer timer) {
     const int64_t waited = world_.now - timers_set_at_[static_cast<size_t>(timer)];
     if (waited >= clock_.TrueDuration(world_.scenario.election_timeout_micros)) return;
@@ -134,8 +138,13 @@ void StackNode::CheckTimers(const Input& input) {
                 std::string("timer ") + lockstep::ToString(timer) + " ends " + std::to_string(waited) +
                     " us after it was last set, before an election timeout");
   };
-  if (std::holds_alternative<input::ElectionTimeout>(input.event)) check(effect::Timer::kElection);
+  if (std::holds_alternative<input::ElectionTimeout>(input.event) && !may_hurry) check(effect::Timer::kElection);
   if (std::holds_alternative<input::QuorumCheckTimeout>(input.event)) check(effect::Timer::kQuorumCheck);
+  const auto* const receive = std::get_if<input::Receive>(&input.event);
+  if (receive != nullptr && std::holds_alternative<Heartbeat>(receive->message.body) &&
+      receive->message.term == state.current_term) {
+    refusals_at_contact_ = host_->refusals();
+  }
 }
 
 void StackNode::NoteTimers(const EffectSink& effects) {

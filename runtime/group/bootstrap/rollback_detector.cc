@@ -189,6 +189,10 @@ void RollbackDetector::LoseContact(NodeId peer) {
   if (!refused_) driver_->LoseContact(peer);
 }
 
+void RollbackDetector::OnPeerGone(NodeId peer) {
+  if (!refused_) driver_->OnPeerGone(peer);
+}
+
 // ---- The roster ----------------------------------------------------------------------------------------
 
 void RollbackDetector::Poll() {

@@ -99,6 +99,7 @@ class RollbackDetector final : public MessageSender, private MessageReceiver {
 
   void Receive(Envelope envelope) override;
   void LoseContact(NodeId peer) override;
+  void OnPeerGone(NodeId peer) override;
   bool Admits(NodeId peer);
   bool Passes(NodeId peer, const Message& message);
   bool IsOfFormerCluster(NodeId self, const FoundingRecord& founding) const;

@@ -1,6 +1,4 @@
 // If a majority's disks and links work, at any steady speed, the cluster serves with the timeouts of fast hardware.
-#include "runtime/driver/pace.h"
-
 #include <gtest/gtest.h>
 
 #include <optional>
@@ -8,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "runtime/driver/handover.h"
 #include "runtime/driver/testing/memory_cluster.h"
 
 namespace lockstep::runtime {
@@ -54,9 +53,9 @@ class PacedCluster : public MemoryCluster {
 };
 
 // The parameters are the number of voters, and the milliseconds of a sync and of a round trip.
-using PaceGridTest = testing::TestWithParam<std::tuple<uint32_t, int64_t, int64_t>>;
+using SpeedGridTest = testing::TestWithParam<std::tuple<uint32_t, int64_t, int64_t>>;
 
-TEST_P(PaceGridTest, ServesFromTheStartAndAfterALeadersCrash) {
+TEST_P(SpeedGridTest, ServesFromTheStartAndAfterALeadersCrash) {
   const auto [size, sync_millis, round_trip_millis] = GetParam();
   PacedCluster cluster(size);
   cluster.SetSpeed(sync_millis * 1000, round_trip_millis * 1000);
@@ -68,7 +67,7 @@ TEST_P(PaceGridTest, ServesFromTheStartAndAfterALeadersCrash) {
   cluster.ExpectSteadyService(cluster.AwaitLeader());
 }
 
-INSTANTIATE_TEST_SUITE_P(Speeds, PaceGridTest,
+INSTANTIATE_TEST_SUITE_P(Speeds, SpeedGridTest,
                          testing::Combine(testing::Values(1, 2, 3, 5), testing::Values(1, 220, 700, 3000),
                                           testing::Values(0, 140, 600)));
 
@@ -103,7 +102,7 @@ INSTANTIATE_TEST_SUITE_P(Speeds, SlowTargetTest,
                          testing::Combine(testing::Values(2, 3, 5), testing::Values(1, 200, 400),
                                           testing::Values(0, 300, 600)));
 
-TEST(PaceTest, AFormerLeaderThatStaysAsLongAsNeededCausesNoSecondElection) {
+TEST(SpeedsTest, AFormerLeaderThatStaysAsLongAsNeededCausesNoSecondElection) {
   for (const uint32_t size : {3, 5}) {
     PacedCluster cluster(size);
     cluster.StartAll();
@@ -123,7 +122,7 @@ TEST(PaceTest, AFormerLeaderThatStaysAsLongAsNeededCausesNoSecondElection) {
   }
 }
 
-TEST(PaceTest, ALeaderKeepsItsLeaseOnALinkThatIsLongerThanTheHeartbeatInterval) {
+TEST(SpeedsTest, ALeaderKeepsItsLeaseOnALinkThatIsLongerThanTheHeartbeatInterval) {
   PacedCluster cluster(3);
   cluster.options.core.lease_micros = kTimeoutMicros * 9 / 10;
   cluster.SetSpeed(kFastSyncMicros, /*round_trip_micros=*/kTimeoutMicros / 3);
@@ -136,7 +135,7 @@ TEST(PaceTest, ALeaderKeepsItsLeaseOnALinkThatIsLongerThanTheHeartbeatInterval) 
   }
 }
 
-TEST(PaceTest, ALeaderIsConfirmedAndItsEntriesAreSeenWhileAFollowersDiskIsBusy) {
+TEST(SpeedsTest, ALeaderIsConfirmedAndItsEntriesAreSeenWhileAFollowersDiskIsBusy) {
   PacedCluster cluster(3);
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -157,7 +156,7 @@ TEST(PaceTest, ALeaderIsConfirmedAndItsEntriesAreSeenWhileAFollowersDiskIsBusy) 
   EXPECT_NEAR(follower.headway().latency_micros, 3'000'000, kTimeoutMicros);
 }
 
-TEST(PaceTest, TheReadsOfADistantFollowerDoNotMultiplyTheHeartbeats) {
+TEST(SpeedsTest, TheReadsOfADistantFollowerDoNotMultiplyTheHeartbeats) {
   constexpr int kReads = 200;
   PacedCluster cluster(3);
   cluster.StartAll();
@@ -178,7 +177,7 @@ TEST(PaceTest, TheReadsOfADistantFollowerDoNotMultiplyTheHeartbeats) {
   EXPECT_LE(cluster.driver(leader).state().leading.round - before, uint64_t{15} * kReads);
 }
 
-TEST(PaceTest, OnALongLinkTheVoteIsNotSplit) {
+TEST(SpeedsTest, OnALongLinkTheVoteIsNotSplit) {
   PacedCluster cluster(3);
   cluster.SetSpeed(kFastSyncMicros, /*round_trip_micros=*/150'000);
   cluster.StartAll();
@@ -192,7 +191,7 @@ TEST(PaceTest, OnALongLinkTheVoteIsNotSplit) {
   }
 }
 
-TEST(PaceTest, AFastCandidateLearnsFromTheFirstLateVoteHowLongToWait) {
+TEST(SpeedsTest, AFastCandidateLearnsFromTheFirstLateVoteHowLongToWait) {
   constexpr int64_t kSyncMicros = 3 * kTimeoutMicros;
   PacedCluster cluster(3);
   cluster.StartAll();
@@ -204,7 +203,7 @@ TEST(PaceTest, AFastCandidateLearnsFromTheFirstLateVoteHowLongToWait) {
   EXPECT_LE(cluster.FailOver(leader), 4 * kTimeoutMicros + 4 * kSyncMicros);
 }
 
-TEST(PaceTest, LeadershipMovesOverALinkThatIsLongerThanTheElectionTimeout) {
+TEST(SpeedsTest, LeadershipMovesOverALinkThatIsLongerThanTheElectionTimeout) {
   PacedCluster cluster(3);
   cluster.SetSpeed(kFastSyncMicros, /*round_trip_micros=*/3 * kTimeoutMicros);
   cluster.StartAll();
@@ -219,7 +218,7 @@ TEST(PaceTest, LeadershipMovesOverALinkThatIsLongerThanTheElectionTimeout) {
   EXPECT_EQ(target.current_term, term + 1);
 }
 
-TEST(PaceTest, ALeaderWithALeaseWaitsForATargetWhoseSyncOutlastsTheTransfer) {
+TEST(SpeedsTest, ALeaderWithALeaseWaitsForATargetWhoseSyncOutlastsTheTransfer) {
   PacedCluster cluster(3);
   cluster.options.core.lease_micros = kTimeoutMicros * 9 / 10;
   cluster.StartAll();
@@ -234,7 +233,7 @@ TEST(PaceTest, ALeaderWithALeaseWaitsForATargetWhoseSyncOutlastsTheTransfer) {
   EXPECT_EQ(target.role, Role::kLeader);
 }
 
-TEST(PaceTest, ATransferWhoseTargetCrashesPausesWritesForTwoTimeoutsOrFourWrites) {
+TEST(SpeedsTest, ATransferWhoseTargetCrashesPausesWritesForTwoTimeoutsOrFourWrites) {
   for (const int64_t sync_micros : {kFastSyncMicros, 3 * kTimeoutMicros}) {
     for (int phase = 0; phase < 14; ++phase) {
       SCOPED_TRACE(testing::Message() << "syncs of " << sync_micros << " us, phase " << phase);
@@ -256,7 +255,7 @@ TEST(PaceTest, ATransferWhoseTargetCrashesPausesWritesForTwoTimeoutsOrFourWrites
   }
 }
 
-TEST(PaceTest, ATransferEndsSoonOnSlowDisksIfItsTargetGoesOnFollowing) {
+TEST(SpeedsTest, ATransferEndsSoonOnSlowDisksIfItsTargetGoesOnFollowing) {
   for (int phase = 0; phase < 14; ++phase) {
     SCOPED_TRACE(phase);
     PacedCluster cluster(3);
@@ -280,7 +279,7 @@ TEST(PaceTest, ATransferEndsSoonOnSlowDisksIfItsTargetGoesOnFollowing) {
   }
 }
 
-TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
+TEST(SpeedsTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
   PacedCluster cluster(3);
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -288,7 +287,7 @@ TEST(PaceTest, ALeaderStaysWhenAllDisksSlowDownAtOnce) {
   cluster.ExpectSteadyService(leader);
 }
 
-TEST(PaceTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
+TEST(SpeedsTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
   PacedCluster cluster(3);
   cluster.StartAll();
   const uint32_t slow = cluster.AwaitLeader();
@@ -302,7 +301,7 @@ TEST(PaceTest, ALeaderWithTheOnlySlowDiskHandsOverAtOnce) {
   cluster.ExpectSteadyService(leader);
 }
 
-TEST(PaceTest, ALeaderAmongSlowDisksMayTakeSeveralSyncsForOneWrite) {
+TEST(SpeedsTest, ALeaderAmongSlowDisksMayTakeSeveralSyncsForOneWrite) {
   for (int phase = 0; phase < 30; ++phase) {
     PacedCluster cluster(3);
     cluster.SetSpeed(kTimeoutMicros, 0);
@@ -318,7 +317,7 @@ TEST(PaceTest, ALeaderAmongSlowDisksMayTakeSeveralSyncsForOneWrite) {
   }
 }
 
-TEST(PaceTest, AFastNodeWaitsForTheSlowVoterThatItNeeds) {
+TEST(SpeedsTest, AFastNodeWaitsForTheSlowVoterThatItNeeds) {
   PacedCluster cluster(3);
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -328,7 +327,7 @@ TEST(PaceTest, AFastNodeWaitsForTheSlowVoterThatItNeeds) {
   cluster.ExpectSteadyService(cluster.AwaitLeader());
 }
 
-TEST(PaceTest, FailoverIsQuickAgainAfterASlowPeriodWithoutWrites) {
+TEST(SpeedsTest, FailoverIsQuickAgainAfterASlowPeriodWithoutWrites) {
   PacedCluster cluster(3);
   cluster.SetSpeed(3'000'000, 600'000);
   cluster.StartAll();
@@ -340,7 +339,7 @@ TEST(PaceTest, FailoverIsQuickAgainAfterASlowPeriodWithoutWrites) {
   EXPECT_LE(cluster.FailOver(leader), 2 * kTimeoutMicros + 10 * kFastSyncMicros);
 }
 
-TEST(PaceTest, ALongPartitionDoesNotSlowTheElectionAfterIt) {
+TEST(SpeedsTest, ALongPartitionDoesNotSlowTheElectionAfterIt) {
   PacedCluster cluster(3);
   cluster.StartAll();
   ASSERT_NE(cluster.AwaitLeader(), 0U);
@@ -352,7 +351,7 @@ TEST(PaceTest, ALongPartitionDoesNotSlowTheElectionAfterIt) {
   EXPECT_LE(cluster.clock().now_micros() - start, 2 * kTimeoutMicros + 10 * kFastSyncMicros);
 }
 
-TEST(PaceTest, ALeaderOnSlowDisksStepsDownSoonWhenItIsCutOff) {
+TEST(SpeedsTest, ALeaderOnSlowDisksStepsDownSoonWhenItIsCutOff) {
   PacedCluster cluster(3);
   cluster.SetSpeed(3'000'000, 0);
   cluster.StartAll();
@@ -371,7 +370,7 @@ class SuccessionTest : public testing::Test {
   void Step(const Effect& effect) {
     EffectSink effects;
     effects.Add(effect);
-    pace_.OnStep({.now = {.micros = now_micros_}}, state_, effects);
+    handover_.OnStep({.now = {.micros = now_micros_}}, state_, effects);
   }
   void Become(Role role, NodeId leader) {
     state_.role = role;
@@ -384,12 +383,16 @@ class SuccessionTest : public testing::Test {
     Step(effect::Send{{kSelf, kTarget, state_.current_term, TimeoutNow{}}});
     Become(Role::kFollower, kNoNode);
     int64_t timeouts = 0;
-    for (; timeouts < 1000 && pace_.SuccessionDelay(now_micros_) > 0; ++timeouts) now_micros_ += kTimeoutMicros;
+    for (; timeouts < 1000 && handover_.SuccessionDelay(now_micros_, state_) > 0; ++timeouts)
+      now_micros_ += kTimeoutMicros;
     return timeouts;
   }
 
  private:
-  Pace pace_{kTimeoutMicros};
+  MemoryClock clock_;
+  Latencies latencies_{kTimeoutMicros};
+  PeerActivity activity_{clock_, kTimeoutMicros};
+  Handover handover_{kTimeoutMicros, latencies_, activity_};
   State state_;
   int64_t now_micros_ = 0;
 };
