@@ -8,6 +8,7 @@ namespace {
 
 // One read takes at most this much from a client, so that a flooding one soon yields to the others and to Raft.
 constexpr size_t kSpaceBytes = 4 << 10;
+constexpr int64_t kSendMicrosMax = 2'000;
 
 std::shared_ptr<MemoryBudget> BudgetOf(const HttpService& service) {
   const HttpOptions& options = service.options;
@@ -24,11 +25,16 @@ HttpServer::HttpServer(HttpService& service, std::function<void(const absl::Stat
       memory_(BudgetOf(service)),
       turns_(service.clock, service.scheduler),
       space_(kSpaceBytes),
+      send_timer_(service.scheduler),
       keepalive_timer_(service.scheduler) {
   KeepAlive();
 }
 
-HttpServer::~HttpServer() { lifetime_.End(); }
+HttpServer::~HttpServer() {
+  lifetime_.End();
+  // A call that ends may make another connection ask to send, which needs the members that follow.
+  std::exchange(connections_, {});
+}
 
 absl::StatusOr<std::string> HttpServer::Listen(Network& network, const std::string& address, bool encrypted) {
   auto listener = network.Listen(
@@ -69,15 +75,19 @@ void HttpServer::MakeRoomForConnection() {
 // Once what is under way has ended, so that whatever one turn says leaves together.
 void HttpServer::SendSoon(uint64_t number) {
   to_send_.push_back(number);
-  if (send_scheduled_) return;
-  send_scheduled_ = true;
-  service_.scheduler.RunAfter(0, lifetime_.Guard([this] {
-    send_scheduled_ = false;
-    for (const uint64_t next : std::exchange(to_send_, {})) {
-      const auto at = connections_.find(next);
-      if (at != connections_.end()) at->second->Send();
-    }
-  }));
+  if (!send_timer_.is_set()) send_timer_.Set(0, [this] { SendSome(); });
+}
+
+// Sending also starts the requests that have waited for it, so the rest is left to a later task after a short time.
+void HttpServer::SendSome() {
+  const int64_t until_micros = service_.clock.ReadMonotonic().micros + kSendMicrosMax;
+  for (size_t left = to_send_.size(); left > 0; --left) {
+    const auto at = connections_.find(to_send_.front());
+    to_send_.pop_front();
+    if (at != connections_.end()) at->second->Send();
+    if (left > 1 && service_.clock.ReadMonotonic().micros >= until_micros) break;
+  }
+  if (!to_send_.empty() && !send_timer_.is_set()) send_timer_.Set(0, [this] { SendSome(); });
 }
 
 void HttpServer::LeaveIdle(int64_t idle_micros) {

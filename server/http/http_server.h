@@ -8,6 +8,7 @@
 #define LOCKSTEP_SERVER_HTTP_HTTP_SERVER_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -47,6 +48,7 @@ class HttpServer {
 
  private:
   void SendSoon(uint64_t number);
+  void SendSome();
   void KeepAlive();
   // Closes a connection if there is no room for another.
   void MakeRoomForConnection();
@@ -60,9 +62,9 @@ class HttpServer {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::map<uint64_t, std::unique_ptr<HttpConnection>> connections_;
   uint64_t next_number_ = 1;
-  bool send_scheduled_ = false;
   bool shutdown_ = false;
-  std::vector<uint64_t> to_send_;
+  std::deque<uint64_t> to_send_;
+  Timer send_timer_;
   Timer keepalive_timer_;
 };
 

@@ -234,7 +234,7 @@ void ClientConnection::OnFresh(bool is_fresh) {
   }
   last_fresh_sync_ = last_awaited_sync_;
   AwaitFresh();
-  Resume();
+  ResumeSoon();
 }
 
 void ClientConnection::Advance() {

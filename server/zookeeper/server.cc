@@ -1,6 +1,7 @@
 #include "server/zookeeper/server.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -102,6 +103,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   int64_t now_micros() const { return context_.clock.ReadMonotonic().micros; }
   // Returns null if the connection has been destroyed.
   ClientConnection* Find(ConnectionId id) const;
+  void ResumeSome();
   void ResumeAfterTransaction();
   void StartJobs();
   Overview TakeOverview();
@@ -129,7 +131,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   // As in ZooKeeper, each port has its own limit. The key is whether it is the secure port, and the client's host.
   std::map<std::pair<bool, std::string>, size_t> connections_by_host_;
 
-  std::vector<ConnectionId> to_resume_;
+  std::deque<ConnectionId> to_resume_;
   std::vector<ConnectionId> awaiting_fresh_;
   std::set<ConnectionId> awaiting_lease_;
   ConnectionId first_resumed_ = 0;
@@ -181,12 +183,20 @@ ClientConnection* Server::Parts::Find(ConnectionId id) const {
 
 void Server::Parts::ResumeSoon(ConnectionId connection) {
   to_resume_.push_back(connection);
-  if (resume_timer_.is_set()) return;
-  resume_timer_.Set(0, [this] {
-    for (const ConnectionId id : std::exchange(to_resume_, {})) {
-      if (ClientConnection* const found = Find(id)) found->Resume();
-    }
-  });
+  if (!resume_timer_.is_set()) resume_timer_.Set(0, [this] { ResumeSome(); });
+}
+
+// Each connection may have expensive reads waiting, so the rest is left to a later task after a short time.
+void Server::Parts::ResumeSome() {
+  constexpr int64_t kResumeMicrosMax = 2'000;
+  const int64_t until_micros = now_micros() + kResumeMicrosMax;
+  for (size_t left = to_resume_.size(); left > 0; --left) {
+    ClientConnection* const found = Find(to_resume_.front());
+    to_resume_.pop_front();
+    if (found != nullptr) found->Resume();
+    if (left > 1 && now_micros() >= until_micros) break;
+  }
+  if (!to_resume_.empty() && !resume_timer_.is_set()) resume_timer_.Set(0, [this] { ResumeSome(); });
 }
 
 void Server::Parts::ResumeAfterTransaction() {
