@@ -163,7 +163,8 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.peer_tls = TlsSettingsOf(options.peer_tls);
   settings.client_tls = TlsSettingsOf(options.client_tls);
   settings.election_timeout_micros = options.election_timeout.count() * 1000;
-  settings.heartbeat_micros = settings.election_timeout_micros / kHeartbeatsPerElectionTimeout;
+  settings.heartbeat_micros =
+      std::min(settings.heartbeat_micros, settings.election_timeout_micros / kHeartbeatsPerElectionTimeout);
   settings.keeps_on_disk = options.storage_engine == StorageEngine::kDisk;
   const bool has_default_cache = options.cache_bytes == ServerOptions().cache_bytes && Simulator::Current() == nullptr;
   settings.cache_bytes = has_default_cache ? runtime::DefaultCacheBytes() : options.cache_bytes;

@@ -45,7 +45,7 @@ struct ServerOptions {
   bool join_existing = false;
   // If `peer_tls.ca_file` is set, members verify each other's certificates.
   TlsOptions peer_tls = {};
-  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(250);
+  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(1000);
 
   // ---- Ports for clients in other processes.
 

@@ -286,6 +286,11 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   settings.origins = ReadAllowed(flags, "cors");
   settings.heartbeat_micros = static_cast<int64_t>(flags.Number("heartbeat-interval")) * 1000;
   settings.election_timeout_micros = static_cast<int64_t>(flags.Number("election-timeout")) * 1000;
+  settings.names_election_timeout = flags.IsSaid("election-timeout");
+  if (!flags.IsSaid("heartbeat-interval")) {
+    settings.heartbeat_micros =
+        std::clamp<int64_t>(settings.election_timeout_micros / 5, 50'000, settings.heartbeat_micros);
+  }
   settings.snapshot_entries = flags.Number("snapshot-count");
   settings.recording_bytes = flags.Number("recording-bytes");
   settings.records_answers = flags.Switch("record-answers");

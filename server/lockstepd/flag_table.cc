@@ -37,10 +37,12 @@ constexpr auto kFlags = std::to_array<Flag>({
     {"force-new-cluster", kSwitch, "false",
      "Start a new single-member cluster from this member's data, after a majority is permanently lost. Writes that "
      "only the lost members had are lost. It is then ignored until after a start without it."},
-    {"heartbeat-interval", kNumber, "50", "Milliseconds between a leader's heartbeats."},
-    {"election-timeout", kNumber, "250",
-     "Milliseconds without a leader before a member starts an election. Each wait is randomized between 1 and 1.5 "
-     "times this value."},
+    {"heartbeat-interval", kNumber, "100",
+     "Milliseconds between a leader's heartbeats. The default shrinks to a fifth of --election-timeout, but not below "
+     "50."},
+    {"election-timeout", kNumber, "1000",
+     "Milliseconds for which a leader may be silent before a member starts an election. Each wait is randomized "
+     "between 1 and 1.5 times this value."},
     {"snapshot-count", kNumber, "100000",
      "Take a snapshot and truncate the log after this many entries, unless the log is still small."},
     {"recording-bytes", kNumber, "268435456",

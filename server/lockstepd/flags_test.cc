@@ -214,6 +214,19 @@ TEST(FlagsTest, WhatIsWrongIsSaidClearly) {
   EXPECT_EQ(Refusal({}), "");
 }
 
+TEST(FlagsTest, EitherTimeoutMayBeGivenAlone) {
+  const auto millis = [](const std::vector<std::string>& arguments) {
+    const Settings settings = MakeSettings(ReadFlags(arguments, Nothing).value()).value();
+    return std::pair<int, int>(settings.heartbeat_micros / 1000, settings.election_timeout_micros / 1000);
+  };
+  EXPECT_EQ(millis({}), std::pair(100, 1000));
+  EXPECT_EQ(millis({"--election-timeout=250"}), std::pair(50, 250));
+  EXPECT_EQ(millis({"--election-timeout=400"}), std::pair(80, 400));
+  EXPECT_EQ(millis({"--election-timeout=5000"}), std::pair(100, 5000));
+  EXPECT_EQ(millis({"--heartbeat-interval=20"}), std::pair(20, 1000));
+  EXPECT_NE(Refusal({"--heartbeat-interval=100", "--election-timeout=250"}), "");
+}
+
 TEST(FlagsTest, TheEnvironmentCountsWhereTheCommandLineSaysNothing) {
   const std::map<std::string, std::string> variables = {
       {"ETCD_NAME", "from the environment"}, {"ETCD_DATA_DIR", "/e"}, {"ETCDCTL_API", "3"}};

@@ -64,8 +64,11 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.disarms_quota_alarm = settings.manages_quota;
   options.compacts_for_quota = settings.compaction_revisions != 0 || settings.compaction_micros != 0;
   options.backups_are_images = settings.backups_are_images;
+  // An election extends a lease by its own length, so the default timeout is no reason to refuse short leases.
+  const bool is_default =
+      !settings.names_election_timeout && settings.election_timeout_micros == Settings().election_timeout_micros;
   options.lease_ttl_min_seconds =
-      std::max<int64_t>(1, (settings.election_timeout_micros * 3 / 2 + 999'999) / 1'000'000);
+      is_default ? 1 : std::max<int64_t>(1, (settings.election_timeout_micros * 3 / 2 + 999'999) / 1'000'000);
   options.request_timeout_micros = kRequestMicros + 2 * settings.election_timeout_micros;
   options.election_timeout_micros = settings.election_timeout_micros;
   options.progress_notify_micros = settings.progress_notify_micros;

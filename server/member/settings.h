@@ -88,8 +88,8 @@ struct Settings {
   std::vector<std::string> hosts;    // --host-whitelist; empty: any.
   std::vector<std::string> origins;  // --cors; empty: any.
 
-  int64_t heartbeat_micros = 50'000;
-  int64_t election_timeout_micros = 250'000;
+  int64_t heartbeat_micros = 100'000;
+  int64_t election_timeout_micros = 1'000'000;
   uint64_t snapshot_entries = 100'000;
   uint64_t recording_bytes = 256 << 20;
   bool records_answers = false;
@@ -140,6 +140,8 @@ struct Settings {
 
   uint32_t learners_max = 1;  // While this member leads, it admits this many learners.
   bool is_observer = false;   // If true, this member serves all clients even while it is a learner.
+  // If true, the operator has chosen the election timeout, and the shortest lease follows from it as in etcd.
+  bool names_election_timeout = false;
 };
 
 // Returns true if members use TLS among themselves and verify each other's certificates.
