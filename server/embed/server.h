@@ -60,8 +60,8 @@ class Server {
   Client& client() { return *client_; }
 
   // Waits until the member has caught up with a leader that a majority follows now. The timeout defaults to
-  // ServerOptions::default_timeout; a member that was ready before gets at least one election timeout. Errors:
-  // DeadlineExceeded; if the member has stopped, the error that says why.
+  // ServerOptions::default_timeout; a member that was ready before gets at least 250 ms, or the election timeout if
+  // that is shorter. Errors: DeadlineExceeded; if the member has stopped, the error that says why.
   absl::Status WaitUntilReady(Timeout timeout = {});
 
   // Returns this member's id. It is zero while a member of a restored cluster waits for the others.

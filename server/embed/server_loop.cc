@@ -14,6 +14,7 @@
 #include "server/embed/exit_hook.h"
 #include "server/embed/loader.h"
 #include "server/embed/server.h"
+#include "server/etcd/service/options.h"
 #include "server/kv/local_client.h"
 #include "server/kv/operations.h"
 #include "server/member/daemon.h"
@@ -219,7 +220,7 @@ void ServerLoop::OnCaughtUp() {
     // The cluster version rises only once every founder is running. Each attempt waits for two election timeouts.
     if (lacks_version && absl::IsFailedPrecondition(enabled.status())) {
       log_.Warn("authentication is not enabled yet", {{"why", std::string(enabled.status().message())}});
-      return core_->caller.RunLater(settings_.election_timeout_micros, [this] {
+      return core_->caller.RunLater(runtime::PollMicros(settings_.election_timeout_micros), [this] {
         if (!is_stopping_ && !is_halted_) OnCaughtUp();
       });
     }
@@ -303,8 +304,8 @@ absl::Status ServerLoop::WaitUntilReady(Timeout timeout) {
     AwaitMajority(core.caller, *member_, deadline, std::move(done));
   };
   const CallTraits traits{.label = Label("WaitUntilReady"), .is_exempt = true};
-  absl::Status status =
-      dispatcher_->Call<Empty>(std::max(limit, options_.election_timeout), traits, confirm).Get().status();
+  const std::chrono::milliseconds shortest(runtime::PollMicros(settings_.election_timeout_micros) / 1000);
+  absl::Status status = dispatcher_->Call<Empty>(std::max(limit, shortest), traits, confirm).Get().status();
   // Unavailable means that the member is stopping by itself, and Wait has the reason.
   return absl::IsUnavailable(status) ? Wait() : status;
 }

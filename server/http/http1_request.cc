@@ -102,6 +102,7 @@ absl::StatusOr<Http1Request> InterpretRequest(const Http1Message& head, const Ht
   request.origin = Header(head, "origin");
   request.token = Header(head, "authorization");
   if (request.token.empty()) request.token = Header(head, "token");
+  request.has_leader = Header(head, "grpc-metadata-hasleader") == "true" || Header(head, "hasleader") == "true";
   out.expects_continue = head.is_http_1_1 && absl::EqualsIgnoreCase(Header(head, "expect"), "100-continue");
   if (absl::Status status = ReadTarget(head.target, request); !status.ok()) return status;
   if (head.upgrade && head.is_http_1_1 && head.method == "GET" &&

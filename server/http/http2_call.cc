@@ -50,7 +50,7 @@ void Http2Call::OnHeader(std::string_view name, std::string_view value) {
     if (!absl::SimpleAtoi(absl::string_view(value.data(), value.size()), &body_bytes_)) body_bytes_ = SIZE_MAX;
   } else if (name == "grpc-timeout") {
     metadata_.timeout_micros = ParseGrpcTimeout(value);
-  } else if (name == "hasleader") {
+  } else if (name == "hasleader" || name == "grpc-metadata-hasleader") {
     metadata_.has_leader = value == "true";
   } else if (name == "token" || (name == "authorization" && metadata_.token.empty())) {
     metadata_.token = value;
@@ -190,7 +190,8 @@ void Http2Call::AskForPage() {
                             .host = metadata_.authority,
                             .origin = origin_,
                             .encrypted = session_->encrypted(),
-                            .token = metadata_.token};
+                            .token = metadata_.token,
+                            .has_leader = metadata_.has_leader};
   request_bytes_ = request.body.size();
   OnRequestArrived();
   UpdateCharge();

@@ -23,6 +23,7 @@ struct HttpRequest {
   bool encrypted = false;
   std::string token;          // What the client says who it is: "Authorization", or "Token".
   bool is_websocket = false;  // The request is a valid WebSocket handshake.
+  bool has_leader = false;    // The request has the header "Hasleader: true" or "Grpc-Metadata-Hasleader: true".
 };
 
 struct HttpResponse {

@@ -52,6 +52,8 @@ class HttpServerTest : public testing::Test {
 
   void Pages(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
     if (request.path == "/later") return void(page = reply);
+    if (request.path == "/slow") clock.Pass(1000);
+    if (request.path == "/leader") return reply->Respond({.body = request.has_leader ? "required" : "optional"});
     if (request.path == "/echo") return reply->Respond({.body = request.method + " " + request.body});
     if (request.path != "/health") return reply->Respond({.status = 404, .body = "404 page not found\n"});
     reply->Respond({.content_type = "application/json", .body = "{\"health\":\"true\"," + request.query + "}"});
@@ -739,6 +741,30 @@ TEST_F(HttpServerTest, WhoeverAnswersHearsThatTheClientIsGone) {
   EXPECT_EQ(gone, 2);
   page->Respond({.body = "to nobody"});
   EXPECT_EQ(page->unsent_bytes(), 0u);
+}
+
+TEST_F(HttpServerTest, PipelinedRequestsOfManyClientsMakeNoLongTask) {
+  const std::string request = "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n";
+  std::vector<std::unique_ptr<TestPipe>> pipes;
+  for (int i = 0; i < 100; ++i) {
+    pipes.emplace_back(std::make_unique<TestPipe>(server))->Write(request + request + request);
+  }
+  for (const int64_t end = clock.now_micros() + 150'000; clock.now_micros() < end;) {
+    const int64_t before = clock.now_micros();
+    ASSERT_TRUE(clock.RunNext());
+    ASSERT_LE(clock.now_micros() - before, 5000);
+  }
+  clock.Advance(100'000);
+  for (const auto& pipe : pipes) EXPECT_NE(pipe->Read(), "");
+}
+
+TEST_F(HttpServerTest, APlainRequestMayRequireALeader) {
+  const auto ask = [this](const std::string& header) {
+    return AskHttp1("GET /leader HTTP/1.1\r\nHost: x\r\n" + header + "\r\n\r\n");
+  };
+  EXPECT_TRUE(ask("Grpc-Metadata-Hasleader: true").ends_with("required"));
+  EXPECT_TRUE(ask("Hasleader: true").ends_with("required"));
+  EXPECT_TRUE(ask("Hasleader: false").ends_with("optional"));
 }
 
 TEST_F(HttpServerTest, ARefusedWebSocketVersionIsToldOurs) {

@@ -43,7 +43,7 @@ struct Method {
 
   std::string_view name;
   Effect effect = Effect::kWrite;
-  // If true, a member that knows no leader refuses the call at once, so the client knows that the call had no effect.
+  // If true, a member that finds no leader refuses the call in time, so the client knows that the call had no effect.
   bool needs_leader = true;
 };
 

@@ -11,7 +11,7 @@ namespace lockstep::kv::internal {
 namespace {
 
 constexpr int64_t kProgressMicros = 1'000'000;
-// A watch that requires a leader has this long to resume, which lets it outlast an ordinary election.
+// A watch that requires a leader has this long to reach a member again.
 constexpr int64_t kResumeMicros = 3'000'000;
 
 }  // namespace
@@ -118,7 +118,9 @@ void WatchStream::OnEnded(const runtime::RpcStatus& status) {
   rpc_.reset();
   progress_timer_.Stop();
   if (options_.require_leader && created_ == nullptr && !leader_timer_.is_set()) {
-    leader_timer_.Set(kResumeMicros, [this] {
+    // The server has been patient already, and only another one can do better.
+    const bool is_final = IsError(status.text, kvsm::Error::kNoLeader) && !caller_.endpoints().can_fail_over();
+    leader_timer_.Set(is_final ? 0 : kResumeMicros, [this] {
       Fail(
           absl::UnavailableError("the watch reaches no member that has a leader; watch again when a majority is back"));
     });

@@ -49,7 +49,7 @@ struct Daemon::Parts {
   explicit Parts(Daemon& daemon)
       : members(daemon.env_, daemon.log_, *daemon.peers_.network, daemon.book_, daemon.services_,
                 daemon.node_watch_.peers(), *daemon.node_, daemon.stopped_),
-        corrupt_leader(daemon.env_.scheduler(), daemon.settings_.election_timeout_micros, daemon.machine_,
+        corrupt_leader(daemon.env_.scheduler(), PollMicros(daemon.settings_.election_timeout_micros), daemon.machine_,
                        *daemon.node_),
         compaction(
             daemon.env_.clock(), daemon.env_.scheduler(), daemon.settings_, daemon.log_, daemon.machine_,

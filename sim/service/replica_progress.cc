@@ -38,6 +38,7 @@ void ServiceReplica::CheckProgress() {
   if (!world_.checks.liveness || host_.ended() || !scheduler_->is_idle() || machine_.state()->is_applying()) return;
   const runtime::ServiceFigures figures = services_.figures();
   const bool awaits_cluster = !services_.is_open() || figures.proposals_open != 0 || figures.reads_waiting != 0;
+  patience_.Tick(state());
   for (auto& [name, open] : calls_) CheckCall(open, awaits_cluster);
   CheckLeasesExpire();
   CheckNothingHeld(awaits_cluster);
@@ -83,6 +84,10 @@ void ServiceReplica::CheckNothingHeld(bool awaits_cluster) {
 }
 
 void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
+  if (open.method.ends_with("/Watch") && !open.call->ended() && patience_.IsDismissalOverdue(++open.checks)) {
+    world_.Fail("PatienceProp", host_.node, "a watch stays at a member that cannot apply what is committed");
+  }
+  awaits_cluster |= open.call->metadata().has_leader && state().leader == kNoNode;
   // A watch has no timeout, so it waits for as long as its member takes to start.
   const bool may_wait = open.under_way > 0 || (open.method.ends_with("/Watch") && !services_.is_open());
   const std::string debt = may_wait ? "" : open.audit->Debt(machine_.state()->revision());

@@ -275,6 +275,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;
+    open.begun_micros = world_.now;
     open.audit = MakeCallAudit(judge_, packet.text, packet.is_guest);
     open.call->window_bytes = 0;
     open.call->SetNotify([this, name] { touched_.push_back(name); });
@@ -320,6 +321,7 @@ uint64_t ServiceReplica::Hash() {
 
 void ServiceReplica::Flush() {
   CheckTurn();
+  if (driver_ != nullptr) patience_.Observe(world_.now, state(), machine_.state()->is_applying());
   history_.auth = std::max(history_.auth, AuthPosition());
   const runtime::ServiceFigures figures = services_.figures();
   if (std::exchange(proposals_failed_, figures.proposals_failed) != figures.proposals_failed) judge_.OnProposalFailed();
@@ -354,6 +356,9 @@ void ServiceReplica::Pump(CallName name, Open& open) {
   const std::optional<runtime::RpcStatus> status = open.call->status();
   if (!status.has_value()) return;
   if (status->ok()) open.audit->OnSuccess();
+  if (const std::string wrong = patience_.FindEarlyEnd(open.begun_micros, *status); !wrong.empty()) {
+    world_.Fail("PatienceProp", host_.node, absl::StrCat("a call of ", open.method, " ", wrong));
+  }
   packet.kind = Packet::Kind::kEnd;
   packet.text = status->text;
   packet.code = status->code;

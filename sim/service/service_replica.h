@@ -30,6 +30,7 @@
 #include "sim/service/connections.h"
 #include "sim/service/habits.h"
 #include "sim/service/judge.h"
+#include "sim/service/patience_check.h"
 #include "sim/service/starving_scheduler.h"
 
 namespace lockstep::sim {
@@ -80,6 +81,8 @@ class ServiceReplica final : public Replica,
     std::string method;
     std::unique_ptr<CallAudit> audit;
     Debt debt;
+    int64_t begun_micros = 0;
+    int64_t checks = 0;  // CheckProgress has found the call open this many times.
   };
 
   // runtime::Consensus
@@ -144,6 +147,7 @@ class ServiceReplica final : public Replica,
   runtime::Timer release_timer_{host_.scheduler};
   runtime::Timer check_timer_{host_.scheduler};
   bool awaits_command_ = false;
+  PatienceCheck patience_{world_.scenario};
   std::map<CallName, Open> calls_;
   struct {
     std::string text;

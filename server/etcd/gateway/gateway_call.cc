@@ -48,6 +48,7 @@ void GatewayCall::Begin(const HttpRequest& request, HttpService* counted) {
   // As in etcd, the JSON gateway does not take the user from a client certificate. A browser would present the
   // certificate on behalf of any web page.
   metadata_.token = request.token;
+  metadata_.has_leader = request.has_leader;
   is_websocket_ = expects_input_ = request.is_websocket;
   reply_->Listen([self = shared_from_this()] { self->Advance(); },
                  [self = shared_from_this()] {

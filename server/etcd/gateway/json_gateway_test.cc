@@ -184,6 +184,16 @@ TEST_F(JsonGatewayTest, AStreamGoesOnLineByLineUntilItsClientLeaves) {
   EXPECT_EQ(log.back(), "ended");
 }
 
+TEST_F(JsonGatewayTest, AClientMayRequireALeader) {
+  for (const bool has_leader : {false, true}) {
+    const auto client = std::make_shared<Client>();
+    ASSERT_TRUE(gateway.Serve({.method = "POST", .path = "/v3/watch", .body = "{}", .has_leader = has_leader}, client));
+    clock.Advance(0);
+    EXPECT_EQ(kept->metadata().has_leader, has_leader);
+    client->Leave();
+  }
+}
+
 TEST_F(JsonGatewayTest, ASlowClientHoldsItsStreamBack) {
   const auto client = Post("/v3/watch", R"({"create_request":{"key":"YQ=="}})");
   const std::string key(100'000, 'k');

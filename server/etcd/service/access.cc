@@ -218,7 +218,7 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
   if (IsHeldBack(row)) {
     const int64_t deadline = clock_.ReadMonotonic().micros + options_.request_timeout_micros;
     parked_.push_back({std::move(call), &row, deadline, std::move(done)});
-    if (!release_.is_set()) release_.Set(options_.election_timeout_micros, [this] { ReleaseParked(); });
+    if (!release_.is_set()) release_.Set(options_.poll_micros(), [this] { ReleaseParked(); });
     return;
   }
   reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus& barrier) {
@@ -259,7 +259,7 @@ void Access::ReleaseParked() {
       parked_.push_back(std::move(parked));
     }
   }
-  if (!parked_.empty()) release_.Set(options_.election_timeout_micros, [this] { ReleaseParked(); });
+  if (!parked_.empty()) release_.Set(options_.poll_micros(), [this] { ReleaseParked(); });
 }
 
 // Buffers the messages of a stream until its caller has passed the access check.

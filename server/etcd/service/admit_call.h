@@ -15,7 +15,7 @@
 namespace lockstep::runtime {
 
 inline AdmissionQueue MakeAdmissionQueue(const Clock& clock, Scheduler& scheduler, const ServiceOptions& options) {
-  return {clock, scheduler, options.election_timeout_micros,
+  return {clock, scheduler, options.poll_micros(),
           static_cast<int64_t>(options.Threshold(AdmissionQueue::kUsualWindow))};
 }
 

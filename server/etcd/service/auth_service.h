@@ -64,7 +64,7 @@ class AuthService {
 
   ServiceContext& context_;
   ClusterVersions& versions_;
-  AdmissionQueue password_queue_{context_.clock, context_.scheduler, context_.options.election_timeout_micros,
+  AdmissionQueue password_queue_{context_.clock, context_.scheduler, context_.options.poll_micros(),
                                  /*usual_window=*/1, /*is_fixed=*/true};
   std::deque<PasswordJob> password_jobs_;
   bool is_hashing_ = false;  // The password thread runs one job at a time.

@@ -223,7 +223,7 @@ void ClusterService::AwaitVoters(Hearing hearing, Done done, std::function<void(
     rounds += std::min(peer.progress.acked_round, asked_round_ + 1);
   }
   const int64_t now = context_.clock.ReadMonotonic().micros;
-  if (rounds > hearing.rounds) hearing = {rounds, now + context_.options.election_timeout_micros};
+  if (rounds > hearing.rounds) hearing = {rounds, now + context_.TimeoutMicros()};
   if (all_active || now >= hearing.until_micros) return then();
   hearing_.Set(kHearingMicros,
                [this, hearing, done = std::move(done), then = std::move(then)] { AwaitVoters(hearing, done, then); });

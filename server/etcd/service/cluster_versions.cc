@@ -16,9 +16,9 @@ namespace {
 using etcdserverpb::DowngradeRequest;
 using kvsm::Error;
 
-// The leader checks its peers' versions this many times per election timeout. A request that waits for a cluster
-// version polls at the same rate.
-constexpr int64_t kPollsPerElectionTimeout = 20;
+// The leader checks its peers' versions this many times per ServiceOptions::poll_micros. A request that waits for a
+// cluster version polls at the same rate.
+constexpr int64_t kVersionPolls = 20;
 
 RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
   return {RpcCode::kFailedPrecondition,
@@ -59,7 +59,7 @@ void ReportDowngradeAfterSnapshot(ServiceContext& context, Timer& timer, uint32_
   if (context.consensus->state().snapshot.last_included.index >= index) {
     return context.observer.OnClusterVersion(version, /*is_downgraded=*/true);
   }
-  timer.Set(context.options.election_timeout_micros,
+  timer.Set(context.options.poll_micros(),
             [&context, &timer, version, index] { ReportDowngradeAfterSnapshot(context, timer, version, index); });
   context.consensus->ReclaimLogSpace();
 }
@@ -124,7 +124,7 @@ void ClusterVersions::Update() {
 }
 
 void ClusterVersions::Require(uint32_t version, const std::shared_ptr<ServiceCall>& call, std::function<void()> then) {
-  AwaitVersion(version, context_.clock.ReadMonotonic().micros + context_.options.election_timeout_micros * 2, call,
+  AwaitVersion(version, context_.clock.ReadMonotonic().micros + context_.TimeoutMicros() * 2, call,
                std::move(then));
 }
 
@@ -141,7 +141,7 @@ void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, st
     // fails.
     if (deadline_micros == 0) return call->Finish(VersionTooLow(version, current));
     const bool is_late = context_.clock.ReadMonotonic().micros >= deadline_micros;
-    context_.scheduler.RunAfter(context_.options.election_timeout_micros / (is_late ? 2 : kPollsPerElectionTimeout),
+    context_.scheduler.RunAfter(context_.options.poll_micros() / (is_late ? 2 : kVersionPolls),
                                 [=, this] { AwaitVersion(version, is_late ? 0 : deadline_micros, call, then); });
   });
 }
@@ -156,7 +156,7 @@ bool ClusterVersions::ShouldRaise() const {
 
 void ClusterVersions::TryToRaise() {
   if (!ShouldRaise()) return;
-  raise_.Set(context_.options.election_timeout_micros / kPollsPerElectionTimeout, [this] { TryToRaise(); });
+  raise_.Set(context_.options.poll_micros() / kVersionPolls, [this] { TryToRaise(); });
   uint32_t version = WantedVersion(context_.options);
   // Members of different releases that all know znodes must be able to use them.
   while (version > kvsm::kClusterVersionZnodes && FindMemberBelow(version).has_value()) --version;

@@ -1,5 +1,6 @@
 #include "server/etcd/service/context.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvsm/members.h"
@@ -73,6 +74,10 @@ void ServiceContext::OnRoleChanged() {
     duties.OnRoleChanged(consensus->state());
     submitter.OnRoleChanged(consensus->state());
   });
+}
+
+int64_t ServiceContext::TimeoutMicros() const {
+  return std::max(options.election_timeout_micros, consensus != nullptr ? consensus->headway().timeout_micros : 0);
 }
 
 void ServiceContext::WhenWhole(std::function<void()> ask) {

@@ -53,6 +53,8 @@ struct ServiceContext {
   void WhenWhole(std::function<void()> ask);
   bool leads() const { return consensus != nullptr && consensus->state().role == Role::kLeader; }
   bool has_leader() const { return consensus != nullptr && consensus->state().leader != kNoNode; }
+  // Returns the election timeout that is in force, which is how long to wait for a silent member.
+  int64_t TimeoutMicros() const;
 
   // Returns the encoded header of a response, with capacity for `other_bytes` more.
   std::string Header(int64_t revision, size_t other_bytes = 0) const;

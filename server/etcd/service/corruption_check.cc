@@ -17,8 +17,8 @@ constexpr int64_t kCreditMicrosMax = 500'000;
 // One hashing step deducts at most this much from the time budget for hashing. If a step took longer, the process was
 // probably suspended.
 constexpr int64_t kChargeMicrosMax = 100'000;
-// If hashing the state takes longer than the election timeout divided by this number, a member sends its peers an
-// early report with only its quick checksum (StateHasher::summary). The full hash follows when it is ready.
+// If hashing the state takes longer than ServiceOptions::poll_micros divided by this number, a member sends its peers
+// an early report with only its quick checksum (StateHasher::summary). The full hash follows when it is ready.
 constexpr int64_t kFirstReportDivisor = 10;
 
 }  // namespace
@@ -58,7 +58,7 @@ void CorruptionCheck::OnCaughtUp() {
   SchedulePeriodicCheck();
   if (!context_.options.checks_state_at_start || !IsPossible()) return context_.access.Open();
   context_.scheduler.RunAfter(0, [this] { Propose(); });
-  start_.Set(2 * context_.options.election_timeout_micros, [this] { context_.access.Open(); });
+  start_.Set(2 * context_.TimeoutMicros(), [this] { context_.access.Open(); });
 }
 
 void CorruptionCheck::SchedulePeriodicCheck() {
@@ -87,7 +87,7 @@ void CorruptionCheck::OnCheckApplied(Index index) {
   accused_.clear();
   has_passed_ = false;
   overdue_.Stop();
-  report_.Set(context_.options.election_timeout_micros / kFirstReportDivisor, [this] { SendReport(); });
+  report_.Set(context_.options.poll_micros() / kFirstReportDivisor, [this] { SendReport(); });
   SchedulePeriodicCheck();
   ScheduleSlice();
 }
@@ -126,7 +126,7 @@ void CorruptionCheck::SendReport() {
   for (const NodeId member : context_.consensus->state().configuration().Members()) {
     if (member != context_.options.self) context_.channel->Send(member, message.SerializeAsString());
   }
-  if (!own_.is_complete()) report_.Set(context_.options.election_timeout_micros, [this] { SendReport(); });
+  if (!own_.is_complete()) report_.Set(context_.options.poll_micros(), [this] { SendReport(); });
   OnReport(context_.options.self, own_);
 }
 
@@ -169,7 +169,7 @@ void CorruptionCheck::Evaluate(bool is_overdue) {
   // which identifies the corrupt member.
   const bool is_undecided = (summaries.size() > 1 || hashes.size() > 1) && accused_.empty();
   if (is_undecided && !overdue_.is_set()) {
-    overdue_.Set(context_.options.election_timeout_micros, [this] { Evaluate(/*is_overdue=*/true); });
+    overdue_.Set(context_.TimeoutMicros(), [this] { Evaluate(/*is_overdue=*/true); });
   }
 }
 

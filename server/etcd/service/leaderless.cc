@@ -1,50 +1,74 @@
 #include "server/etcd/service/leaderless.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
-namespace lockstep::runtime {
+#include "server/common/patience.h"
 
-bool Leaderless::Refuses(RpcCall& call) const {
-  if (!call.metadata().has_leader || context_.has_leader()) return false;
-  Refuse(call, kvsm::Error::kNoLeader);
-  return true;
-}
+namespace lockstep::runtime {
+namespace {
+
+// etcd ends its streams after as many.
+constexpr int64_t kLeaderlessTimeouts = 3;
+
+}  // namespace
 
 RpcMethod Leaderless::Guard(const RpcMethod& method) {
   if (const auto* const unary = std::get_if<RpcUnary>(&method)) {
     return RpcUnary([this, inner = *unary](std::string_view request, std::shared_ptr<RpcCall> call) {
-      if (!Refuses(*call)) inner(request, std::move(call));
+      if (!call->metadata().has_leader || context_.has_leader()) return inner(request, std::move(call));
+      Hold(inner, request, std::move(call));
     });
   }
   return RpcBegin(
       [this, inner = std::get<RpcBegin>(method)](std::shared_ptr<RpcCall> call) -> std::unique_ptr<RpcStream> {
-        if (Refuses(*call)) return nullptr;
-        if (call->metadata().has_leader) Keep(call);
+        if (!call->metadata().has_leader) return inner(std::move(call));
+        if (is_cut_off()) {
+          Refuse(*call, kvsm::Error::kNoLeader);
+          return nullptr;
+        }
+        streams_.Add(call, context_.clock.ReadMonotonic().micros);
         return inner(std::move(call));
       });
 }
 
-void Leaderless::Keep(const std::shared_ptr<RpcCall>& call) {
-  streams_.push_back(call);
-  if (timer_.is_set()) return;
-  led_micros_ = context_.clock.ReadMonotonic().micros;
-  timer_.Set(context_.options.election_timeout_micros, [this] { Check(); });
+void Leaderless::Hold(const RpcUnary& method, std::string_view request, std::shared_ptr<RpcCall> call) {
+  const int64_t micros = call->metadata().timeout_micros.value_or(INT64_MAX) - 2 * interval_micros();
+  if (has_given_up_ || micros <= 0) return Refuse(*call, kvsm::Error::kNoLeader);
+  const int64_t now = context_.clock.ReadMonotonic().micros;
+  auto start = [method, request = std::string(request), call] {
+    if (!call->ended()) method(request, call);
+  };
+  held_.push_back({std::move(call), now + std::min(micros, INT64_MAX / 2), std::move(start)});
+  OnRoleChanged();
 }
 
-void Leaderless::Check() {
-  std::erase_if(streams_, [](const std::weak_ptr<RpcCall>& stream) {
-    const std::shared_ptr<RpcCall> call = stream.lock();
-    return call == nullptr || call->ended();
-  });
-  const int64_t now = context_.clock.ReadMonotonic().micros;
-  if (context_.has_leader()) led_micros_ = now;
-  if (now - led_micros_ >= 3 * context_.options.election_timeout_micros) {
-    for (const std::weak_ptr<RpcCall>& stream : std::exchange(streams_, {})) {
-      if (const std::shared_ptr<RpcCall> call = stream.lock()) Refuse(*call, kvsm::Error::kNoLeader);
-    }
+void Leaderless::OnRoleChanged() {
+  if (!context_.has_leader()) {
+    if (!has_given_up_ && !timer_.is_set()) timer_.Set(interval_micros(), [this] { Poll(); });
+    return;
   }
-  if (!streams_.empty()) timer_.Set(context_.options.election_timeout_micros, [this] { Check(); });
+  timer_.Stop();
+  leaderless_micros_ = 0;
+  has_given_up_ = false;
+  // Each call gets its own task, so that the event loop can spread them over its turns.
+  for (Held& held : std::exchange(held_, {})) context_.scheduler.RunAfter(0, std::move(held.start));
+}
+
+void Leaderless::Poll() {
+  if (context_.has_leader()) return OnRoleChanged();
+  leaderless_micros_ += interval_micros();
+  has_given_up_ =
+      leaderless_micros_ > kLeaderlessTimeouts * context_.TimeoutMicros() +
+                               Patience::kLatenciesPerRequest * context_.consensus->headway().latency_micros;
+  if (!has_given_up_) timer_.Set(interval_micros(), [this] { Poll(); });
+  const int64_t now = context_.clock.ReadMonotonic().micros;
+  for (Held& held : std::exchange(held_, {})) {
+    if (has_given_up_ || now >= held.until_micros) Refuse(*held.call, kvsm::Error::kNoLeader);
+    if (!held.call->ended()) held_.push_back(std::move(held));
+  }
+  if (has_given_up_) streams_.FinishUpTo(INT64_MAX, StatusOf(kvsm::Error::kNoLeader));
 }
 
 }  // namespace lockstep::runtime

@@ -19,6 +19,12 @@ namespace lockstep::runtime {
 class Jwt;
 class MemoryBudget;
 
+// Returns the unit of the times that have nothing to do with tolerating silence: polls, retries and target latencies.
+// They shrink with a short election timeout, but a patient cluster must not be a sluggish one.
+inline int64_t PollMicros(int64_t election_timeout_micros) {
+  return std::min<int64_t>(election_timeout_micros, 250'000);
+}
+
 struct ServiceOptions {
   uint64_t cluster_id = 0;
   NodeId self;
@@ -51,7 +57,7 @@ struct ServiceOptions {
   std::shared_ptr<MemoryBudget> memory;
   uint64_t cache_bytes = 0;  // The storage engine takes this much memory beside what the quota counts.
 
-  int64_t lease_ttl_min_seconds = 2;  // Not less than one and a half election timeouts.
+  int64_t lease_ttl_min_seconds = 2;
   // Users. Without `entropy`, for passwords' salts and for tokens, there are none.
   Entropy* entropy = nullptr;
   int bcrypt_cost = 10;
@@ -66,7 +72,8 @@ struct ServiceOptions {
   std::function<void(std::function<void()> work, std::function<void()> done)> prefetch;
 
   int64_t request_timeout_micros = 7'000'000;
-  int64_t election_timeout_micros = 1'000'000;  // A call that needs a leader ends after three without one.
+  int64_t election_timeout_micros = 1'000'000;  // This is the configured one; see ServiceContext::TimeoutMicros.
+  int64_t poll_micros() const { return PollMicros(election_timeout_micros); }
 
   int64_t progress_notify_micros = 600'000'000;
   // What one turn of the node's thread does of long work, for all clients together (kvsm/work.h): about a millisecond.

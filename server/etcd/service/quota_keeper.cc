@@ -22,7 +22,7 @@ bool QuotaKeeper::HasWork() const {
 void QuotaKeeper::Act() {
   if (is_submitting_ || !context_.leads() || !HasWork()) return;
   // A leader that still replays its log sees the sizes and alarms of the past.
-  if (!context_.duties.has_begun()) return timer_.Set(context_.options.election_timeout_micros, [this] { Act(); });
+  if (!context_.duties.has_begun()) return timer_.Set(context_.options.poll_micros(), [this] { Act(); });
   const kvsm::Machine& keys = context_.keys();
   const auto alarm =
       std::ranges::find_if(keys.alarms(), [](const auto& any) { return any.second == etcdserverpb::NOSPACE; });
@@ -46,7 +46,7 @@ void QuotaKeeper::Submit(kvsm::CommandKind kind, const std::string& request) {
   context_.submitter.Submit(context_.access.Own(), kind, request, [this](const RpcStatus& status, const kvsm::Reply&) {
     is_submitting_ = false;
     if (status.ok()) least_bytes_ = context_.quota.UsedBytes();
-    timer_.Set(status.ok() ? 0 : context_.options.election_timeout_micros, [this] { Act(); });
+    timer_.Set(status.ok() ? 0 : context_.options.poll_micros(), [this] { Act(); });
   });
 }
 

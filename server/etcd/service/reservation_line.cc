@@ -30,7 +30,7 @@ void ReservationLine::Poll(size_t held_bytes, int64_t stalled_micros) {
   const size_t held = memory_->held(account_);
   if (held < held_bytes || memory_->room(account_) > 0 || held < memory_->limits().bytes[account_] / 2)
     stalled_micros = 0;
-  const int64_t micros = options_.election_timeout_micros / 4 + 1;
+  const int64_t micros = options_.poll_micros() / 4 + 1;
   const bool is_stalled = stalled_micros >= options_.request_timeout_micros;
   std::vector<std::shared_ptr<RpcControl>> failing;
   for (Waiter& waiter : waiters_) {

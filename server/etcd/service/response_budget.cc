@@ -37,7 +37,7 @@ ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceSchedule
       options_(options),
       memory_(options.memory),
       small_bytes_(std::min<size_t>(options.response_bytes_max, options.Threshold(kSmallBytes))),
-      admission_(clock, scheduler, options.election_timeout_micros, static_cast<int64_t>(options.Threshold(kLongReads)),
+      admission_(clock, scheduler, options.poll_micros(), static_cast<int64_t>(options.Threshold(kLongReads)),
                  /*is_fixed=*/true),
       demand_(memory_, Account::kResponses, [this] { Poll(); }),
       poll_(scheduler) {}

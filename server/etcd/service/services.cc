@@ -12,6 +12,7 @@
 #include "server/etcd/service/cluster_versions.h"
 #include "server/etcd/service/context.h"
 #include "server/etcd/service/corruption_check.h"
+#include "server/etcd/service/dismissal.h"
 #include "server/etcd/service/kv_service.h"
 #include "server/etcd/service/leaderless.h"
 #include "server/etcd/service/lease_service.h"
@@ -28,6 +29,7 @@ struct Services::Parts {
       : context(clock, scheduler, machine, options),
         hub(context.scheduler, machine, context.options),
         leaderless(context),
+        dismissal(context),
         lease(context),
         watch(context, hub),
         lock(context, hub),
@@ -48,6 +50,7 @@ struct Services::Parts {
   ServiceContext context;
   WatchHub hub;
   Leaderless leaderless;
+  Dismissal dismissal;
   LeaseService lease;
   WatchService watch;
   LockService lock;
@@ -163,18 +166,21 @@ void Services::Register(RpcMethods& methods) {
   parts_->versions.Register(own);
   parts_->auth.Register(own);
   for (const auto& [name, method] : own.for_transport().all()) {
-    methods.Add(name, parts_->leaderless.Guard(parts_->context.access.Guard(name, method)));
+    const RpcMethod checked = parts_->context.access.Guard(name, method);
+    methods.Add(name, parts_->leaderless.Guard(parts_->dismissal.Guard(name, checked)));
   }
 }
 
 void Services::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
   parts_->context.Attach(consensus, channel, start);
+  parts_->leaderless.OnRoleChanged();
   parts_->versions.Attach();
   parts_->cluster.Publish();
 }
 
 void Services::OnRoleChanged() {
   parts_->context.OnRoleChanged();
+  parts_->leaderless.OnRoleChanged();
   parts_->cluster.OnChanged();
   if (parts_->leader_changed) parts_->tell_leader.Set(0, [this] { parts_->ReportLeader(); });
 }
@@ -253,6 +259,7 @@ ServiceFigures Services::figures() const {
           .revision = keys.revision(),
           .compact_revision = keys.compact_revision(),
           .has_leader = context.has_leader(),
+          .is_cut_off = parts_->leaderless.is_cut_off(),
           .has_alarm = !keys.alarms().empty(),
           .cluster_version = keys.cluster_version(),
           .state_checks_passed = parts_->corruption.passed()};

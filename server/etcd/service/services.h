@@ -42,6 +42,7 @@ struct ServiceFigures {
   int64_t revision = 0;
   int64_t compact_revision = 0;
   bool has_leader = false;
+  bool is_cut_off = false;  // The member has had no leader for longer than an election takes, or none yet.
   bool has_alarm = false;
   uint32_t cluster_version = 0;
   uint64_t state_checks_passed = 0;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "server/common/patience.h"
 #include "server/member/space_guard.h"
 #include "server/member/zookeeper_port.h"
 
@@ -14,6 +15,7 @@ namespace {
 
 // As in etcd, a check may take about as long as a request, so that a member across an ocean passes it.
 constexpr int64_t kCheckMicros = 5'000'000;
+constexpr int64_t kReadAgainMicros = 50'000;
 constexpr std::string_view kReading = "linearizable_read";
 
 // Returns true if the query has the parameter `name` with the value `value`. An empty `value` matches any value.
@@ -46,10 +48,22 @@ void HealthPages::CheckRead(std::function<void(bool fresh)> done) {
     const auto callback = std::exchange(*once, nullptr);
     if (callback) callback(fresh);
   };
-  scheduler_.RunAfter(kCheckMicros, lifetime_.Guard([end] { end(false); }));
-  const auto asked = node_.Read("", ReadLevel::kLinearizable,
-                                lifetime_.Guard([end](const Answer& answer) { end(answer.status.ok()); }));
-  if (!asked.ok()) end(false);
+  const int64_t micros = kCheckMicros + Patience::kLatenciesPerRequest * node_.headway().latency_micros;
+  scheduler_.RunAfter(micros, lifetime_.Guard([end] { end(false); }));
+  TryRead(once, end);
+}
+
+void HealthPages::TryRead(const std::shared_ptr<std::function<void(bool)>>& waiting,
+                          const std::function<void(bool)>& end) {
+  if (*waiting == nullptr) return;
+  const auto answered = [this, waiting, end, term = node_.state().current_term,
+                         leader = node_.state().leader](const Answer& answer) {
+    const State& state = node_.state();
+    const bool is_electing = state.leader == kNoNode || state.leader != leader || state.current_term != term;
+    if (answer.status.ok() || !is_electing || services_.figures().is_cut_off) return end(answer.status.ok());
+    scheduler_.RunAfter(kReadAgainMicros, lifetime_.Guard([this, waiting, end] { TryRead(waiting, end); }));
+  };
+  if (!node_.Read("", ReadLevel::kLinearizable, lifetime_.Guard(answered)).ok()) end(false);
 }
 
 void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
@@ -73,8 +87,11 @@ void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<
     const bool counts = name != "admission" && !HasQueryParameter(request, "exclude", name);
     if (counts && !why.empty()) return answer(absl::StrCat("the check ", name, " fails: see /readyz/", name));
   }
-  if (!services_.figures().has_leader) return answer("RAFT NO LEADER");
-  CheckRead([answer](bool fresh) { answer(fresh ? "" : "RANGE ERROR: no fresh read within five seconds"); });
+  if (services_.figures().is_cut_off) return answer("RAFT NO LEADER");
+  CheckRead([this, answer](bool fresh) {
+    if (fresh) return answer("");
+    answer(services_.figures().has_leader ? "RANGE ERROR: no fresh read within five seconds" : "RAFT NO LEADER");
+  });
 }
 
 HealthPages::Checks HealthPages::RunChecks(bool is_live) const {

@@ -52,8 +52,10 @@ class HealthPages {
 
   void ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
   Checks RunChecks(bool is_live) const;
-  // Calls `done` with true if a linearizable read succeeds within five seconds, and with false otherwise.
+  // Calls `done` with true if a linearizable read succeeds within five seconds, or longer on slow disks and links.
   void CheckRead(std::function<void(bool fresh)> done);
+  // Repeats the read during an election, until the callback in `waiting` has been taken.
+  void TryRead(const std::shared_ptr<std::function<void(bool)>>& waiting, const std::function<void(bool)>& end);
 
   Scheduler& scheduler_;
   const KvMachine& machine_;

@@ -13,6 +13,7 @@ Vitals::Vitals(const Sources& sources)
     : from_(sources),
       unit_micros_(ReportUnitMicros(sources.settings.election_timeout_micros)),
       calls_(sources.log, unit_micros_, sources.calls),
+      stall_(sources.settings.election_timeout_micros),
       host_(sources.env.MonitorHost(sources.settings)),
       timer_(sources.env.scheduler()),
       period_begun_micros_(sources.env.clock().ReadMonotonic().micros) {
@@ -26,6 +27,7 @@ void Vitals::Poll() {
   host_->OnLoopRuns();
   from_.node_monitor.latency().Poll(now, node.state());
   calls_.Poll(now, node.state());
+  stall_.Poll(node, from_.node_monitor.latency().poll_micros(), from_.machine.state()->is_applying());
   if (now - period_begun_micros_ >= unit_micros_) EndPeriod(now);
   if (Recorder* const recorder = from_.node.recorder()) {
     // The member refuses new data before any write fails, so its core does not notice a full disk.
@@ -49,7 +51,8 @@ void Vitals::EndPeriod(int64_t now_micros) {
 std::map<std::string, std::string> Vitals::Checks() const {
   // A slower disk than this makes the calls that wait for it time out.
   const int64_t sync_micros = from_.node_monitor.latency().open_sync_micros();
-  const bool is_stalled = sync_micros > 5 * unit_micros_;
+  // The check also fails as soon as the member sends its clients away for that sync.
+  const bool is_stalled = sync_micros > 5 * unit_micros_ || (sync_micros > 0 && stall_.is_stalled());
   return {{"admission", calls_.Overload()},
           {"disk", is_stalled ? "the disk is stalled: a sync is unfinished after " + SecondsText(sync_micros) : ""},
           {"peer_address", from_.node_monitor.peers().AddressConflict()}};

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "runtime/clock.h"
+#include "server/common/apply_stall.h"
 #include "server/member/environment.h"
 #include "server/member/monitoring/call_monitor.h"
 #include "server/member/monitoring/node_monitor.h"
@@ -43,6 +44,7 @@ class Vitals {
   const Sources from_;
   const int64_t unit_micros_;
   CallMonitor calls_;
+  ApplyStall stall_;
   const std::unique_ptr<HostMonitor> host_;
   Timer timer_;
   int64_t period_begun_micros_;

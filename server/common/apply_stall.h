@@ -1,0 +1,44 @@
+// ApplyStall decides whether a member should send its clients away, because it cannot apply what the others commit.
+#ifndef LOCKSTEP_SERVER_COMMON_APPLY_STALL_H_
+#define LOCKSTEP_SERVER_COMMON_APPLY_STALL_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "runtime/driver/consensus.h"
+#include "server/common/patience.h"
+
+namespace lockstep::runtime {
+
+class ApplyStall {
+ public:
+  explicit ApplyStall(int64_t election_timeout_micros) : election_timeout_micros_(election_timeout_micros) {}
+
+  // Call this from a timer that was set for `interval_micros`. Counting intervals keeps a pause of the whole process
+  // from passing for a stall. `is_applying` is true while the state machine works through a long command.
+  void Poll(const Consensus& node, int64_t interval_micros, bool is_applying) {
+    const State& state = node.state();
+    const Headway headway = node.headway();
+    const bool has_moved = std::exchange(applied_index_, state.applied_index) != state.applied_index || is_applying;
+    idle_micros_ = has_moved ? 0 : std::min(idle_micros_ + interval_micros, headway.apply_delay_micros);
+    const NodeSet& voters = state.configuration().voters;
+    const bool has_others = voters.size() > (voters.contains(state.id) ? 1U : 0U);
+    // A disk that is always slow shows in the latency.
+    is_stalled_ = has_others &&
+                  idle_micros_ >= election_timeout_micros_ + Patience::kLatenciesPerRequest * headway.latency_micros;
+  }
+
+  // Returns true if, at the last poll, a committed entry had waited far longer than usual with nothing being applied.
+  bool is_stalled() const { return is_stalled_; }
+
+ private:
+  const int64_t election_timeout_micros_;
+  Index applied_index_ = 0;
+  int64_t idle_micros_ = 0;
+  bool is_stalled_ = false;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_COMMON_APPLY_STALL_H_
