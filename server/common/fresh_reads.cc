@@ -14,6 +14,8 @@ constexpr int64_t kTurnMicrosMax = 10'000;
 constexpr size_t kBusyReads = 4;
 constexpr int64_t kGatherMicrosMin = 50;
 constexpr int64_t kGatherMicrosMax = 300;
+// A timer that is late by this fraction of the timeout shows that the process has stood still.
+constexpr int64_t kPauseDivisor = 8;
 
 }  // namespace
 
@@ -32,7 +34,7 @@ void FreshReads::Await(Done done) {
   if (next_ == nullptr) {
     next_ = std::make_shared<Batch>();
     next_->patience = Patience(clock_.ReadMonotonic().micros, headway());
-    SetTimeout(next_);
+    SetTimeout(next_, timeout_micros_);
     FlushSoon();
   }
   ++waiting_count_;
@@ -40,9 +42,12 @@ void FreshReads::Await(Done done) {
 }
 
 // A node that hears its leader but cannot apply, for example on a stalled disk, does not answer at all.
-void FreshReads::SetTimeout(const std::shared_ptr<Batch>& batch) {
-  batch->timeout = scheduler_.RunAfter(timeout_micros_, [this, batch] {
-    if (batch->patience.Extends(clock_.ReadMonotonic().micros, headway())) return SetTimeout(batch);
+void FreshReads::SetTimeout(const std::shared_ptr<Batch>& batch, int64_t micros) {
+  batch->timeout = scheduler_.RunAfter(micros, [this, batch, due = clock_.ReadMonotonic().micros + micros] {
+    const int64_t now = clock_.ReadMonotonic().micros;
+    // A node that wakes from a pause needs time to find the leader.
+    if (now - due > timeout_micros_ / kPauseDivisor) return SetTimeout(batch, std::min(now - due, timeout_micros_));
+    if (batch->patience.Extends(now, headway())) return SetTimeout(batch, timeout_micros_);
     if (batch == next_) Flush();
     End(batch, status_of_(RequestError::kTimeout));
   });

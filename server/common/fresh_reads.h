@@ -49,7 +49,7 @@ class FreshReads {
 
   Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : Headway(); }
   void CatchUp();
-  void SetTimeout(const std::shared_ptr<Batch>& batch);
+  void SetTimeout(const std::shared_ptr<Batch>& batch, int64_t micros);
   void FlushSoon();
   void Flush();
   void Ask(std::shared_ptr<Batch> batch);

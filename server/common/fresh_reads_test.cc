@@ -49,6 +49,15 @@ class FreshReadsTest : public testing::Test {
   std::string ended;
 };
 
+TEST_F(FreshReadsTest, AReadOutlastsAPauseOfItsNode) {
+  Await("a");
+  clock.Advance(100);
+  clock.Pass(20'000'000);
+  clock.Advance(1'000'000);
+  consensus.asked.at(1)({});
+  EXPECT_EQ(ended, "a ");
+}
+
 TEST_F(FreshReadsTest, WhatComesWhileAQuestionIsUnderWaySharesTheNext) {
   Await("a");
   Await("b");

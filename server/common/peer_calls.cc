@@ -14,6 +14,9 @@ constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
 constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
 constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
 
+// Earlier releases answer a call of this method with an error, and do nothing.
+constexpr char kBoundMethod[] = "/lockstep/Bound";
+
 // Returns the start of a serialized PeerMessage that carries `reply`: everything that precedes the reply's body.
 std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
   std::string fields = reply.SerializeAsString();
@@ -51,18 +54,33 @@ void PeerCalls::Attach(SideChannel& channel, uint64_t start) {
   start_ = start;
 }
 
-void PeerCalls::SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request) {
+void PeerCalls::SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request, Term term,
+                            const std::optional<CommandTag>& tag) {
   proto::PeerMessage message;
   auto& encoded = *message.mutable_request();
   encoded.set_id(id);
   encoded.set_start(start_);
   if (request.method.empty()) encoded.set_command_kind(request.kind);
-  encoded.set_method(request.method);
-  encoded.set_body(request.body);
+  encoded.set_term(term);
+  encoded.set_method(term != 0 ? kBoundMethod : request.method);
+  if (term != 0) encoded.set_bound_method(request.method);
+  std::string& body = *encoded.mutable_body();
+  body.reserve(request.body.size() + CommandTag::kBytes);
+  body = request.body;
+  if (tag.has_value()) tag->AppendTo(body);
   encoded.set_user(request.user);
   encoded.set_user_since(request.user_since);
   encoded.set_reply_bytes_max(request.reply_bytes_max);
   if (request.keeps_order) return pieces_.SendInOrder(leader, message.SerializeAsString());
+  pieces_.Send(leader, message.SerializeAsString());
+}
+
+void PeerCalls::SendWithdrawal(NodeId leader, uint64_t id, Term term) {
+  proto::PeerMessage message;
+  auto& encoded = *message.mutable_withdrawal();
+  encoded.set_id(id);
+  encoded.set_start(start_);
+  encoded.set_term(term);
   pieces_.Send(leader, message.SerializeAsString());
 }
 
@@ -72,13 +90,14 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
   encoded.set_id(source.id);
   encoded.set_start(source.start);
   encoded.set_not_leader(reply.not_leader);
+  encoded.set_is_bound(source.term != 0);
   encoded.set_code(static_cast<uint32_t>(reply.status.code));
   encoded.set_text(reply.status.text);
   if (reply.body.size() > pieces_.piece_bytes()) {
     return pieces_.Send(source.node, EncodeHead(encoded, reply.body.size()), reply.body);
   }
   if (!reply.body.empty()) encoded.set_body(reply.body.data(), reply.body.size());
-  // A refusal makes the source send its request again under the same id, so a second copy could have it applied twice.
+  // An earlier release repeats a refused request under the same id, so a second refusal could have it applied twice.
   if (reply.not_leader) return pieces_.Send(source.node, message.SerializeAsString());
   pieces_.SendRepeatable(source.node, message.SerializeAsString());
 }
@@ -86,7 +105,7 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
 void PeerCalls::TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body) {
   if (reply.start() != start_) return;
   const RpcStatus status{static_cast<RpcCode>(reply.code()), reply.text()};
-  callbacks_.on_reply(source, reply.id(), {reply.not_leader(), status, std::move(body)});
+  callbacks_.on_reply(source, reply.id(), {reply.not_leader(), status, std::move(body), reply.is_bound()});
 }
 
 void PeerCalls::Receive(NodeId source, std::string_view bytes) {
@@ -99,18 +118,23 @@ void PeerCalls::Receive(NodeId source, std::string_view bytes) {
     if (auto body = SplitReply(*whole, reply)) return TakeReply(source, reply, *std::move(body));
     if (!message.ParseFromArray(whole->data(), static_cast<int>(whole->size())) || message.has_piece()) return;
   }
+  if (message.has_withdrawal()) {
+    const proto::Withdrawal& withdrawal = message.withdrawal();
+    return callbacks_.on_withdrawal({source, withdrawal.id(), withdrawal.start(), withdrawal.term()});
+  }
   if (!message.has_request()) {
     proto::PeerReply& reply = *message.mutable_reply();
     return TakeReply(source, reply, SharedBytes(std::move(*reply.mutable_body())));
   }
   auto& request = *message.mutable_request();
+  if (request.term() != 0) request.set_method(request.bound_method());
   callbacks_.on_request({.kind = request.command_kind(),
                          .method = std::move(*request.mutable_method()),
                          .body = std::move(*request.mutable_body()),
                          .user = std::move(*request.mutable_user()),
                          .user_since = request.user_since(),
                          .reply_bytes_max = request.reply_bytes_max()},
-                        {source, request.id(), request.start()});
+                        {source, request.id(), request.start(), request.term()});
 }
 
 }  // namespace lockstep::runtime

@@ -25,7 +25,8 @@ RequestError ErrorOf(const absl::Status& refused) {
 bool MayRetry(const Answer& answer) {
   if (absl::IsUnknown(answer.status)) return false;
   return answer.reason == effect::Reason::kNotLeader || answer.reason == effect::Reason::kTermNotCommitted ||
-         answer.reason == effect::Reason::kTransferInProgress || answer.reason == effect::Reason::kQuotaExceeded;
+         answer.reason == effect::Reason::kTransferInProgress || answer.reason == effect::Reason::kQuotaExceeded ||
+         answer.reason == effect::Reason::kLeadershipLost;
 }
 
 }  // namespace lockstep::runtime

@@ -13,8 +13,8 @@ namespace lockstep::runtime {
 
 enum class RequestError : uint8_t {
   kTimeout,          // The request timed out, and may or may not have taken effect.
-  kLeaderFailed,     // The request was forwarded to a leader that has been replaced, so the outcome is unknown.
-  kLeaderChanged,    // The leader stepped down while it was processing the request.
+  kLeaderFailed,     // The request's leader has been replaced, and this node cannot find out the outcome.
+  kLeaderChanged,    // The leader stepped down before the request had any effect.
   kNoLeader,         // No leader accepted the request before its deadline, so it had no effect.
   kTooManyRequests,  // The node refused the request because its queue is full.
   kTooLarge,         // The node refused the request because of its size.

@@ -8,9 +8,12 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kRetryMicros = 20'000;
-// A replaced leader that stays connected has at least this fraction of the timeout to reply, because its disk may just
-// have slowed down. If that disk hangs instead, the rest of the timeout is left for the client's next attempt.
-constexpr int64_t kHandoverDivisor = 3;
+// While requests are open, the router looks for losses and pauses this often in each timeout.
+constexpr int64_t kTicksPerTimeout = 64;
+// A tick that is late by this many ticks shows that the process has stood still.
+constexpr int64_t kTicksOfPause = 8;
+// Each withdrawal doubles the time that the request's next attempt gets to cross a congested link, this often at most.
+constexpr int kDoublingsMax = 5;
 
 }  // namespace
 
@@ -23,25 +26,30 @@ RequestRouter::RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& proto
              {.on_request = [this](const LeaderRequest& request,
                                    const PeerCalls::Source& source) { Serve(request, source); },
               .on_reply = [this](NodeId source, uint64_t id,
-                                 const LeaderReply& reply) { OnPeerAnswered(source, id, reply); }},
+                                 const LeaderReply& reply) { OnPeerAnswered(source, id, reply); },
+              .on_withdrawal = [this](const PeerCalls::Source& source) { OnWithdrawal(source); }},
              options.limits),
-      timeout_(scheduler),
-      retry_(scheduler),
-      handover_(scheduler) {}
+      tick_(scheduler),
+      retry_(scheduler) {}
 
 void RequestRouter::Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
   consensus_ = &consensus;
   channel_ = &channel;
   peers_.Attach(channel, start);
+  origin_ = (start ^ uint64_t{consensus.state().id.number} << 32) & CommandTag::kNumberMax;
 }
 
 void RequestRouter::Route(LeaderRequest request, LocalCall local, Done done, const RpcControl* caller) {
   const uint64_t id = ++last_id_;
-  const int64_t now = clock_.ReadMonotonic().micros;
-  open_.emplace(id, Open{std::move(request), std::move(local), std::move(done), caller, kNoNode,
+  const int64_t now = RunningMicros();
+  // A client's bytes must not pass for the tag of another command.
+  if (request.own_term == 0 && !request.keeps_order && CommandTag::Of(request.body).has_value()) {
+    CommandTag().AppendTo(request.body);
+  }
+  open_.emplace(id, Open{std::move(request), std::move(local), std::move(done), caller,
                          /*waits=*/false, Patience(now, headway())});
   deadlines_.emplace_back(now + options_.timeout_micros, id);
-  if (!timeout_.is_set()) SetTimeout();
+  if (!tick_.is_set()) SetTick();
   Try(id);
 }
 
@@ -49,18 +57,13 @@ void RequestRouter::Try(uint64_t id) {
   Open& open = open_.at(id);
   if (consensus_ == nullptr) return Wait(id, open);
   const LeaderRequest& request = open.request;
-  if (!leads()) {
-    const NodeId leader = consensus_->state().leader;
-    if (leader == kNoNode) return Wait(id, open);
-    open.sent_to = leader;
-    open.sent_micros = clock_.ReadMonotonic().micros;
-    open.losses = channel_->CountLosses(leader);
-    return peers_.SendRequest(leader, id, request);
-  }
+  if (request.own_term != 0 && !LeadsIn(request.own_term)) return FailLater(id, RequestError::kLeaderChanged);
+  if (!leads()) return consensus_->state().leader == kNoNode ? Wait(id, open) : Forward(id, open);
   // Call the RPC method in a later task, because Route must never call `done` before it returns.
   if (!request.method.empty()) {
     scheduler_.RunAfter(0, [this, id, request, local = open.local] {
       local(request, [this, id](const RpcStatus& status, std::string_view response) {
+        if (Is(status, RequestError::kLeaderChanged) && open_.contains(id)) return Wait(id, open_.at(id));
         End(id, status, SharedBytes(std::string(response)));
       });
     });
@@ -69,7 +72,7 @@ void RequestRouter::Try(uint64_t id) {
   const auto proposed = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
   if (proposed.ok()) return;
   if (absl::IsResourceExhausted(proposed.status())) return Wait(id, open_.at(id));
-  scheduler_.RunAfter(0, [this, id, error = ErrorOf(proposed.status())] { Fail(id, error); });
+  FailLater(id, ErrorOf(proposed.status()));
 }
 
 absl::StatusOr<RequestId> RequestRouter::Propose(const LeaderRequest& request, AnswerDone done) {
@@ -95,17 +98,26 @@ void RequestRouter::OnAnswer(uint64_t id, Answer answer) {
 void RequestRouter::End(uint64_t id, const RpcStatus& status, const SharedBytes& reply) {
   const auto node = open_.extract(id);
   if (node.empty()) return;
+  attempts_.erase(node.mapped().attempt);
   if (!status.ok()) ++failed_;
   node.mapped().done(status, reply);
+}
+
+void RequestRouter::FailLater(uint64_t id, RequestError error) {
+  scheduler_.RunAfter(0, [this, id, error] { Fail(id, error); });
 }
 
 // ---- Waiting for a leader, and timeouts.
 
 void RequestRouter::Wait(uint64_t id, Open& open) {
-  open.sent_to = kNoNode;
+  attempts_.erase(open.attempt);
   open.waits = true;
   waiting_.push_back(id);
   if (!retry_.is_set()) retry_.Set(kRetryMicros, [this] { RetryWaiting(); });
+}
+
+void RequestRouter::OnRoleChanged(const State& state) {
+  if (state.leader != kNoNode) RetryWaiting();
 }
 
 void RequestRouter::RetryWaiting() { ForEach(std::exchange(waiting_, {}), &RequestRouter::Retry); }
@@ -128,15 +140,28 @@ void RequestRouter::ForEach(std::vector<uint64_t> ids, void (RequestRouter::*wor
   scheduler_.RunAfter(0, [this, work, ids = std::move(ids)]() mutable { ForEach(std::move(ids), work); });
 }
 
-void RequestRouter::SetTimeout() {
-  while (!deadlines_.empty() && !open_.contains(deadlines_.front().second)) deadlines_.pop_front();
-  if (deadlines_.empty()) return;
-  const int64_t delay = deadlines_.front().first - clock_.ReadMonotonic().micros;
-  timeout_.Set(delay > 0 ? delay : 0, [this] { OnTimeout(); });
+// A node that wakes from a pause needs time to learn what has become of its requests.
+int64_t RequestRouter::RunningMicros() {
+  const int64_t now = clock_.ReadMonotonic().micros;
+  if (!deadlines_.empty() && now - tick_due_micros_ > kTicksOfPause * tick_micros()) {
+    paused_micros_ += now - std::exchange(tick_due_micros_, now);
+  }
+  return now - paused_micros_;
 }
 
-void RequestRouter::OnTimeout() {
+int64_t RequestRouter::tick_micros() const { return options_.timeout_micros / kTicksPerTimeout + 1; }
+
+void RequestRouter::SetTick() {
+  while (!deadlines_.empty() && !open_.contains(deadlines_.front().second)) deadlines_.pop_front();
+  if (deadlines_.empty()) return;
   const int64_t now = clock_.ReadMonotonic().micros;
+  const int64_t delay = std::clamp<int64_t>(deadlines_.front().first + paused_micros_ - now, 0, tick_micros());
+  tick_due_micros_ = now + delay;
+  tick_.Set(delay, [this] { OnTick(); });
+}
+
+void RequestRouter::OnTick() {
+  const int64_t now = RunningMicros();
   for (size_t i = 0; i < options_.batch_max && !deadlines_.empty() && deadlines_.front().first <= now; ++i) {
     const uint64_t id = deadlines_.front().second;
     deadlines_.pop_front();
@@ -151,85 +176,148 @@ void RequestRouter::OnTimeout() {
     // Report kNoLeader if the request was still waiting for a leader, because it has then certainly had no effect.
     Fail(id, open.waits ? RequestError::kNoLeader : RequestError::kTimeout);
   }
-  SetTimeout();
+  WithdrawLost(now);
+  SetTick();
 }
 
-// ---- Requests and replies between nodes.
+// ---- Requests that this node forwards.
 
-void RequestRouter::OnRoleChanged(const State& state) {
-  if (state.leader == kNoNode) return;
-  if (std::exchange(leader_, state.leader) != state.leader) {
-    AwaitFormerLeader(state.log.last_index(), clock_.ReadMonotonic().micros, /*applying_micros=*/0);
-  }
-  RetryWaiting();
-}
-
-// A leader that has handed over still replies: about as fast as before, or as this node applies the same entries.
-void RequestRouter::AwaitFormerLeader(Index last, int64_t since_micros, int64_t applying_micros) {
-  if (consensus_ == nullptr) return;
-  const int64_t elapsed = clock_.ReadMonotonic().micros - since_micros;
+void RequestRouter::Forward(uint64_t id, Open& open) {
   const State& state = consensus_->state();
-  if (state.applied_index < std::min(last, state.log.last_index())) applying_micros = elapsed;
-  const int64_t expected = Patience::kLatenciesPerRequest * std::max(forward_micros_, applying_micros);
-  if (!LoseForwarded(/*is_patient=*/elapsed - applying_micros <
-                     std::max(expected, options_.timeout_micros / kHandoverDivisor)))
-    return;
-  handover_.Set(kRetryMicros, [=, this] { AwaitFormerLeader(last, since_micros, applying_micros); });
+  const LeaderRequest& request = open.request;
+  const bool is_bound = !request.keeps_order && state.current_term != unbound_term_;
+  open.attempt = ++last_attempt_;
+  attempts_.emplace_hint(
+      attempts_.end(), open.attempt,
+      Attempt{.request = id,
+              .leader = state.leader,
+              .term = state.current_term,
+              .is_bound = is_bound,
+              .may_be_done = !is_bound,
+              .losses = channel_->CountLosses(state.leader),
+              .withdrawal_micros = RunningMicros() + (tick_micros() << std::min(open.withdrawals, kDoublingsMax))});
+  std::optional<CommandTag> tag;
+  if (!request.keeps_order) tag = CommandTag{origin_, open.attempt};
+  peers_.SendRequest(state.leader, open.attempt, request, is_bound ? state.current_term : 0, tag);
 }
 
-bool RequestRouter::LoseForwarded(bool is_patient) {
-  bool has_spared = false;
-  std::vector<uint64_t> lost;
-  for (const auto& [id, open] : open_) {
-    if (open.sent_to == kNoNode || open.sent_to == leader_) continue;
-    // Methods need a leader, and ordered commands would hold up those that follow them to the new one.
-    const bool may_wait = open.request.method.empty() && !open.request.keeps_order;
-    if (is_patient && may_wait && channel_->VersionOf(open.sent_to).has_value() &&
-        channel_->CountLosses(open.sent_to) == open.losses) {
-      has_spared = true;
-    } else {
-      lost.push_back(id);
-    }
-  }
-  ForEach(std::move(lost), &RequestRouter::Lose);
-  return has_spared;
-}
-
-void RequestRouter::Lose(uint64_t id) { Fail(id, RequestError::kLeaderFailed); }
-
-void RequestRouter::OnPeerAnswered(NodeId source, uint64_t id, const LeaderReply& reply) {
-  const auto at = open_.find(id);
-  if (at == open_.end() || at->second.sent_to != source) return;
-  if (reply.not_leader) return Wait(id, at->second);
-  const LeaderRequest& request = at->second.request;
+void RequestRouter::OnPeerAnswered(NodeId source, uint64_t number, const LeaderReply& reply) {
+  const auto at = attempts_.find(number);
+  if (at == attempts_.end() || at->second.leader != source) return;
+  const uint64_t id = at->second.request;
+  Open& open = open_.at(id);
+  const bool is_earlier_release = at->second.is_bound && !reply.is_bound;
+  if (is_earlier_release) unbound_term_ = std::max(unbound_term_, at->second.term);
+  if (reply.not_leader || is_earlier_release) return Wait(id, open);
+  const LeaderRequest& request = open.request;
   if (!reply.status.ok() || !request.method.empty()) return End(id, reply.status, reply.body);
-  forward_micros_ = std::max<int64_t>(0, clock_.ReadMonotonic().micros - at->second.sent_micros);
   const LeaderReply admitted =
       protocol_.AdmitReply(request.kind, reply.body, ReplyRoute::kFromLeader, request.reply_bytes_max);
   End(id, admitted.status, admitted.body);
 }
 
+void RequestRouter::OnOwnApplied(const CommandTag& tag, SharedBytes reply) {
+  Attempt& attempt = attempts_.at(tag.attempt);
+  if (!open_.at(attempt.request).request.method.empty()) {
+    attempt.reply = std::move(reply);
+    return;
+  }
+  // The request leaves both tables at once, so that nothing else can end or retry it.
+  Open open = std::move(open_.extract(attempt.request).mapped());
+  attempts_.erase(tag.attempt);
+  LeaderReply admitted =
+      protocol_.AdmitReply(open.request.kind, std::move(reply), ReplyRoute::kLocal, open.request.reply_bytes_max);
+  if (!admitted.status.ok()) ++failed_;
+  scheduler_.RunAfter(
+      0, [done = std::move(open.done), admitted = std::move(admitted)] { done(admitted.status, admitted.body); });
+}
+
+void RequestRouter::OnRestored() {
+  for (auto& [number, attempt] : attempts_) attempt.may_be_done = true;
+}
+
+// The terms in a log never fall, so no entry of an earlier term can follow.
+void RequestRouter::OnApplied(Term term) {
+  if (std::exchange(applied_term_, term) == term) return;
+  std::vector<uint64_t> over;
+  for (auto at = attempts_.begin(); at != attempts_.end() && at->second.term < term; ++at) over.push_back(at->first);
+  if (over.empty()) return;
+  scheduler_.RunAfter(0, [this, over = std::move(over)]() mutable {
+    ForEach(std::move(over), &RequestRouter::Settle);
+    RetryWaiting();
+  });
+}
+
+void RequestRouter::Settle(uint64_t number) {
+  const auto at = attempts_.find(number);
+  if (at == attempts_.end()) return;
+  const uint64_t id = at->second.request;
+  if (const std::optional<SharedBytes> reply = std::move(at->second.reply)) {
+    attempts_.erase(at);
+    return protocol_.FinishCall(std::string(open_.at(id).request.method), *reply,
+                                [this, id](const RpcStatus& status, std::string_view response) {
+                                  End(id, status, SharedBytes(std::string(response)));
+                                });
+  }
+  if (at->second.may_be_done) return Fail(id, RequestError::kLeaderFailed);
+  Wait(id, open_.at(id));
+}
+
+void RequestRouter::WithdrawLost(int64_t now_micros) {
+  if (attempts_.empty() || consensus_->state().leader == kNoNode) return;
+  const State& state = consensus_->state();
+  const uint64_t losses = channel_->CountLosses(state.leader);
+  size_t sent = 0;
+  for (auto& [number, attempt] : attempts_) {
+    if (!attempt.is_bound || attempt.term != state.current_term) continue;
+    if (attempt.losses == losses || now_micros < attempt.withdrawal_micros) continue;
+    attempt.losses = losses;
+    if (!std::exchange(attempt.is_withdrawn, true)) ++open_.at(attempt.request).withdrawals;
+    peers_.SendWithdrawal(attempt.leader, number, attempt.term);
+    if (++sent == options_.batch_max) return;
+  }
+}
+
+// ---- Requests that other nodes have forwarded.
+
+// If this node cannot tell the outcome of a bound request, it does not reply. The source finds it in its own log.
 void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source& source) {
-  if (!leads()) return peers_.Reply(source, {.not_leader = true, .status = {}, .body = {}});
+  const bool accepts = source.term == 0 ? leads() : LeadsIn(source.term) && accepted_.Accept(source);
+  if (!accepts) return Reply(source, {.not_leader = true, .status = {}, .body = {}});
   if (!request.method.empty()) {
     return protocol_.CallForwarded(request, [this, source](const RpcStatus& status, std::string_view response) {
-      peers_.Reply(source, {.status = status, .body = SharedBytes(std::string(response))});
+      if (source.term != 0 && (Is(status, RequestError::kLeaderFailed) || Is(status, RequestError::kStopped))) return;
+      Reply(source, {.not_leader = Is(status, RequestError::kLeaderChanged),
+                     .status = status,
+                     .body = SharedBytes(std::string(response))});
     });
   }
-  if (const auto refusal = protocol_.RefuseForwarded(request.kind)) return peers_.Reply(source, *refusal);
-  const auto proposed = Propose(request, [this, source, kind = request.kind,
-                                          bytes_max = request.reply_bytes_max](Answer answer) {
-    --proposals_;
-    if (answer.status.ok()) {
-      return peers_.Reply(
-          source, protocol_.AdmitReply(kind, SharedBytes(std::move(answer.reply)), ReplyRoute::kToFollower, bytes_max));
-    }
-    peers_.Reply(source, {.not_leader = MayRetry(answer), .status = options_.status_of(ErrorOf(answer)), .body = {}});
-  });
+  if (const auto refusal = protocol_.RefuseForwarded(request.kind)) return Reply(source, *refusal);
+  const auto proposed =
+      Propose(request, [this, source, kind = request.kind, bytes_max = request.reply_bytes_max](Answer answer) {
+        --proposals_;
+        if (answer.status.ok()) {
+          return Reply(source, protocol_.AdmitReply(kind, SharedBytes(std::move(answer.reply)), ReplyRoute::kToFollower,
+                                                    bytes_max));
+        }
+        if (source.term != 0 && absl::IsUnknown(answer.status)) return;
+        Reply(source, {.not_leader = source.term != 0 || MayRetry(answer),
+                       .status = options_.status_of(ErrorOf(answer)),
+                       .body = {}});
+      });
   if (proposed.ok()) return;
-  peers_.Reply(source, {.not_leader = absl::IsResourceExhausted(proposed.status()),
-                        .status = options_.status_of(ErrorOf(proposed.status())),
-                        .body = {}});
+  const RequestError error = ErrorOf(proposed.status());
+  Reply(source, {.not_leader = error != RequestError::kTooLarge, .status = options_.status_of(error), .body = {}});
+}
+
+void RequestRouter::Reply(const PeerCalls::Source& source, const LeaderReply& reply) {
+  if (reply.not_leader) accepted_.Release(source);
+  peers_.Reply(source, reply);
+}
+
+// Only the leader of the request's term knows whether it has accepted the request.
+void RequestRouter::OnWithdrawal(const PeerCalls::Source& source) {
+  if (LeadsIn(source.term) && accepted_.Withdraw(source)) Reply(source, {.not_leader = true, .status = {}, .body = {}});
 }
 
 }  // namespace lockstep::runtime

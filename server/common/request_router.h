@@ -3,9 +3,16 @@
 //     service --> RequestRouter --> this node's log, if it leads
 //                       `---------> the leader's RequestRouter, over the side channel (peer_calls.h)
 //
-// A request that certainly had no effect is retried until its deadline. One that may have had an effect ends with an
-// error that says so. Commands are opaque here; a client protocol supplies their encoding through Protocol. All methods
-// are called on the node's thread.
+// A request that certainly had no effect is retried until its deadline, so it takes effect exactly once. A forwarded
+// attempt is valid only in the term in which it was sent, and its command carries a tag (command_tag.h). It ends with
+// the first of these:
+//
+//     the leader replies, or this node applies the tag     the reply is the result
+//     the leader refuses it, or confirms its withdrawal    it is retried
+//     this node applies a command of a later term          it is retried, unless it may have taken effect unseen
+//
+// Commands are opaque here; a client protocol supplies their encoding through Protocol. All methods are called on the
+// node's thread.
 #ifndef LOCKSTEP_SERVER_COMMON_REQUEST_ROUTER_H_
 #define LOCKSTEP_SERVER_COMMON_REQUEST_ROUTER_H_
 
@@ -20,6 +27,8 @@
 
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
+#include "server/common/accepted_requests.h"
+#include "server/common/command_tag.h"
 #include "server/common/patience.h"
 #include "server/common/peer_calls.h"
 #include "server/common/request_error.h"
@@ -33,6 +42,8 @@ class RequestRouter {
   // A CallDone receives the result of an RPC. `response` is valid only until the callback returns.
   using CallDone = std::function<void(const RpcStatus& status, std::string_view response)>;
   // Runs the RPC method that `request` names on this node. The router uses it if this node is the leader.
+  // A method takes effect through at most one command, in the current term, which repeats the tag of the request's
+  // body. It ends with kLeaderChanged to be run again by the next leader.
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
   using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
 
@@ -43,15 +54,17 @@ class RequestRouter {
   class Protocol {
    public:
     virtual ~Protocol() = default;
-    // Returns the log entry for a command. It is called on the leader, once for each attempt.
+    // Returns the log entry for a command, which ends with its body. It is called on the leader for each attempt.
     virtual SharedBytes EncodeCommand(const LeaderRequest& request) = 0;
     // Checks the reply to a command of `kind` against the memory limit for replies. Returns the reply if it fits,
     // and otherwise an error to send instead. `bytes_max` is the request's reply_bytes_max.
     virtual LeaderReply AdmitReply(uint32_t kind, SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
     // Returns an error reply if the leader must reject a forwarded command of `kind`, and nullopt otherwise.
     virtual std::optional<LeaderReply> RefuseForwarded(uint32_t kind) = 0;
-    // Runs an RPC method that another node has forwarded to this one.
+    // Runs an RPC method that another node has forwarded to this one, under the rules of LocalCall.
     virtual void CallForwarded(const LeaderRequest& request, CallDone done) = 0;
+    // Completes `method` on this node, because its leader was replaced after the method's command gave `reply`.
+    virtual void FinishCall(std::string_view method, const SharedBytes& reply, CallDone done) = 0;
   };
 
   struct Options {
@@ -78,9 +91,25 @@ class RequestRouter {
   void OnRoleChanged(const State& state);
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { peers_.Receive(source, bytes); }
 
-  // Returns false if no client can be waiting for this node's reply to a log entry of `term`. Only the node that
-  // proposed an entry replies to it, so the result is false on followers and while a restarted node replays its log.
-  bool MayAwait(Term term) const { return proposals_ > 0 && term >= first_proposal_term_; }
+  // Returns false if no client can be waiting for this node's reply to a log entry of `term` that has `tag`. Only the
+  // nodes that proposed or forwarded an entry need a reply.
+  bool MayAwait(Term term, const std::optional<CommandTag>& tag) const {
+    return (proposals_ > 0 && term >= first_proposal_term_) || Awaits(tag);
+  }
+  // Returns true if `tag` belongs to a command that this node has forwarded, and whose result it lacks.
+  bool Awaits(const std::optional<CommandTag>& tag) const {
+    return tag.has_value() && tag->origin == origin_ && attempts_.contains(tag->attempt);
+  }
+
+  // The caller reports what this node applies through the next three methods, in the order of the log. They may be
+  // called from within the driver.
+  //
+  // Takes this node's own reply to a command for which Awaits(tag) holds.
+  void OnOwnApplied(const CommandTag& tag, SharedBytes reply);
+  // Reports any command of `term`, after OnOwnApplied.
+  void OnApplied(Term term);
+  // Reports that a snapshot has replaced the state.
+  void OnRestored();
 
   size_t open() const { return open_.size(); }
   uint64_t failed() const { return failed_; }
@@ -92,37 +121,59 @@ class RequestRouter {
     LocalCall local;
     Done done;
     const RpcControl* caller;
-    NodeId sent_to;  // Names the peer that the request was forwarded to, or is kNoNode.
     bool waits = false;
     Patience patience = {};
-    int64_t sent_micros = 0;
-    uint64_t losses = 0;  // The link to `sent_to` had counted this many losses at `sent_micros`.
+    uint64_t attempt = 0;  // Identifies the last forwarded attempt.
+    int withdrawals = 0;   // Counts the attempts that this node has tried to withdraw.
+  };
+  // An Attempt is a forwarded request whose outcome this node does not know yet.
+  struct Attempt {
+    uint64_t request = 0;
+    NodeId leader;
+    Term term = 0;
+    bool is_bound = false;     // Only the leader of `term` can carry it out.
+    bool may_be_done = false;  // It may have taken effect without this node seeing its tag.
+    bool is_withdrawn = false;
+    uint64_t losses = 0;            // The link had counted this many losses at the last message about the attempt.
+    int64_t withdrawal_micros = 0;  // The attempt is not withdrawn before this time.
+    std::optional<SharedBytes> reply = std::nullopt;  // Holds this node's reply to the command of a method.
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
   Headway headway() const { return consensus_ != nullptr ? consensus_->headway() : Headway(); }
+  bool LeadsIn(Term term) const { return leads() && consensus_->state().current_term == term; }
+  bool Is(const RpcStatus& status, RequestError error) const {
+    return !status.ok() && status == options_.status_of(error);
+  }
   void Try(uint64_t id);
   // Proposes the command in `request` and increments `proposals_`, which `done` must decrement.
   absl::StatusOr<RequestId> Propose(const LeaderRequest& request, AnswerDone done);
   void OnAnswer(uint64_t id, Answer answer);
   void End(uint64_t id, const RpcStatus& status, const SharedBytes& reply);
   void Fail(uint64_t id, RequestError error) { End(id, options_.status_of(error), {}); }
+  void FailLater(uint64_t id, RequestError error);
   void Wait(uint64_t id, Open& open);
   void RetryWaiting();
-  void SetTimeout();
-  void OnTimeout();
   void Retry(uint64_t id);
-  // Waits for the replies of a leader that was replaced at `since_micros`, when this node's log ended at `last`.
-  // This node has spent `applying_micros` on those entries so far.
-  void AwaitFormerLeader(Index last, int64_t since_micros, int64_t applying_micros);
-  // Fails the requests that were forwarded to a former leader. If `is_patient`, it spares those that may get a reply.
-  // Returns true if it has spared any.
-  bool LoseForwarded(bool is_patient);
-  void Lose(uint64_t id);
   void ForEach(std::vector<uint64_t> ids, void (RequestRouter::*work)(uint64_t));
-  // Handles a request that another node has forwarded.
+
+  // Returns the monotonic time without the periods in which this process stood still while requests were open.
+  int64_t RunningMicros();
+  int64_t tick_micros() const;
+  void SetTick();
+  void OnTick();
+
+  void Forward(uint64_t id, Open& open);
+  void OnPeerAnswered(NodeId source, uint64_t number, const LeaderReply& reply);
+  // Retries, finishes or fails an attempt of a term whose entries are all applied.
+  void Settle(uint64_t number);
+  // Withdraws the attempts that the link to the leader may have lost.
+  void WithdrawLost(int64_t now_micros);
+
+  // These handle the requests that other nodes have forwarded.
   void Serve(const LeaderRequest& request, const PeerCalls::Source& source);
-  void OnPeerAnswered(NodeId source, uint64_t id, const LeaderReply& reply);
+  void Reply(const PeerCalls::Source& source, const LeaderReply& reply);
+  void OnWithdrawal(const PeerCalls::Source& source);
 
   Clock& clock_;
   Scheduler& scheduler_;
@@ -134,18 +185,24 @@ class RequestRouter {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Open> open_;
-  // Holds each request's deadline and id. The deadlines ascend, since all requests have the same timeout.
+  // Holds each request's deadline in RunningMicros, and its id. The deadlines ascend, since all have the same timeout.
   std::deque<std::pair<int64_t, uint64_t>> deadlines_;
   std::vector<uint64_t> waiting_;
   uint64_t failed_ = 0;
   size_t proposals_ = 0;          // Counts the proposals that this node's Raft driver has not answered yet.
   Term first_proposal_term_ = 0;  // All unanswered proposals were made in this term or a later one.
-  NodeId leader_;                 // Identifies the last known leader.
-  int64_t forward_micros_ = 0;    // The last forwarded command took this long to succeed.
 
-  Timer timeout_;
+  uint64_t origin_ = 0;  // This node's tags have this origin.
+  uint64_t last_attempt_ = 0;
+  std::map<uint64_t, Attempt> attempts_;  // The terms ascend with the keys.
+  Term applied_term_ = 0;
+  Term unbound_term_ = 0;  // The leader of this term runs a release that refuses bound requests.
+  AcceptedRequests accepted_;
+
+  int64_t tick_due_micros_ = 0;
+  int64_t paused_micros_ = 0;
+  Timer tick_;
   Timer retry_;
-  Timer handover_;
 };
 
 }  // namespace lockstep::runtime

@@ -113,6 +113,7 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
       replies.pop_back();
       break;
     }
+    if (replied_) replied_(commands[applied], replies.back());
     const bool checks = kind == kvsm::CommandKind::kCheckState || kind == kvsm::CommandKind::kSetClusterVersion;
     if (checks && check_applied_) check_applied_(commands[applied].index);
     if (history_limit_ > 0) EnforceHistoryLimit();

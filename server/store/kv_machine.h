@@ -53,6 +53,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `reply_limit` is called before a command is applied, and returns the size limit of its reply
   // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
   void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
+  // `replied` is called right after each command has been applied. It may take the reply's contents.
+  void SetReplied(std::function<void(const Command&, std::string& reply)> replied) { replied_ = std::move(replied); }
   // `check_applied` is called right after each kCheckState command (corruption_check.h) has been applied, and
   // receives that command's log index.
   void SetCheckApplied(std::function<void(Index)> check_applied) { check_applied_ = std::move(check_applied); }
@@ -107,6 +109,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   bool is_halted_ = false;
   int64_t history_limit_ = 0;
   std::function<size_t(const Command&)> reply_limit_;
+  std::function<void(const Command&, std::string&)> replied_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
   std::shared_ptr<kvsm::Machine> restored_;  // Holds the new state from Restore until OnRestored.

@@ -108,6 +108,7 @@ class Judge {
   void Reached(ServiceGoal goal) { ++world_.counters.service[static_cast<size_t>(goal)]; }
   // `own`: no other request has these bytes, so that the command is recognised in the log.
   Asked Ask(uint32_t server, std::string request, bool own = false);
+  bool IsOwn(std::string_view request) const { return own_.contains(request); }
   // Makes later requests follow all that has been applied, because a client could have seen it.
   void RevealLog() { told_ = ledger_.size(); }
 

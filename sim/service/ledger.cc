@@ -10,6 +10,7 @@
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/command.pb.h"
 #include "kvsm/deferred_ranges.h"
+#include "server/common/command_tag.h"
 #include "sim/service/habits.h"
 
 namespace lockstep::sim {
@@ -41,6 +42,11 @@ bool Agrees(std::string_view whole, std::string_view reply) {
 }
 
 }  // namespace
+
+std::string_view Ledger::RequestOf(const kvsm::Command& command) {
+  const bool is_tagged = command.kind != CommandKind::kZnodes && runtime::CommandTag::Of(command.body).has_value();
+  return command.body.substr(0, command.body.size() - (is_tagged ? runtime::CommandTag::kBytes : 0));
+}
 
 void Ledger::Expect(const etcdserverpb::TxnRequest& request) {
   // The server's thresholds decide which ranges are long.
@@ -78,7 +84,7 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
   entry.term = term;
   if (decoded.has_value()) {
     entry.kind = decoded->kind;
-    entry.body.assign(decoded->body);
+    entry.body.assign(RequestOf(*decoded));
   }
   entry.reply = expected;
   const auto told = kvsm::DecodeReply(expected);

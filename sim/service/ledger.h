@@ -58,6 +58,9 @@ class Ledger {
   // The members, by id.
   using Table = std::map<uint64_t, etcdserverpb::Member>;
 
+  // Returns the body of `command` without the tag of the member that forwarded it.
+  static std::string_view RequestOf(const kvsm::Command& command);
+
   // A client asks for this, and its server may log it without its long ranges (kvsm/deferred_ranges.h).
   void Expect(const etcdserverpb::TxnRequest& request);
   // A node has applied this, and replied so. Returns what is wrong with that; empty: nothing.

@@ -105,6 +105,10 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   open.debt.micros = awaits_clients && is_draining ? 0 : open.debt.micros + scenario.election_timeout_micros;
   if ((open.audit->is_local() || !awaits_cluster) && !awaits_clients) ++open.debt.unhindered_checks;
   open.debt.latency_micros = std::max(open.debt.latency_micros, headway().latency_micros);
+  // After delays, a call also waits for an election, which takes two of the lengthened timeouts.
+  if (const int64_t timeout = headway().timeout_micros; timeout > scenario.election_timeout_micros) {
+    open.debt.latency_micros = std::max(open.debt.latency_micros, timeout / 2);
+  }
   if (open.debt.unhindered_checks > kUnhinderedChecksMax ||
       open.debt.micros > kClientTimeoutsMax * (scenario.request_timeout_micros + open.debt.latency_micros)) {
     world_.Fail(

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
+#include "server/common/command_tag.h"
 
 namespace lockstep::sim {
 namespace {
@@ -157,7 +158,9 @@ uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_v
   judge_.RevealLog();
   CheckVersion(command);
   if (awaits_command_) Release(world_.choices.Below(4));
-  if (!has_proposed_) judge_.OnUnawaited(host_.node, command, reply);
+  NoteApplied(command);
+  if (!has_proposed_ && !runtime::CommandTag::Of(command.bytes).has_value())
+    judge_.OnUnawaited(host_.node, command, reply);
   return 0;
 }
 
@@ -189,7 +192,10 @@ void ServiceReplica::Detach() {
 absl::StatusOr<RequestId> ServiceReplica::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
   has_proposed_ = true;
   CheckProposedVersion(command.view());
-  return driver_->Propose(std::move(command), std::move(done));
+  return driver_->Propose(std::move(command), [this, done = std::move(done)](runtime::Answer answer) {
+    if (absl::IsUnknown(answer.status)) ++unknown_proposals_;
+    done(std::move(answer));
+  });
 }
 
 absl::StatusOr<RequestId> ServiceReplica::Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) {
@@ -276,6 +282,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.method = packet.text;
     open.begun_micros = world_.now;
+    open.doubts = CountDoubts();
     open.audit = MakeCallAudit(judge_, packet.text, packet.is_guest);
     open.call->window_bytes = 0;
     open.call->SetNotify([this, name] { touched_.push_back(name); });
@@ -297,6 +304,7 @@ void ServiceReplica::Handle(const Packet& packet) {
     touched_.push_back(name);
   } else {
     at->second.audit->OnRequest(packet.text, machine_.state()->revision());
+    if (judge_.IsOwn(packet.text)) at->second.own_request = packet.text;
     call->Write(packet.text);
   }
 }
@@ -359,6 +367,7 @@ void ServiceReplica::Pump(CallName name, Open& open) {
   if (const std::string wrong = patience_.FindEarlyEnd(open.begun_micros, *status); !wrong.empty()) {
     world_.Fail("PatienceProp", host_.node, absl::StrCat("a call of ", open.method, " ", wrong));
   }
+  CheckOutcomeKnown(open, *status);
   packet.kind = Packet::Kind::kEnd;
   packet.text = status->text;
   packet.code = status->code;

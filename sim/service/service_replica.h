@@ -82,7 +82,10 @@ class ServiceReplica final : public Replica,
     std::unique_ptr<CallAudit> audit;
     Debt debt;
     int64_t begun_micros = 0;
-    int64_t checks = 0;  // CheckProgress has found the call open this many times.
+    int64_t checks = 0;       // CheckProgress has found the call open this many times.
+    std::string own_request;  // Holds the request if no other call has the same.
+    bool is_applied = false;  // This member has applied that request while the call was open.
+    uint64_t doubts = 0;      // CountDoubts returned this when the call began.
   };
 
   // runtime::Consensus
@@ -117,6 +120,10 @@ class ServiceReplica final : public Replica,
   void Handle(const Packet& packet);
   void Pump(CallName name, Open& open);
   void CheckTurn();
+  // These check that a failover fails no call whose outcome this member can know (replica_failover.cc).
+  uint64_t CountDoubts() const { return machine_.restores() + unknown_proposals_; }
+  void NoteApplied(const runtime::Command& command);
+  void CheckOutcomeKnown(const Open& open, const runtime::RpcStatus& status);
   // Runs once per election timeout (replica_progress.cc).
   void CheckProgress();
   void CheckCall(Open& open, bool awaits_cluster);
@@ -158,6 +165,7 @@ class ServiceReplica final : public Replica,
   uint64_t done_ = 0;              // Up to the end of the last turn.
   uint64_t restores_ = 0;
   bool has_proposed_ = false;
+  uint64_t unknown_proposals_ = 0;  // Counts the proposals whose outcome the driver could not tell.
   std::map<std::tuple<int64_t, int64_t, Term>, int64_t> lease_ages_;  // The key is an id, a deadline and a term.
   // These name the last leadership transfer, and say how long it has lasted while this member had no backlog.
   RequestId transfer_id_ = 0;

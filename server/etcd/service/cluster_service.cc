@@ -27,8 +27,9 @@ bool ArePeerUrls(const Urls& urls) {
 }
 
 template <typename Response>
-void SetMembers(const kvsm::proto::ChangeMemberReply& reply, Response& response) {
+std::string WithMembers(const kvsm::proto::ChangeMemberReply& reply, Response response = {}) {
   *response.mutable_members() = reply.members();
+  return response.SerializeAsString();
 }
 
 }  // namespace
@@ -52,23 +53,24 @@ void ClusterService::Register(ServiceMethods& methods) {
               ServiceUnary([this](std::string_view bytes, Call call) { List(bytes, std::move(call)); }));
 }
 
-void ClusterService::Run(const kvsm::Asker& asker, std::string_view method, std::string_view bytes, Done done) {
+void ClusterService::Run(Term term, const kvsm::Asker& asker, std::string_view method, std::string_view bytes,
+                         Done done) {
   const kvsm::Auth& auth = context_.keys().auth();
-  if (!context_.leads()) return done(StatusOf(Error::kLeaderChanged), "");
+  if (!LeadsIn(term)) return done(StatusOf(Error::kLeaderChanged), "");
   // The users and the table of members are current only once everything before this node's term is applied.
   if (!context_.duties.has_begun()) {
     context_.scheduler.RunAfter(kHearingMicros, [=, this, method = std::string(method), bytes = std::string(bytes)] {
-      Run(asker, method, bytes, done);
+      Run(term, asker, method, bytes, done);
     });
     return;
   }
   if (const Error denied = auth.IsRoot(asker); denied != Error::kNone) return done(StatusOf(denied), "");
-  queue_.push_back({std::string(method), std::string(bytes), std::move(done)});
+  queue_.push_back({term, CommandTag::Of(bytes), std::string(method), std::string(bytes), std::move(done)});
   if (queue_.size() == 1) BeginNext();
 }
 
 void ClusterService::BeginNext() {
-  const std::string method = std::move(queue_.front().method);
+  const std::string method = queue_.front().method;
   const std::string request = std::move(queue_.front().request);
   Begin(method, request, [this](const RpcStatus& status, std::string_view response) {
     const Done done = std::move(queue_.front().done);
@@ -80,6 +82,7 @@ void ClusterService::BeginNext() {
 }
 
 void ClusterService::Begin(std::string_view method, const std::string& bytes, Done done) {
+  if (!LeadsIn(queue_.front().term)) return done(StatusOf(Error::kLeaderChanged), "");
   const std::string_view name = method.substr(method.rfind('/') + 1);
   etcdserverpb::MemberAddRequest add;
   etcdserverpb::MemberRemoveRequest remove;
@@ -112,17 +115,16 @@ void ClusterService::List(std::string_view bytes, Call call) {
 
 // ---- The table, and the configuration behind it.
 
-void ClusterService::ChangeTable(ChangeMember::Action action, const Member& member, Done done, Then then) {
+void ClusterService::ChangeTable(ChangeMember::Action action, const Member& member, Done done) {
   ChangeMember change;
   change.set_action(action);
   *change.mutable_member() = member;
   const bool allows_learners = action == ChangeMember::ADD && context_.options.learners_max > 1;
   if (allows_learners) change.set_learners_max(context_.options.learners_max);
   const bool lacks_version = allows_learners && context_.keys().cluster_version() < kvsm::kClusterVersionLearners;
-  context_.submitter.Submit(
-      {}, CommandKind::kChangeMember, change.SerializeAsString(),
-      [=, done = std::move(done), then = std::move(then)](const RpcStatus& status, const kvsm::Reply& reply) {
-        kvsm::proto::ChangeMemberReply told;
+  context_.submitter.SubmitAsLeader(
+      queue_.front().term, queue_.front().tag, CommandKind::kChangeMember, change.SerializeAsString(),
+      [=, this, done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply) {
         if (lacks_version && status.text == StatusOf(Error::kTooManyLearners).text) {
           return done(Explained(Error::kTooManyLearners,
                                 "--max-learners needs cluster version 6: upgrade and start every member or remove "
@@ -130,13 +132,34 @@ void ClusterService::ChangeTable(ChangeMember::Action action, const Member& memb
                       "");
         }
         if (!status.ok()) return done(status, "");
-        told.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
-        then(told);
+        Finish(queue_.front().method, reply, done);
       });
 }
 
+void ClusterService::Finish(std::string_view method, const kvsm::Reply& reply, Done done) {
+  kvsm::proto::ChangeMemberReply told;
+  told.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
+  const uint64_t member = told.member().id();
+  if (method.ends_with("MemberUpdate")) return done({}, WithMembers<etcdserverpb::MemberUpdateResponse>(told));
+  if (method.ends_with("MemberRemove")) {
+    return Await(member, ChangeKind::kRemove, WithMembers<etcdserverpb::MemberRemoveResponse>(told), done);
+  }
+  if (method.ends_with("MemberPromote")) {
+    return Await(member, ChangeKind::kAddVoter, WithMembers<etcdserverpb::MemberPromoteResponse>(told), done);
+  }
+  etcdserverpb::MemberAddResponse added;
+  *added.mutable_member() = told.member();
+  // Of two voters both are needed: nothing is decided until the new one has started, and whoever is to start it waits
+  // for this answer.
+  const bool is_needed = !told.member().islearner() && context_.consensus->state().configuration().voters.size() == 1;
+  if (is_needed) return done({}, WithMembers(told, added));
+  Await(member, told.member().islearner() ? ChangeKind::kAddLearner : ChangeKind::kAddVoter, WithMembers(told, added),
+        done);
+}
+
 void ClusterService::Await(uint64_t member, ChangeKind change, std::string response, Done done) {
-  waiting_.push_back({member, change, std::move(response), std::move(done)});
+  const int64_t until_micros = context_.clock.ReadMonotonic().micros + context_.options.request_timeout_micros;
+  waiting_.push_back({member, change, std::move(response), std::move(done), until_micros});
   OnChanged();
 }
 
@@ -170,7 +193,7 @@ std::optional<MemberChange> ClusterService::NextStep() const {
 // the table it says nothing.
 void ClusterService::Reconcile() {
   if (context_.consensus == nullptr || is_changing_) return;
-  if (!context_.leads()) return EndWaiting(Error::kTimeoutDueToLeaderFail);
+  if (!context_.leads()) return FollowConfiguration();
   if (!context_.duties.has_begun() || context_.keys().members().last_number() == 0) return;
   const std::optional<MemberChange> step = NextStep();
   if (!step.has_value()) {
@@ -185,6 +208,14 @@ void ClusterService::Reconcile() {
       change, [this, step = *step](const Answer& answer) { OnStepEnded(step, answer); });
   is_changing_ = asked.ok();
   if (!asked.ok()) reconcile_.Set(kReconcileMicros, [this] { Reconcile(); });
+}
+
+void ClusterService::FollowConfiguration() {
+  if (waiting_.empty()) return;
+  const State& state = context_.consensus->state();
+  if (!NextStep().has_value() && state.log.configuration().index <= state.commit_index) return EndWaiting(Error::kNone);
+  if (context_.clock.ReadMonotonic().micros >= waiting_.back().until_micros) return EndWaiting(Error::kTimeout);
+  reconcile_.Set(kReconcileMicros, [this] { Reconcile(); });
 }
 
 void ClusterService::OnStepEnded(MemberChange step, const Answer& answer) {
@@ -212,7 +243,7 @@ void ClusterService::HearVoters(Done done, std::function<void()> then) {
 }
 
 void ClusterService::AwaitVoters(Hearing hearing, Done done, std::function<void()> then) {
-  if (!context_.leads()) return done(StatusOf(Error::kTimeoutDueToLeaderFail), "");
+  if (!LeadsIn(queue_.front().term)) return done(StatusOf(Error::kLeaderChanged), "");
   const auto& members = context_.keys().members().all();
   const bool all_active = std::all_of(members.begin(), members.end(), [this](const auto& member) {
     return member.second.islearner() || IsActive(member.first);
@@ -275,26 +306,11 @@ void ClusterService::Add(const etcdserverpb::MemberAddRequest& request, Done don
   Member member;
   *member.mutable_peerurls() = request.peerurls();
   member.set_islearner(request.islearner());
-  if (member.islearner()) return AddToTable(member, std::move(done));
+  if (member.islearner()) return ChangeTable(ChangeMember::ADD, member, std::move(done));
   HearVoters(done, [this, member, done] {
     const Error error = MayAddVoter();
     if (error != Error::kNone) return done(StatusOf(error), "");
-    AddToTable(member, done);
-  });
-}
-
-void ClusterService::AddToTable(const Member& member, Done done) {
-  ChangeTable(ChangeMember::ADD, member, done, [this, done](const kvsm::proto::ChangeMemberReply& reply) {
-    etcdserverpb::MemberAddResponse response;
-    *response.mutable_member() = reply.member();
-    SetMembers(reply, response);
-    // Of two voters both are needed: nothing is decided until the new one has started, and whoever is to start it waits
-    // for this answer.
-    const bool is_needed =
-        !reply.member().islearner() && context_.consensus->state().configuration().voters.size() == 1;
-    if (is_needed) return done({}, response.SerializeAsString());
-    const ChangeKind change = reply.member().islearner() ? ChangeKind::kAddLearner : ChangeKind::kAddVoter;
-    Await(reply.member().id(), change, response.SerializeAsString(), done);
+    ChangeTable(ChangeMember::ADD, member, done);
   });
 }
 
@@ -303,19 +319,11 @@ void ClusterService::Remove(const etcdserverpb::MemberRemoveRequest& request, Do
   const auto at = members.find(request.id());
   if (at == members.end()) return done(StatusOf(Error::kMemberNotFound), "");
   const Member member = at->second;
-  if (member.islearner()) return RemoveFromTable(member, std::move(done));
+  if (member.islearner()) return ChangeTable(ChangeMember::REMOVE, member, std::move(done));
   HearVoters(done, [this, member, done] {
     const Error error = MayRemoveVoter(member.id());
     if (error != Error::kNone) return done(StatusOf(error), "");
-    RemoveFromTable(member, done);
-  });
-}
-
-void ClusterService::RemoveFromTable(const Member& member, Done done) {
-  ChangeTable(ChangeMember::REMOVE, member, done, [this, done](const kvsm::proto::ChangeMemberReply& reply) {
-    etcdserverpb::MemberRemoveResponse response;
-    SetMembers(reply, response);
-    Await(reply.member().id(), ChangeKind::kRemove, response.SerializeAsString(), done);
+    ChangeTable(ChangeMember::REMOVE, member, done);
   });
 }
 
@@ -324,11 +332,7 @@ void ClusterService::Update(const etcdserverpb::MemberUpdateRequest& request, Do
   Member member;
   member.set_id(request.id());
   *member.mutable_peerurls() = request.peerurls();
-  ChangeTable(ChangeMember::UPDATE, member, done, [done](const kvsm::proto::ChangeMemberReply& reply) {
-    etcdserverpb::MemberUpdateResponse response;
-    SetMembers(reply, response);
-    done({}, response.SerializeAsString());
-  });
+  ChangeTable(ChangeMember::UPDATE, member, std::move(done));
 }
 
 void ClusterService::Promote(const etcdserverpb::MemberPromoteRequest& request, Done done) {
@@ -342,11 +346,7 @@ void ClusterService::Promote(const etcdserverpb::MemberPromoteRequest& request, 
   if (!HasCaughtUp(state, NodeOf(request.id())) || peer->progress.mode == ProgressMode::kProbe) {
     return done(StatusOf(Error::kLearnerNotReady), "");
   }
-  ChangeTable(ChangeMember::PROMOTE, at->second, done, [this, done](const kvsm::proto::ChangeMemberReply& reply) {
-    etcdserverpb::MemberPromoteResponse response;
-    SetMembers(reply, response);
-    Await(reply.member().id(), ChangeKind::kAddVoter, response.SerializeAsString(), done);
-  });
+  ChangeTable(ChangeMember::PROMOTE, at->second, std::move(done));
 }
 
 // ---- Who is there from the beginning.

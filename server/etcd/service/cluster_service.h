@@ -28,8 +28,12 @@ class ClusterService {
   explicit ClusterService(ServiceContext& context);
   void Register(ServiceMethods& methods);
 
-  // Carries out a method at this node, which leads, if `asker` may ask for it.
-  void Run(const kvsm::Asker& asker, std::string_view method, std::string_view request, Submitter::CallDone done);
+  // Carries out a method at this node, while it leads in `term`, if `asker` may ask for it.
+  void Run(Term term, const kvsm::Asker& asker, std::string_view method, std::string_view request,
+           Submitter::CallDone done);
+  // Completes a method that has changed the table with `reply`, once the configuration has followed. This node need
+  // not lead.
+  void Finish(std::string_view method, const kvsm::Reply& reply, Submitter::CallDone done);
 
   // Tells the cluster this member's name and where its clients find it, until the cluster has heard it; the leader of
   // a new cluster tells it of its founders before.
@@ -52,27 +56,28 @@ class ClusterService {
     ChangeKind change;  // Of the configuration.
     std::string response;
     Done done;
+    int64_t until_micros = 0;  // A node that does not lead gives up at this time.
   };
 
+  bool LeadsIn(Term term) const { return context_.leads() && context_.consensus->state().current_term == term; }
   void List(std::string_view bytes, Call call);
   // One of these at a time.
   void Begin(std::string_view method, const std::string& request, Done done);
   void BeginNext();
   void Add(const etcdserverpb::MemberAddRequest& request, Done done);
-  void AddToTable(const etcdserverpb::Member& member, Done done);
   void Remove(const etcdserverpb::MemberRemoveRequest& request, Done done);
-  void RemoveFromTable(const etcdserverpb::Member& member, Done done);
   void Update(const etcdserverpb::MemberUpdateRequest& request, Done done);
   void Promote(const etcdserverpb::MemberPromoteRequest& request, Done done);
 
-  // Changes the table. `then` is called if it has been changed; else `done`.
-  using Then = std::function<void(const kvsm::proto::ChangeMemberReply& reply)>;
-  void ChangeTable(kvsm::proto::ChangeMember::Action action, const etcdserverpb::Member& member, Done done, Then then);
+  // Changes the table for the request that is under way, and finishes that request.
+  void ChangeTable(kvsm::proto::ChangeMember::Action action, const etcdserverpb::Member& member, Done done);
   // Answers `done` with this response once the configuration has followed.
   void Await(uint64_t member, ChangeKind change, std::string response, Done done);
 
   // Takes the configuration one step to what the table says.
   void Reconcile();
+  // Answers those that wait once another leader has changed the configuration.
+  void FollowConfiguration();
   std::optional<MemberChange> NextStep() const;
   void OnStepEnded(MemberChange step, const Answer& answer);
   // Answers all that wait.
@@ -96,6 +101,8 @@ class ClusterService {
 
   ServiceContext& context_;
   struct Queued {
+    Term term = 0;
+    std::optional<CommandTag> tag;
     std::string method;
     std::string request;
     Done done;

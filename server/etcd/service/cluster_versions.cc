@@ -163,7 +163,8 @@ void ClusterVersions::TryToRaise() {
   if (version <= context_.keys().cluster_version()) return;
   if (is_proposing_ || !context_.duties.has_begun() || FindMemberBelow(version).has_value()) return;
   is_proposing_ = true;
-  Propose(version, /*is_downgraded=*/false, [this](const RpcStatus&, const kvsm::Reply&) { is_proposing_ = false; });
+  Propose(version, /*is_downgraded=*/false, std::nullopt,
+          [this](const RpcStatus&, const kvsm::Reply&) { is_proposing_ = false; });
 }
 
 std::optional<NodeId> ClusterVersions::FindMemberBelow(uint32_t version) const {
@@ -180,11 +181,20 @@ std::optional<NodeId> ClusterVersions::FindMemberBelow(uint32_t version) const {
   return std::nullopt;
 }
 
-void ClusterVersions::Propose(uint32_t version, bool is_downgraded, Submitter::Done done) {
+void ClusterVersions::Propose(uint32_t version, bool is_downgraded, const std::optional<CommandTag>& tag,
+                              Submitter::Done done) {
   kvsm::proto::SetClusterVersion command;
   command.set_version(version);
   command.set_is_downgraded(is_downgraded);
-  context_.submitter.Submit({}, kvsm::CommandKind::kSetClusterVersion, command.SerializeAsString(), std::move(done));
+  context_.submitter.SubmitAsLeader(context_.consensus->state().current_term, tag,
+                                    kvsm::CommandKind::kSetClusterVersion, command.SerializeAsString(),
+                                    std::move(done));
+}
+
+std::string ClusterVersions::DowngradeResult() const {
+  etcdserverpb::DowngradeResponse response;
+  response.set_version(absl::StrCat(context_.keys().cluster_version()));
+  return response.SerializeAsString();
 }
 
 void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes, Submitter::CallDone done) {
@@ -225,7 +235,7 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
   etcdserverpb::DowngradeResponse response;
   response.set_version(absl::StrCat(request.action() == DowngradeRequest::VALIDATE ? keys.cluster_version() : target));
   if (request.action() == DowngradeRequest::VALIDATE) return done({}, response.SerializeAsString());
-  Propose(target, /*is_downgraded=*/!cancels,
+  Propose(target, /*is_downgraded=*/!cancels, CommandTag::Of(bytes),
           [done = std::move(done), response](const RpcStatus& status, const kvsm::Reply&) {
             done(status, response.SerializeAsString());
           });

@@ -38,6 +38,8 @@ class ClusterVersions {
 
   // Serves a Downgrade request on the leader.
   void Downgrade(const kvsm::Asker& asker, std::string_view bytes, Submitter::CallDone done);
+  // Returns the encoded response of a Downgrade that has taken effect.
+  std::string DowngradeResult() const;
 
  private:
   void AwaitVersion(uint32_t version, int64_t deadline_micros, std::shared_ptr<ServiceCall> call,
@@ -46,7 +48,7 @@ class ClusterVersions {
   void TryToRaise();
   // Returns the first member that is disconnected or does not support `version`. Requires: this member leads.
   std::optional<NodeId> FindMemberBelow(uint32_t version) const;
-  void Propose(uint32_t version, bool is_downgraded, Submitter::Done done);
+  void Propose(uint32_t version, bool is_downgraded, const std::optional<CommandTag>& tag, Submitter::Done done);
 
   ServiceContext& context_;
   // Holds the cluster version and the downgrade flag that were last passed to the SideChannel and the ServiceObserver.

@@ -366,13 +366,7 @@ TEST_F(KvServiceTest, WritesGoOnUnderTheNextLeader) {
   Begin();
   EXPECT_TRUE(Put(follower, "a", "1").ok());
   cluster->Stop(leader);
-  // Asked for before anybody knows of a leader: it waits for one.
-  const RpcStatus status = Put(follower, "a", "2");
-  if (!status.ok()) {
-    // It went to the old leader: then its end is not known.
-    EXPECT_EQ(status.text, TextOf(Error::kTimeoutDueToLeaderFail));
-    EXPECT_TRUE(Put(follower, "a", "2").ok());
-  }
+  EXPECT_TRUE(Put(follower, "a", "2").ok());
   EXPECT_EQ(Get(follower, "a"), "2");
   cluster->Start(leader);
   EXPECT_EQ(Get(leader, "a"), "2");

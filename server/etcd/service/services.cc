@@ -61,6 +61,7 @@ struct Services::Parts {
   CorruptionCheck corruption;
   AuthService auth;
   QuotaKeeper quota_keeper;
+  uint64_t restores_told = 0;
   bool has_reported_users = false;
   bool has_reported_znodes = false;
   kvsm::Machine::Alarms reported_alarms;
@@ -97,6 +98,9 @@ void Services::Parts::ReportLeader() {
 }
 
 void Services::Parts::OnApplied() {
+  if (std::exchange(restores_told, context.machine.restores()) != context.machine.restores()) {
+    context.submitter.OnRestored();
+  }
   if (context.keys().auth().was_used() && !std::exchange(has_reported_users, true)) context.observer.OnHasUsers();
   if (context.keys().znodes() != nullptr && !std::exchange(has_reported_znodes, true)) context.observer.OnHasZnodes();
   context.quota.OnApplied();
@@ -124,9 +128,10 @@ Services::Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const
   machine.SetSlice(options.slice);
   machine.state()->work().SetThresholdDivisor(options.threshold_divisor);
   machine.SetReplyLimit([&context = parts_->context](const Command& command) {
-    return context.submitter.MayAwait(command.term) ? context.responses.WriteRoom() : 0;
+    return context.submitter.MayAwait(command) ? context.responses.WriteRoom() : 0;
   });
   machine.SetApplied([this] { parts_->OnApplied(); });
+  machine.SetReplied(std::bind_front(&Submitter::OnApplied, &parts_->context.submitter));
   machine.SetCheckApplied([this](Index index) { parts_->corruption.OnCheckApplied(index); });
   machine.SetUnsupported([this](const absl::Status& why) { parts_->context.observer.OnUnsupportedCommand(why); });
   parts_->context.reads.SetCaughtUp([this] {
@@ -144,7 +149,12 @@ Services::Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const
         if (method == ClusterVersions::kDowngradeMethod) {
           return parts_->versions.Downgrade(asker, request, std::move(done));
         }
-        parts_->cluster.Run(asker, method, request, std::move(done));
+        parts_->cluster.Run(parts_->context.consensus->state().current_term, asker, method, request, std::move(done));
+      });
+  parts_->context.submitter.SetFinish(
+      [this](std::string_view method, const kvsm::Reply& reply, Submitter::CallDone done) {
+        if (method == ClusterVersions::kDowngradeMethod) return done({}, parts_->versions.DowngradeResult());
+        parts_->cluster.Finish(method, reply, std::move(done));
       });
 }
 
@@ -153,6 +163,7 @@ Services::~Services() {
   parts_->context.machine.SetCheckApplied(nullptr);
   parts_->context.machine.SetUnsupported(nullptr);
   parts_->context.machine.SetReplyLimit(nullptr);
+  parts_->context.machine.SetReplied(nullptr);
 }
 
 void Services::Register(RpcMethods& methods) {

@@ -20,6 +20,15 @@ bool IsClients(CommandKind kind) {
 // Only the replies to these commands can be large, since they hold keys and values.
 bool MayReturnKeys(CommandKind kind) { return kvsm::PlainKind(kind) <= CommandKind::kTxn; }
 
+CommandKind KindOf(const Command& command) {
+  return kvsm::PlainKind(static_cast<CommandKind>(command.bytes.empty() ? 0 : command.bytes.front()));
+}
+
+// A batch of ZooKeeper requests has no tag, but may end with any bytes.
+std::optional<CommandTag> TagOf(const Command& command) {
+  return KindOf(command) == CommandKind::kZnodes ? std::nullopt : CommandTag::Of(command.bytes);
+}
+
 // Leaves space for the fields around a forwarded reply.
 constexpr uint64_t kForwardedBytesMax = Pieces::kUnfinishedBytesMax - 1024;
 
@@ -59,6 +68,14 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clo
 
 void Submitter::Submit(const kvsm::Asker& asker, CommandKind kind, std::string_view body, Done done) {
   SubmitAndKeep(asker, kind, body, WithoutBytes(std::move(done)));
+}
+
+void Submitter::SubmitAsLeader(Term term, const std::optional<CommandTag>& tag, CommandKind kind, std::string_view body,
+                               Done done) {
+  LeaderRequest request = MakeRequest({}, kind, body);
+  request.own_term = term;
+  if (tag.has_value()) tag->AppendTo(request.body);
+  router_.Route(std::move(request), nullptr, std::bind_front(DeliverReply, WithoutBytes(std::move(done))));
 }
 
 void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::string_view body, KeepingDone done) {
@@ -120,6 +137,19 @@ void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::st
       });
 }
 
+bool Submitter::MayAwait(const Command& command) const { return router_.MayAwait(command.term, TagOf(command)); }
+
+void Submitter::OnApplied(const Command& command, std::string& reply) {
+  if (const std::optional<CommandTag> tag = TagOf(command); router_.Awaits(tag)) {
+    // Copying a long reply would hold up the event loop.
+    const bool takes = MayReturnKeys(KindOf(command)) && reply.size() > options_.Threshold(Pieces::kPieceBytes);
+    const SharedBytes own(takes ? std::exchange(reply, {}) : std::string(reply));
+    if (takes) kvsm::EncodeReply(Error::kResponseOmitted, kvsm::DecodeReply(own.view())->revision, reply);
+    router_.OnOwnApplied(*tag, own);
+  }
+  router_.OnApplied(command.term);
+}
+
 SharedBytes Submitter::EncodeCommand(const LeaderRequest& request) {
   return SharedBytes(kvsm::EncodeCommand(static_cast<CommandKind>(request.kind), log_clock_.Millis(consensus_->state()),
                                          request.body));
@@ -154,6 +184,13 @@ void Submitter::CallForwarded(const LeaderRequest& request, CallDone done) {
   kvsm::Asker asker;
   if (!request.user.empty()) asker = {kvsm::Asker::Kind::kUser, request.user, request.user_since};
   local_call_(asker, request.method, request.body, std::move(done));
+}
+
+void Submitter::FinishCall(std::string_view method, const SharedBytes& bytes, CallDone done) {
+  const auto finish = [&](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+    status.ok() ? finish_(method, reply, std::move(done)) : done(status, "");
+  };
+  DeliverReply(finish, {}, bytes);
 }
 
 }  // namespace lockstep::runtime

@@ -15,6 +15,7 @@
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
 #include "runtime/limits/admission_queue.h"
+#include "runtime/machine/state_machine.h"
 #include "server/common/request_router.h"
 #include "server/common/side_channel.h"
 #include "server/etcd/service/options.h"
@@ -42,7 +43,13 @@ class Submitter final : private RequestRouter::Protocol {
   // have been done), kTooManyRequests, kStopped, kNoLeader; RpcCode::kDeadlineExceeded, if no leader was there to take
   // it.
   void Submit(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, Done done);
-  // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
+  // Does the same for a command that rests on what this node knew as the leader of `term`. The command is appended in
+  // that term, or fails with kLeaderChanged and has no effect.
+  // The command of a forwarded method passes on the `tag` of its request.
+  void SubmitAsLeader(Term term, const std::optional<CommandTag>& tag, kvsm::CommandKind kind, std::string_view body,
+                      Done done);
+  // The same as Submit for a caller who may need more than one turn for the reply: its body lies in `bytes`, and
+  // lasts with them.
   using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
   void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
   // Does the same for a client's `call`, through an AdmissionQueue. If that ends the call, `done` is not called.
@@ -57,15 +64,21 @@ class Submitter final : private RequestRouter::Protocol {
   using LocalCall =
       std::function<void(const kvsm::Asker& asker, std::string_view method, std::string_view request, CallDone done)>;
   void SetLocalCall(LocalCall local) { local_call_ = std::move(local); }
+  // `finish` completes a forwarded method whose command has succeeded with `reply`, if its leader has been replaced.
+  using Finish = std::function<void(std::string_view method, const kvsm::Reply& reply, CallDone done)>;
+  void SetFinish(Finish finish) { finish_ = std::move(finish); }
   void CallLeader(const kvsm::Asker& asker, std::string method, std::string_view request, CallDone done);
 
   // The leader refuses a forwarded command with the status that `check` returns for its kind, unless that is OK.
   void SetForwardedCheck(std::function<RpcStatus(kvsm::CommandKind)> check) { forwarded_check_ = std::move(check); }
 
-  // These five are described in RequestRouter.
+  // Takes note of a command that this node has applied. If it takes a long `reply`, it leaves kResponseOmitted there.
+  void OnApplied(const Command& command, std::string& reply);
+  // The following methods are described in RequestRouter.
+  void OnRestored() { router_.OnRestored(); }
   void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
-  bool MayAwait(Term term) const { return router_.MayAwait(term); }
+  bool MayAwait(const Command& command) const;
   const AdmissionQueue& admission() const { return admission_; }
   size_t open() const { return router_.open(); }
   uint64_t failed() const { return router_.failed(); }
@@ -79,6 +92,7 @@ class Submitter final : private RequestRouter::Protocol {
                          uint64_t bytes_max) override;
   std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
   void CallForwarded(const LeaderRequest& request, CallDone done) override;
+  void FinishCall(std::string_view method, const SharedBytes& bytes, CallDone done) override;
 
   Scheduler& scheduler_;
   const LogClock& log_clock_;
@@ -86,6 +100,7 @@ class Submitter final : private RequestRouter::Protocol {
   const ServiceOptions& options_;
   const Consensus* consensus_ = nullptr;
   LocalCall local_call_;
+  Finish finish_;
   std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
   AdmissionQueue admission_;
   RequestRouter router_;
