@@ -366,7 +366,7 @@ Error Machine::RunKeepAlive(const Command& command, std::string& reply) {
 }
 
 Error Machine::RunExpireLeases(const Command& command) {
-  // Only a new leader, whose log clock has not started, proposes this command without a time.
+  // Without a time, this command extends the leases of ZooKeeper's servers (znodes::State::NeedsExtension).
   if (command.log_millis == 0 && znodes_->state() != nullptr) znodes_->state()->ExtendLeases(log_millis_);
   auth_.Expire(log_millis_, kExpiredMax);
   proto::ExpireLeasesReply response;

@@ -24,11 +24,11 @@
 namespace lockstep::znodes {
 
 // An OwnerId identifies one server process, and changes when the server restarts. It is drawn at random, and is never
-// 0.
+// 0. Servers of releases up to 0.3.0 have positive ids, and rely on each new leader to extend their leases. Later ones
+// have negative ids, and do not.
 using OwnerId = int64_t;
 
-// A new leader extends every lease so that at least this much time remains on it, which gives the servers time to find
-// the new leader.
+// An extension (State::ExtendLeases) leaves at least this much time on every lease.
 inline constexpr int64_t kLeaseExtensionMillis = 3000;
 
 struct BatchHeader {

@@ -29,6 +29,10 @@ void Sessions::Visit(absl::FunctionRef<void(const SessionRow&)> visitor) const {
   work_.Spend(sessions_.size());
 }
 
+void Sessions::VisitLeases(absl::FunctionRef<void(OwnerId, std::optional<int64_t>)> visitor) const {
+  for (const auto& [id, owner] : owners_) visitor(id, owner.deadline_millis);
+}
+
 std::optional<SessionId> Sessions::FirstExpired(int64_t clock_millis) const {
   for (const auto& [id, owner] : owners_) {
     const auto& [timeout_millis, session] = *owner.by_timeout.begin();

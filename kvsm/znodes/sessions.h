@@ -29,6 +29,8 @@ class Sessions final : public RowSource {
   const SessionRow* Find(SessionId id) const;
   // Visits the sessions in the order of their ids.
   void Visit(absl::FunctionRef<void(const SessionRow&)> visitor) const;
+  // Visits each server that owns sessions, with the end of its lease.
+  void VisitLeases(absl::FunctionRef<void(OwnerId, std::optional<int64_t> deadline_millis)> visitor) const;
   // Returns an expired session, or nullopt if there is none. A session expires one session timeout after the lease of
   // the server that owns it has lapsed.
   std::optional<SessionId> FirstExpired(int64_t clock_millis) const;

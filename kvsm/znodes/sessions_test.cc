@@ -71,7 +71,26 @@ TEST_F(ZnodeSessions, ASessionOutlivesItsOwnersLeaseByItsTimeout) {
   ExpectDueAfter(2000 + kLeaseMillis + kTimeoutMillis);
 }
 
-TEST_F(ZnodeSessions, ANewLeaderGivesAFullTimeout) {
+TEST_F(ZnodeSessions, ReportsWhatIsLeftOfTheLeases) {
+  EXPECT_EQ(state->LeaseLeftMillis(owner, kLeaseMillis + 1), -1);
+  EXPECT_EQ(state->LeaseLeftMillis(owner + 1, 0), std::nullopt);
+  EXPECT_EQ(state->LongestLeaseMillis(/*other_than=*/owner), 0);
+  ++owner;
+  log_millis = 500;
+  Apply({});
+  EXPECT_EQ(state->LongestLeaseMillis(/*other_than=*/owner), kLeaseMillis - 500);
+}
+
+TEST_F(ZnodeSessions, OnlyOlderServersAndAStoppedClockNeedAnExtension) {
+  EXPECT_TRUE(state->NeedsExtension(0));
+  owner = -7;
+  log_millis = 500;
+  Connect(1);
+  EXPECT_FALSE(state->NeedsExtension(500));
+  EXPECT_TRUE(state->NeedsExtension(499));
+}
+
+TEST_F(ZnodeSessions, AnExtensionGivesAFullTimeout) {
   state->ExtendLeases(50'000);
   ExpectDueAfter(53'000 + kTimeoutMillis);
 }

@@ -1,5 +1,6 @@
 #include "kvsm/znodes/state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "kvsm/znodes/acl.h"
@@ -43,6 +44,16 @@ bool State::ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* o
 
 void State::ExtendLeases(int64_t log_millis) { parts_->commands.ExtendLeases(log_millis); }
 
+bool State::NeedsExtension(int64_t log_millis) const {
+  const Tables& tables = parts_->tables;
+  // Only a command starts a clock that has not run yet, or whose log time has been set back.
+  bool is_needed = tables.head.log_millis < 0 || tables.head.log_millis > log_millis;
+  tables.sessions.VisitLeases([&is_needed](OwnerId owner, std::optional<int64_t> deadline_millis) {
+    is_needed = is_needed || owner > 0 || !deadline_millis.has_value();
+  });
+  return is_needed;
+}
+
 void State::DisownSessions() { parts_->tables.sessions.DisownAll(); }
 
 void State::SetConfig(std::string_view servers, Observer* observer) { parts_->commands.SetConfig(servers, observer); }
@@ -59,6 +70,23 @@ Statistics State::statistics() const {
           .ephemerals = tables.tree.ephemeral_count(),
           .sessions = tables.sessions.size(),
           .bytes = tables.tree.bytes() + kSessionQuotaBytes * tables.sessions.size()};
+}
+
+std::optional<int64_t> State::LeaseLeftMillis(OwnerId owner, int64_t log_millis) const {
+  std::optional<int64_t> left;
+  parts_->tables.sessions.VisitLeases([&](OwnerId any, std::optional<int64_t> deadline_millis) {
+    if (any == owner && deadline_millis.has_value()) left = *deadline_millis - parts_->tables.ClockAt(log_millis);
+  });
+  return left;
+}
+
+int64_t State::LongestLeaseMillis(OwnerId other_than) const {
+  int64_t longest = 0;
+  parts_->tables.sessions.VisitLeases([&](OwnerId owner, std::optional<int64_t> deadline_millis) {
+    if (owner == other_than) return;
+    longest = std::max(longest, deadline_millis.value_or(0) - parts_->tables.head.clock_millis);
+  });
+  return longest;
 }
 
 Error State::Read(const Operation& read, SessionId session, Identities identities, size_t bytes_max,

@@ -66,8 +66,11 @@ class State {
   // (batch.h), and a session ends once that lease has been lapsed for longer than the session's timeout. Container and
   // TTL nodes are deleted once their deadline has passed. One command expires a bounded number of sessions and nodes.
   bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
-  // Gives every session a full timeout from `log_millis` on. It is called when a new leader takes over.
+  // Gives every session a full timeout from `log_millis` on.
   void ExtendLeases(int64_t log_millis);
+  // Returns true if a new leader must have ExtendLeases applied before it resumes log time at `log_millis`. That is so
+  // after an import, and while a server with a positive OwnerId owns sessions.
+  bool NeedsExtension(int64_t log_millis) const;
   // Changes the password and the epoch of every session, so that no client can resume it, and no record that was made
   // before affects it. The session and its ephemeral nodes remain until they expire.
   void DisownSessions();
@@ -78,11 +81,16 @@ class State {
 
   // ---- Reads.
 
-  // Returns true if a command has paused in the middle of a transaction. Only zxid() and statistics() may be read then.
+  // Returns true if a command has paused in the middle of a transaction. Only the next four methods may be called then.
   bool is_in_transaction() const;
   // Returns the zxid of the last complete transaction.
   Zxid zxid() const;
   Statistics statistics() const;
+  // Returns the time that is left of the lease of `owner` at the log timestamp `log_millis`, which is negative if the
+  // lease has lapsed. Returns nothing if that server owns no session.
+  std::optional<int64_t> LeaseLeftMillis(OwnerId owner, int64_t log_millis) const;
+  // Returns the longest time that is left of the lease of any server except `other_than`, or 0.
+  int64_t LongestLeaseMillis(OwnerId other_than) const;
 
   // Executes exists, getData, getACL, getChildren, getChildren2, getEphemerals or getAllChildrenNumber. Returns the
   // response's error, and appends its body to `out` if that is kOk. Returns kMarshallingError if the body would be

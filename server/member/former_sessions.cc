@@ -81,6 +81,8 @@ class SessionFinder final : private kvsm::ImageParser::Handler {
       batches.insert(batches.begin(), CorruptAlarmCommand(AlarmRequest::DEACTIVATE, member));
       batches.push_back(CorruptAlarmCommand(AlarmRequest::ACTIVATE, member));
     }
+    // The former members may have renewed leases of which this log knows nothing, so every lease is extended.
+    batches.push_back(kvsm::EncodeCommand(kvsm::CommandKind::kExpireLeases, 0, ""));
     return batches;
   }
 

@@ -95,6 +95,8 @@ class Judge {
   void Fail(const char* property, std::string evidence, NodeId node = kNoNode);
   // Keeps the run going for `micros`, because a call may be stuck.
   void ExtendRun(int64_t micros) { extended_until_ = world_.now + micros; }
+  // Returns, by term, for how long leaders have led without a backlog since `lease` got this deadline.
+  std::map<Term, int64_t>& AgesOf(int64_t lease, int64_t deadline_millis) { return ages_[{lease, deadline_millis}]; }
   bool is_run_extended() const { return world_.now < extended_until_; }
   void OnProposalFailed() { ++proposals_failed_; }
   // Returns a number that grows whenever a command that a member has proposed for itself may have been lost.
@@ -218,6 +220,7 @@ class Judge {
     Term term = 0;  // In which it was asked for.
   };
   std::map<int64_t, Promised> promises_;
+  std::map<std::pair<int64_t, int64_t>, std::map<Term, int64_t>> ages_;
   std::map<int64_t, Term> kept_in_;
   uint32_t cluster_version_ = 0;
   uint64_t proposals_failed_ = 0;

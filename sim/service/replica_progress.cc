@@ -18,6 +18,8 @@ constexpr int64_t kUnhinderedChecksMax = 3;
 // A transfer's target may be storing entries or its vote for two quorum checks. On slow hardware, each takes two
 // writes.
 constexpr int64_t kWritesPerTransferMax = 4;
+// A change of leader may extend a lease by this much more than the time without a leader.
+constexpr int64_t kLostMicrosMax = 1'250'000;
 // A lock's waiter notices this soon that its caller has gone.
 constexpr int64_t kHeldMicrosMax = 500'000;
 
@@ -118,7 +120,8 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   judge_.ExtendRun(2 * scenario.election_timeout_micros);
 }
 
-// Counts the time for which this member has led without a backlog, since each lease's last renewal.
+// Counts the time for which this leader and the earlier ones have led without a backlog, since each lease's last
+// renewal.
 void ServiceReplica::CheckLeasesExpire() {
   const int64_t interval = world_.scenario.election_timeout_micros;
   // The driver's latency is a sample, which can miss the slow write that has stretched its timers.
@@ -140,7 +143,12 @@ void ServiceReplica::CheckLeasesExpire() {
   }
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {
-    const int64_t micros = lease_ages_[{id, lease.deadline_millis, state().current_term}] += interval;
+    std::map<Term, int64_t>& ages = judge_.AgesOf(id, lease.deadline_millis);
+    int64_t micros = ages[state().current_term] += interval;
+    for (const auto& [term, age] : ages) {
+      if (term >= state().current_term) break;
+      micros += std::max<int64_t>(0, age - kLostMicrosMax - kUnhinderedChecksMax * interval);
+    }
     if ((micros - kUnhinderedChecksMax * interval) / 1'000'000 <= lease.ttl_seconds) continue;
     world_.Fail(
         "LeaseNotLateProp", host_.node,

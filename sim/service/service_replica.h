@@ -166,7 +166,6 @@ class ServiceReplica final : public Replica,
   uint64_t restores_ = 0;
   bool has_proposed_ = false;
   uint64_t unknown_proposals_ = 0;  // Counts the proposals whose outcome the driver could not tell.
-  std::map<std::tuple<int64_t, int64_t, Term>, int64_t> lease_ages_;  // The key is an id, a deadline and a term.
   // These name the last leadership transfer, and say how long it has lasted while this member had no backlog.
   RequestId transfer_id_ = 0;
   int64_t transfer_micros_ = 0;

@@ -48,7 +48,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       turns(scheduler, machine),
       responses(clock, scheduler, turns, options),
       submitter(clock, scheduler, log_clock, responses, options),
-      duties(scheduler, machine, log_clock, submitter),
+      duties(scheduler, machine, log_clock),
       reads(clock, scheduler, options.request_timeout_micros, EtcdStatusOf),
       prefetcher(machine, options),
       collection(clock, scheduler, machine),

@@ -2,11 +2,13 @@
 // leases that are not renewed.
 //
 // A new leader first proposes a command that expires leases. The reply to that command proves that all entries of
-// earlier terms have been applied. The reply also contains the log's latest timestamp, and the clock resumes from
-// there.
+// earlier terms have been applied, and the clock resumes from the log's latest timestamp. The time since that timestamp
+// is lost, which extends every lease and session. A leader therefore writes its time into an idle log once a second,
+// for as long as any lease or session exists.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 
+#include <cstdint>
 #include <functional>
 #include <utility>
 
@@ -14,16 +16,16 @@
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/log_clock.h"
-#include "server/etcd/service/submitter.h"
+#include "runtime/lifetime.h"
 #include "server/store/kv_machine.h"
 
 namespace lockstep::runtime {
 
 class LeaderDuties {
  public:
-  LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock, Submitter& submitter)
-      : machine_(machine), log_clock_(log_clock), submitter_(submitter), tick_(scheduler) {}
-  void Attach(const Consensus& consensus) { consensus_ = &consensus; }
+  LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock)
+      : scheduler_(scheduler), machine_(machine), log_clock_(log_clock), tick_(scheduler) {}
+  void Attach(Consensus& consensus) { consensus_ = &consensus; }
 
   // Returns true if this node is the leader and has applied all entries of earlier terms.
   bool has_begun() const { return consensus_ != nullptr && log_clock_.is_running(consensus_->state()); }
@@ -36,16 +38,20 @@ class LeaderDuties {
  private:
   void Begin();
   void Tick();
-  void Expire();
+  // Proposes a command that expires leases at `log_millis`. It is never forwarded to another leader. `done` is called
+  // in a later task, and only within the same term.
+  void Expire(int64_t log_millis, std::function<void(bool is_applied)> done);
+  bool NeedsExtension() const;
 
+  Scheduler& scheduler_;
   const KvMachine& machine_;
   LogClock& log_clock_;
-  Submitter& submitter_;
-  const Consensus* consensus_ = nullptr;
+  Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
   Term term_ = 0;          // Holds the term in which this node leads, or 0 if it does not lead.
   bool expiring_ = false;  // The flag is set while a command that expires leases is in flight.
   Timer tick_;
+  Lifetime lifetime_;
 };
 
 }  // namespace lockstep::runtime

@@ -27,6 +27,32 @@ TEST(RenewalTest, OutlastsAnElection) {
   EXPECT_EQ(renewed.ttl(), 30);
 }
 
+// The log is idle, so only the leaders' own entries carry the time from one term to the next.
+TEST(ExpiryTest, AnElectionExtendsALeaseByAtMostItsLengthAndASecond) {
+  constexpr int64_t kSecondMicros = 1'000'000;
+  ServiceCluster cluster(3);
+  cluster.StartAll();
+  uint32_t leader = cluster.cluster().AwaitLeader();
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(10);
+  etcdserverpb::LeaseGrantResponse granted;
+  ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Lease/LeaseGrant", grant, &granted).ok());
+  for (int elections = 0; elections < 2; ++elections) {
+    cluster.clock().Advance(9 * kSecondMicros / 2);
+    cluster.Stop(leader);
+    leader = cluster.cluster().AwaitLeader();
+    cluster.StartAll();
+  }
+  cluster.clock().Advance(kSecondMicros / 2);
+  EXPECT_NE(cluster.keys(leader).FindLease(granted.id()), nullptr);
+  cluster.clock().Advance(3 * kSecondMicros);
+  EXPECT_EQ(cluster.keys(leader).FindLease(granted.id()), nullptr);
+
+  const int64_t log_millis = cluster.keys(leader).log_millis();
+  cluster.clock().Advance(5 * kSecondMicros);
+  EXPECT_EQ(cluster.keys(leader).log_millis(), log_millis) << "a cluster without leases writes nothing";
+}
+
 TEST(TimeToLiveTest, TheListOfKeysObeysTheResponseLimit) {
   ServiceCluster cluster(1);
   cluster.options.response_bytes_max = 2500;

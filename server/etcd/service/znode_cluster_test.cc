@@ -191,6 +191,24 @@ TEST_F(ZnodeClusterTest, TheLeaderExpiresManySessionsWithoutPausing) {
   EXPECT_EQ(sessions(), 0);
 }
 
+// The session's server has gone, so the session is due after a lease of 2 s and a timeout of 4 s.
+TEST_F(ZnodeClusterTest, ANewLeaderRestartsOnlyTheTimeoutsOfOlderServers) {
+  for (const znodes::OwnerId owner : {-1, 1}) {
+    Start();
+    ASSERT_TRUE(Submit(ZnodeWriter(owner).Batch()));
+    cluster_.clock().Advance(4 * kSecondMicros);
+    cluster_.Stop(leader_);
+    leader_ = cluster_.cluster().AwaitLeader();
+    const auto sessions = [this] { return cluster_.keys(leader_).znodes()->statistics().sessions; };
+    cluster_.clock().Advance(kSecondMicros);
+    EXPECT_EQ(sessions(), 1);
+    cluster_.clock().Advance(2 * kSecondMicros);
+    EXPECT_EQ(sessions(), owner > 0 ? 1 : 0);
+    cluster_.clock().Advance(5 * kSecondMicros);
+    EXPECT_EQ(sessions(), 0);
+  }
+}
+
 TEST_F(ZnodeClusterTest, ANewLeaderIsReportedOnce) {
   Start();
   int changes = 0;
