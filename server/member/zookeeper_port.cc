@@ -16,21 +16,19 @@
 namespace lockstep::runtime {
 namespace {
 
-// These two durations are counted in election timeouts. The first is the minimum length of the lease that keeps
-// the ZooKeeper server's sessions alive, and is long enough to outlast one election. The second is how long the
-// server may be without that lease before it closes its client connections.
+// The lease that keeps the ZooKeeper server's sessions alive lasts at least this many configured election timeouts, so
+// that slow links can renew it. It does not follow the timeout in force, because it delays the expiry of sessions.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
-constexpr int64_t kElectionTimeoutsPerCutOff = 4;
+// Many of ZooKeeper's clients give up their locks when they are disconnected, so a member that cannot apply entries
+// keeps them for this many election timeouts.
+constexpr int64_t kElectionTimeoutsPerStall = 2;
+constexpr int64_t kStallPollsPerElectionTimeout = 4;
 constexpr int64_t kAdminRetryMicros = 1000;
-
-int32_t ElectionTimeoutsInMillis(const Settings& settings, int64_t count) {
-  return static_cast<int32_t>(std::clamp<int64_t>(settings.election_timeout_micros / 1000 * count, 1, INT32_MAX));
-}
 
 zookeeper::Options ServerOptionsOf(const Settings& settings) {
   zookeeper::Options options = settings.zookeeper.options;
-  options.lease_millis = std::max(options.lease_millis, ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerLease));
-  options.cut_off_millis = ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerCutOff);
+  const int64_t millis = settings.election_timeout_micros / 1000 * kElectionTimeoutsPerLease;
+  options.lease_millis = std::max(options.lease_millis, static_cast<int32_t>(std::min<int64_t>(millis, INT32_MAX)));
   return options;
 }
 
@@ -63,6 +61,12 @@ bool ProtectsEtcdPorts(const Settings& settings) {
 }
 
 }  // namespace
+
+ZooKeeperPort::ZooKeeperPort(const Member& member)
+    : member_(member),
+      poll_timer_(member.env.scheduler()),
+      stall_(kElectionTimeoutsPerStall * member.settings.election_timeout_micros),
+      stall_timer_(member.env.scheduler()) {}
 
 absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member& member, ClientServers& clients) {
   zookeeper::Options options = ServerOptionsOf(member.settings);
@@ -98,6 +102,7 @@ void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
   member_.store.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
   poll_timer_.Set(0, [this] { Poll(); });
+  stall_timer_.Set(0, [this] { PollStall(); });
 }
 
 void ZooKeeperPort::ServeAdmin(const std::string& path, const std::shared_ptr<HttpReply>& reply) {
@@ -113,12 +118,18 @@ void ZooKeeperPort::ServeAdmin(const std::string& path, const std::shared_ptr<Ht
 }
 
 void ZooKeeperPort::Poll() {
-  poll_timer_.Set(member_.settings.election_timeout_micros, [this] { Poll(); });
+  poll_timer_.Set(election_timeout_micros(), [this] { Poll(); });
   const State& state = member_.node.state();
   earlier_round_ =
       std::exchange(last_round_, {state.current_term, state.role == Role::kLeader ? state.leading.round : 0});
   // Whether etcd's authentication is on is known only once the member has caught up.
   if (member_.publication.is_done()) WarnIfHalfProtected();
+}
+
+void ZooKeeperPort::PollStall() {
+  const int64_t interval_micros = member_.settings.election_timeout_micros / kStallPollsPerElectionTimeout;
+  stall_timer_.Set(interval_micros, [this] { PollStall(); });
+  stall_.Poll(member_.node, interval_micros, member_.machine.state()->is_applying());
 }
 
 void ZooKeeperPort::WarnIfHalfProtected() {
@@ -144,6 +155,10 @@ ZooKeeperPort::~ZooKeeperPort() {
   server_.reset();
 }
 
+int64_t ZooKeeperPort::election_timeout_micros() const {
+  return std::max(member_.settings.election_timeout_micros, member_.node.headway().timeout_micros);
+}
+
 std::string ZooKeeperPort::WhyUnavailable() const {
   const kvsm::Machine& machine = *member_.machine.state();
   if (machine.HasAlarm(etcdserverpb::CORRUPT)) {
@@ -151,6 +166,7 @@ std::string ZooKeeperPort::WhyUnavailable() const {
   }
   if (member_.node.state().leader == kNoNode) return "this member has no leader";
   if (!member_.publication.is_done() || !member_.store.is_open()) return "this member is catching up";
+  if (stall_.is_stalled()) return "this member does not apply what the others have committed: check its disk";
   if (machine.cluster_version() >= needed_cluster_version()) return "";
   return absl::StrCat("ZooKeeper's protocol", member_.settings.zookeeper.options.has_sasl() ? " with SASL" : "",
                       " needs cluster version ", needed_cluster_version(), ", but the cluster is at version ",
@@ -183,6 +199,7 @@ zookeeper::ReplicaStatus ZooKeeperPort::status() const {
   const State& state = member_.node.state();
   return {.why_unavailable = WhyUnavailable(),
           .is_corrupt = member_.machine.state()->HasAlarm(etcdserverpb::CORRUPT),
+          .is_stalled = stall_.is_stalled(),
           .mode = ModeOf(state),
           .server_id = state.id.number,
           .allows_sasl = member_.machine.state()->cluster_version() >= kvsm::kClusterVersionSasl,
@@ -236,17 +253,17 @@ void ZooKeeperPort::ConfirmLeader(std::function<void(bool is_confirmed)> done) {
   member_.env.scheduler().RunAfter(0, [report] { report(false); });
 }
 
-void ZooKeeperPort::VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(std::string_view batch)> visit) const {
+void ZooKeeperPort::VisitUnapplied(BatchVisitor visit) const {
   using kvsm::CommandKind;
   // A batch has no effect while the alarm is active, or if a downgrade has overtaken the first one.
   if (member_.machine.state()->HasAlarm(etcdserverpb::CORRUPT) || state() == nullptr) return;
+  int64_t log_millis = member_.machine.state()->log_millis();
   member_.node.VisitUnapplied([&](std::string_view bytes) {
     const std::optional<kvsm::Command> command = kvsm::DecodeCommand(bytes);
     if (!command.has_value()) return false;
     const CommandKind kind = kvsm::PlainKind(command->kind);
-    if (kind == CommandKind::kZnodes) return visit(command->body);
-    // A command without a time is a new leader's, and extends all leases.
-    if (kind == CommandKind::kExpireLeases) return passes_expiry || command->log_millis == 0;
+    log_millis = std::max(log_millis, command->log_millis);
+    if (kind == CommandKind::kZnodes) return visit(command->body, log_millis);
     if (kind != CommandKind::kChangeMember) return kind != CommandKind::kAlarm;
     // These changes only edit the row of a member that stays.
     using Change = kvsm::proto::ChangeMember;

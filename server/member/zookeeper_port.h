@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "runtime/group/group.h"
 #include "runtime/lifetime.h"
+#include "server/common/apply_stall.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
 #include "server/member/publication.h"
@@ -63,16 +64,18 @@ class ZooKeeperPort final : public zookeeper::Replica {
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
   void RunAside(std::function<void()> work, std::function<void()> done) override;
   void ConfirmLeader(std::function<void(bool is_confirmed)> done) override;
-  void VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(std::string_view batch)> visit) const override;
+  void VisitUnapplied(BatchVisitor visit) const override;
   int64_t latency_micros() const override { return member_.node.headway().latency_micros; }
+  int64_t election_timeout_micros() const override;
 
  private:
-  explicit ZooKeeperPort(const Member& member) : member_(member), poll_timer_(member.env.scheduler()) {}
+  explicit ZooKeeperPort(const Member& member);
 
   void StartServer(const zookeeper::Options& options);
   void ServeAdmin(const std::string& path, const std::shared_ptr<HttpReply>& reply);
   // Runs once per election timeout.
   void Poll();
+  void PollStall();
   void WarnIfHalfProtected();
   uint32_t needed_cluster_version() const;
   // Returns the reason why new connections are refused, or an empty string.
@@ -80,6 +83,8 @@ class ZooKeeperPort final : public zookeeper::Replica {
 
   const Member member_;
   Timer poll_timer_;
+  ApplyStall stall_;
+  Timer stall_timer_;
   // These hold the term and the leader's heartbeat round at the last poll, and at the one before it.
   std::pair<Term, uint64_t> last_round_;
   std::pair<Term, uint64_t> earlier_round_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace lockstep::zookeeper {
 namespace {
@@ -25,7 +26,14 @@ Batcher::Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& 
       report_(scheduler) {}
 
 int64_t Batcher::Add(const znodes::Record& record) {
-  if (unsubmitted_.empty() || unsubmitted_.back().bytes.size() >= kBatchBytes) StartBatch();
+  // A session's earlier server may answer for the rest of its own lease, which this server's lease must then outlast.
+  const auto* const open = std::get_if<znodes::Open>(&record);
+  const bool takes_over = open != nullptr && !open->is_new && replica_.state() != nullptr;
+  const int64_t needed_millis = takes_over ? replica_.state()->LongestLeaseMillis(/*other_than=*/owner_) : 0;
+  if (unsubmitted_.empty() || unsubmitted_.back().bytes.size() >= kBatchBytes ||
+      unsubmitted_.back().lease_millis < needed_millis) {
+    StartBatch(needed_millis);
+  }
   znodes::AppendRecord(record, unsubmitted_.back().bytes);
   unapplied_.back().bytes = unsubmitted_.back().bytes.size();
   return unsubmitted_.back().sequence;
@@ -39,11 +47,12 @@ size_t Batcher::UnappliedBytes() const {
 
 void Batcher::RenewLease() {
   const int64_t elapsed_micros = clock_.ReadMonotonic().micros - last_started_.micros;
-  if (last_started_.sequence == 0 || elapsed_micros >= int64_t{lease_.millis()} * 1000 / 4) StartBatch();
+  const int64_t interval_micros = int64_t{lease_.millis()} * 1000 / (lease_.is_late() ? 10 : 4);
+  if (last_started_.sequence == 0 || elapsed_micros >= interval_micros) StartBatch();
   lease_.MaybeLookAhead();
 }
 
-void Batcher::StartBatch() {
+void Batcher::StartBatch(int64_t lease_millis) {
   const int64_t now = clock_.ReadMonotonic().micros;
   last_started_ = {last_started_.sequence + 1, now};
   while (!unapplied_.empty() && now - unapplied_.front().micros >= int64_t{lease_.millis()} * 1000)
@@ -53,9 +62,10 @@ void Batcher::StartBatch() {
 
   Unsubmitted& batch = unsubmitted_.emplace_back();
   batch.sequence = last_started_.sequence;
+  batch.lease_millis = static_cast<int32_t>(std::clamp<int64_t>(lease_millis, lease_.millis(), INT32_MAX));
   znodes::AppendBatchHeader({.owner = owner_,
                              .sequence = batch.sequence,
-                             .lease_millis = lease_.millis(),
+                             .lease_millis = batch.lease_millis,
                              .wall_millis = clock_.ReadWallMillis()},
                             batch.bytes);
   if (!submit_.is_set()) submit_.Set(0, [this] { SubmitAll(); });
@@ -64,6 +74,7 @@ void Batcher::StartBatch() {
 void Batcher::SubmitAll() {
   for (Unsubmitted& batch : std::exchange(unsubmitted_, {})) {
     replica_.Submit(std::move(batch.bytes), lifetime_.Guard([this, sequence = batch.sequence](bool is_applied) {
+      if (!is_applied) last_failed_ = std::max(last_failed_, sequence);
       // A batch that has timed out may still be crossing a slow link. It is lost only if a later one arrives first.
       if (is_applied || sequence <= last_applied_ || sequence != last_started_.sequence) return;
       probe_.Set(kProbeMicros, [this] { StartBatch(); });

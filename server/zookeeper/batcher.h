@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -25,7 +26,7 @@ class Batcher {
   // still unapplied may never be applied, so the caller must add it again or abandon it.
   using OnLost = std::function<void(int64_t sequence)>;
 
-  // The references must outlive the batcher. `owner` is a random, nonzero id that is new at each server start.
+  // The references must outlive the batcher. `owner` is a random, negative id that is new at each server start.
   Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& replica, znodes::OwnerId owner,
           int32_t lease_millis, Lease::Callbacks lease_callbacks, OnLost on_lost);
 
@@ -34,13 +35,17 @@ class Batcher {
   // Adds a record to the next batch, and returns that batch's sequence number. The batch is submitted in a later task.
   int64_t Add(const znodes::Record& record);
   // Renews the server's lease. Any batch does that, so this submits one without records, unless a batch was started
-  // within the last quarter of a lease period.
+  // within the last quarter of a lease period. A late lease is renewed more often, because the gaps between the
+  // batches shorten it.
   void RenewLease();
 
   // Must be called when this member begins to apply a batch that this batcher has submitted.
   void OnApplied(int64_t sequence);
   // Reports all batches submitted so far as possibly lost, for example after a leader change.
   void SuspectAll();
+
+  // Returns true if a batch that may have been lost has also failed. Until then, the member may still bring it in.
+  bool IsGivenUp(int64_t sequence) const { return sequence <= std::min(last_suspected_, last_failed_); }
 
   const Lease& lease() const { return lease_; }
   bool has_lease() const { return lease_.is_held(); }
@@ -55,10 +60,12 @@ class Batcher {
   };
   struct Unsubmitted {
     int64_t sequence = 0;
+    int32_t lease_millis = 0;
     std::string bytes;
   };
 
-  void StartBatch();
+  // The batch asks for a lease of `lease_millis`, or of the usual length if that is longer.
+  void StartBatch(int64_t lease_millis = 0);
   void SubmitAll();
   void Suspect(int64_t sequence);
 
@@ -73,6 +80,7 @@ class Batcher {
   std::deque<Started> unapplied_;  // Lists the unapplied batches of the last lease period, oldest first.
   int64_t last_applied_ = 0;
   int64_t last_suspected_ = 0;
+  int64_t last_failed_ = 0;
   runtime::Timer submit_;
   runtime::Timer probe_;
   runtime::Timer report_;

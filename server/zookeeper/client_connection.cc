@@ -420,13 +420,8 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
 }
 
 void ClientConnection::OnBatchesLost(int64_t last_lost_batch) {
-  if (stage_ == Stage::kServing) {
-    queue_.Resubmit(last_lost_batch, [this](const QueuedRequest& write) { return Submit(write); });
-  } else if (stage_ == Stage::kOpening && open_batch_ <= last_lost_batch) {
-    // The record that opens the session is not resubmitted, because a late duplicate could revive a session that has
-    // ended. The client must retry instead.
-    Close(absl::UnavailableError("the request to open a session was lost on its way to the leader"));
-  }
+  if (stage_ != Stage::kServing) return;
+  queue_.Resubmit(last_lost_batch, [this](const QueuedRequest& write) { return Submit(write); });
 }
 
 bool ClientConnection::MayRead(std::span<const znodes::Acl> acl) const {
@@ -524,6 +519,11 @@ void ClientConnection::Shutdown() {
 }
 
 void ClientConnection::CheckDeadline(int64_t now_micros) {
+  // The record that opens the session is not resubmitted, because a late duplicate could revive a session that has
+  // ended. The client must retry instead.
+  if (stage_ == Stage::kOpening && context_.batcher.IsGivenUp(open_batch_)) {
+    return Close(absl::UnavailableError("the request to open a session was lost on its way to the leader"));
+  }
   AwaitFresh();
   channel_.Reapportion();
   // The client's pings are behind a frame that the server does not read yet.

@@ -23,12 +23,15 @@ Lease::Lease(runtime::Clock& clock, Replica& replica, znodes::OwnerId owner, int
     : clock_(clock), replica_(replica), owner_(owner), millis_(millis), callbacks_(std::move(callbacks)) {}
 
 // The leader's clock decides when the lease ends. The server relies on only 7/8 of it, in case that clock runs faster.
+Lease::Instant Lease::EndOf(const Instant& start, int64_t millis) {
+  const int64_t usable_millis = millis * 7 / 8;
+  return {start.monotonic_micros + usable_millis * 1000, start.wall_millis + usable_millis};
+}
+
 bool Lease::is_held() const {
   if (!proof_.has_value()) return false;
   const Instant now = Now();
-  const int64_t usable_millis = proof_->millis - proof_->millis / 8;
-  return now.monotonic_micros - proof_->start.monotonic_micros < usable_millis * 1000 &&
-         now.wall_millis - proof_->start.wall_millis < usable_millis;
+  return now.monotonic_micros < proof_->end.monotonic_micros && now.wall_millis < proof_->end.wall_millis;
 }
 
 void Lease::OnStarted(int64_t sequence) {
@@ -41,20 +44,22 @@ void Lease::OnApplied(int64_t sequence) {
   for (; !unapplied_.empty() && unapplied_.front().sequence <= sequence; unapplied_.pop_front()) {
     if (unapplied_.front().sequence != sequence) continue;
     applied_micros_ = unapplied_.front().time.monotonic_micros;
-    Extend({unapplied_.front().time, millis_});
+    Extend({applied_micros_, EndOf(unapplied_.front().time, millis_)});
   }
 }
 
 void Lease::Extend(const Proof& proof) {
-  const auto end = [](const Proof& any) { return any.start.monotonic_micros + any.millis * 1000; };
-  if (!proof_.has_value() || end(proof) >= end(*proof_)) proof_ = proof;
+  if (!proof_.has_value() || proof.end.monotonic_micros >= proof_->end.monotonic_micros) proof_ = proof;
+}
+
+bool Lease::is_late() const {
+  return !unapplied_.empty() &&
+         Now().monotonic_micros - unapplied_.front().time.monotonic_micros >= int64_t{millis_} * 1000 / 8;
 }
 
 void Lease::MaybeLookAhead() {
+  if (!is_late() || confirmations_ == kConfirmationsMax) return;
   const Instant now = Now();
-  const bool is_late = !unapplied_.empty() &&
-                       now.monotonic_micros - unapplied_.front().time.monotonic_micros >= int64_t{millis_} * 1000 / 8;
-  if (!is_late || confirmations_ == kConfirmationsMax) return;
   ++confirmations_;
   replica_.ConfirmLeader(lifetime_.Guard([this, now](bool is_confirmed) {
     --confirmations_;
@@ -63,22 +68,24 @@ void Lease::MaybeLookAhead() {
 }
 
 void Lease::LookAhead(const Instant& asked) {
-  const int64_t sequence = FindUnapplied();
-  const auto batch = std::ranges::lower_bound(unapplied_, sequence, {}, &Started::sequence);
-  if (batch == unapplied_.end() || batch->sequence != sequence) return;
-  // The batch may be lost with its leader. The next leader is elected after `asked`, and extends all leases.
-  Extend({{std::min(asked.monotonic_micros, batch->time.monotonic_micros),
-           std::min(asked.wall_millis, batch->time.wall_millis)},
-          std::min<int64_t>(millis_, znodes::kLeaseExtensionMillis)});
+  const Sighting sighting = FindUnapplied();
+  const auto batch = std::ranges::lower_bound(unapplied_, sighting.sequence, {}, &Started::sequence);
+  if (batch == unapplied_.end() || batch->sequence != sighting.sequence) return;
+  const Instant if_kept = EndOf(batch->time, millis_);
+  // The batch may be lost with its leader. The next leader is elected after `asked`.
+  const Instant if_lost = EndOf(asked, sighting.left_millis);
+  Extend({std::min(asked.monotonic_micros, batch->time.monotonic_micros),
+          {std::min(if_kept.monotonic_micros, if_lost.monotonic_micros),
+           std::min(if_kept.wall_millis, if_lost.wall_millis)}});
   callbacks_.extended();
 }
 
-int64_t Lease::FindUnapplied() const {
-  int64_t newest = 0;
+Lease::Sighting Lease::FindUnapplied() const {
+  Sighting sighting{.left_millis = millis_};
   size_t bytes = 0;
   std::set<znodes::SessionId> opened;
-  // While the lease is held, nothing in the log can have expired this server's sessions.
-  replica_.VisitUnapplied(/*passes_expiry=*/is_held(), [&](std::string_view batch) {
+  std::optional<int64_t> renewed_millis;  // Holds the log time of this server's last batch among those visited.
+  replica_.VisitUnapplied([&](std::string_view batch, int64_t log_millis) {
     bytes += batch.size();
     if (bytes > kLookAheadBytesMax || !znodes::IsWellFormedBatch(batch)) return false;
     znodes::JuteReader in(batch);
@@ -93,10 +100,17 @@ int64_t Lease::FindUnapplied() const {
         return false;
       }
     }
-    if (header.owner == owner_) newest = std::max(newest, header.sequence);
+    if (header.owner != owner_) return true;
+    const int64_t left_millis = renewed_millis.has_value()
+                                    ? *renewed_millis + millis_ - log_millis
+                                    : replica_.state()->LeaseLeftMillis(owner_, log_millis).value_or(millis_);
+    // The leader may have expired sessions while the lease had lapsed.
+    if (left_millis <= 0) return false;
+    renewed_millis = log_millis;
+    sighting = {std::max(sighting.sequence, header.sequence), std::min(sighting.left_millis, left_millis)};
     return true;
   });
-  return newest;
+  return sighting;
 }
 
 }  // namespace lockstep::zookeeper

@@ -5,6 +5,9 @@
 // server that takes a session over waits as long. So a batch proves a lease from its start on, once this server knows
 // all that precedes the batch in the log. It knows that when it applies the batch. If disks are slow, it looks ahead
 // instead: a quorum confirms the leader, and the server finds its batch among the entries that it has received.
+//
+// An election may cut those entries off anywhere, and log time then resumes from the last one that is left. Looking
+// ahead therefore proves only as much as is left of the lease at the worst of those places.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_LEASE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_LEASE_H_
 
@@ -33,12 +36,14 @@ class Lease {
   bool is_held() const;
   // These return the start, on the monotonic clock, of the last batch that has proved a lease and of the last one that
   // has been applied. They return INT64_MIN if there is none.
-  int64_t proved_micros() const { return proof_.has_value() ? proof_->start.monotonic_micros : INT64_MIN; }
+  int64_t proved_micros() const { return proof_.has_value() ? proof_->start_micros : INT64_MIN; }
   int64_t applied_micros() const { return applied_micros_; }
 
   // These report the start and the application of the batch numbered `sequence`.
   void OnStarted(int64_t sequence);
   void OnApplied(int64_t sequence);
+  // Returns true if the batches are applied so late that the lease depends on looking ahead.
+  bool is_late() const;
   // Looks ahead if the batches are applied too late to keep the lease. Call it several times in each lease period.
   void MaybeLookAhead();
 
@@ -53,13 +58,19 @@ class Lease {
     Instant time;
   };
   struct Proof {
-    Instant start;
-    int64_t millis = 0;
+    int64_t start_micros = 0;
+    Instant end;
+  };
+  // A Sighting describes the last of this server's unapplied batches that nothing doubtful precedes.
+  struct Sighting {
+    int64_t sequence = 0;     // The number is 0 if there is no such batch.
+    int64_t left_millis = 0;  // At least this much is left of the lease at every entry before the batch.
   };
 
   Instant Now() const { return {clock_.ReadMonotonic().micros, clock_.ReadWallMillis()}; }
-  // Returns the highest number among this server's unapplied batches that nothing doubtful precedes, or 0.
-  int64_t FindUnapplied() const;
+  // Returns until when the server may rely on a lease that lasts for `millis` from `start` on.
+  static Instant EndOf(const Instant& start, int64_t millis);
+  Sighting FindUnapplied() const;
   void LookAhead(const Instant& asked);
   void Extend(const Proof& proof);
 

@@ -24,8 +24,8 @@ struct Options {
   // expire up to this much later than their timeout. A shorter lease costs more log entries on an idle server (four
   // for each lease period), and delays responses during elections.
   int32_t lease_millis = 2'000;
-  // The server refuses connections once it has been without its lease (see `lease_millis`) for this long, and closes
-  // those that have waited two thirds of their session timeout. Use a few election timeouts, to outlast an election.
+  // The server refuses connections once it has been without its lease (see `lease_millis`) for this long, or for two
+  // election timeouts if that is longer.
   int32_t cut_off_millis = 1'000;
 
   // A connection is closed if it sends a request of more than this many bytes. This is ZooKeeper's jute.maxbuffer.

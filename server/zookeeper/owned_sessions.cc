@@ -3,13 +3,6 @@
 #include <algorithm>
 
 namespace lockstep::zookeeper {
-namespace {
-
-void Extend(OwnedSessions::Session& session, int64_t now_micros) {
-  session.deadline_micros = std::max(session.deadline_micros, now_micros + session.timeout_micros);
-}
-
-}  // namespace
 
 const OwnedSessions::Session* OwnedSessions::Find(znodes::SessionId id) const {
   const auto found = sessions_.find(id);
@@ -18,11 +11,13 @@ const OwnedSessions::Session* OwnedSessions::Find(znodes::SessionId id) const {
 
 void OwnedSessions::Touch(znodes::SessionId id, ConnectionId connection, int64_t now_micros) {
   const auto found = sessions_.find(id);
-  if (found != sessions_.end() && found->second.connection == connection) Extend(found->second, now_micros);
+  if (found == sessions_.end() || found->second.connection != connection) return;
+  Session& session = found->second;
+  session.deadline_micros = std::max(session.deadline_micros, now_micros + session.timeout_micros);
 }
 
-void OwnedSessions::TouchAll(int64_t now_micros) {
-  for (auto& [id, session] : sessions_) Extend(session, now_micros);
+void OwnedSessions::PostponeAll(int64_t micros) {
+  for (auto& [id, session] : sessions_) session.deadline_micros += micros;
 }
 
 void OwnedSessions::ExpireDue(int64_t now_micros, int64_t retry_micros,

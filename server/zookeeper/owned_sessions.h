@@ -32,12 +32,12 @@ class OwnedSessions {
   // Adds a session, or replaces its entry if a client has resumed it.
   void Set(znodes::SessionId id, const Session& session) { sessions_[id] = session; }
   void Remove(znodes::SessionId id) { sessions_.erase(id); }
-  void Clear() { sessions_.clear(); }
 
   // Restarts a session's timeout at `now_micros`, if `connection` is the one that last opened or resumed it.
   void Touch(znodes::SessionId id, ConnectionId connection, int64_t now_micros);
-  // Restarts the timeout of every session, because the clients may have been unable to reach the cluster.
-  void TouchAll(int64_t now_micros);
+  // Extends every session by the length of an interruption, in which its client may have been unable to reach the
+  // cluster.
+  void PostponeAll(int64_t micros);
 
   // ExpireDue visits at most this many sessions in one call, so that a mass expiry does not delay the renewal of the
   // server's lease.

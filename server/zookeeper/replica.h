@@ -22,6 +22,8 @@ struct ReplicaStatus {
   std::string why_unavailable;
   // If true, the member's data is known to be wrong, so the server also closes its existing connections.
   bool is_corrupt = false;
+  // If true, the member does not apply what the others have committed, so its clients are better served elsewhere.
+  bool is_stalled = false;
   Mode mode = Mode::kFollower;
   uint64_t server_id = 0;    // Holds the N of the member's "server.N" line in /zookeeper/config.
   bool allows_sasl = false;  // If true, every member knows the ACL scheme "sasl".
@@ -75,12 +77,15 @@ class Replica {
   // Calls `done` with true once a quorum has confirmed that this member's leader still leads. It waits for no disk.
   virtual void ConfirmLeader(std::function<void(bool is_confirmed)> /*done*/) {}
   // Visits the batches that follow state() in that leader's log, as far as this member has received them, until `visit`
-  // returns false. It stops at any other command that may end a session or void a batch. It passes the leader's expiry
-  // of sessions only if `passes_expiry` is true. Call it within the `done` of ConfirmLeader.
-  virtual void VisitUnapplied(bool /*passes_expiry*/, absl::FunctionRef<bool(std::string_view batch)> /*visit*/) const {
-  }
+  // returns false. `log_millis` is the log's time at the batch. It stops at any other command that may void a batch, or
+  // end a session despite its server's lease. Call it within the `done` of ConfirmLeader.
+  using BatchVisitor = absl::FunctionRef<bool(std::string_view batch, int64_t log_millis)>;
+  virtual void VisitUnapplied(BatchVisitor /*visit*/) const {}
   // Returns how long this member has lately taken to apply an entry that it had received.
   virtual int64_t latency_micros() const { return 0; }
+
+  // Returns the election timeout that is in force.
+  virtual int64_t election_timeout_micros() const { return 0; }
 };
 
 }  // namespace lockstep::zookeeper

@@ -29,9 +29,14 @@ constexpr size_t kRemovalsPerTask = 128;
 constexpr size_t kRunningJobsMax = 16;
 // A batch waits for the write that is under way and for its own, and the next one is applied a write later.
 constexpr int64_t kLatenciesBehindMax = 3;
-constexpr int64_t kElectionTimeoutsPerCutOff = 4;
+// An election starts at most this many timeouts after the leader has fallen silent.
+constexpr int64_t kElectionTimeoutsPerCutOff = 2;
+// The queue of writes paces itself by this fraction of Options::cut_off_millis.
+constexpr int64_t kAdmissionPeriodsPerCutOff = 4;
 // The window of writes in flight starts with one for this many bytes of a connection's share of the buffers.
 constexpr size_t kShareBytesPerWrite = 16 << 10;
+
+constexpr const char* kCutOff = "this member cannot commit to the log: it is cut off from the leader, or far behind";
 
 int64_t ToMicros(int32_t millis) { return int64_t{millis} * 1000; }
 
@@ -55,13 +60,13 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                  .entropy = entropy,
                  .replica = replica,
                  .options = options,
-                 .batcher = Batcher(clock, scheduler, replica, entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
+                 .batcher = Batcher(clock, scheduler, replica, -entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
                                     {.owns = [this](znodes::SessionId id) { return sessions_.Find(id) != nullptr; },
                                      .extended = [this] { OnLeaseExtended(); }},
                                     [this](int64_t sequence) { OnBatchesLost(sequence); }),
                  .memory = memory,
                  .writes = runtime::AdmissionQueue(clock, scheduler,
-                                                   int64_t{options.cut_off_millis} * 1000 / kElectionTimeoutsPerCutOff,
+                                                   int64_t{options.cut_off_millis} * 1000 / kAdmissionPeriodsPerCutOff,
                                                    static_cast<int64_t>(ShareBytes(options) / kShareBytesPerWrite)),
                  .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, memory),
                  .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
@@ -111,13 +116,16 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void OnBatchesLost(int64_t sequence);
   void CloseSessionConnections(const absl::Status& why);
 
+  int64_t TickMicros() const;
   void StartTicking();
   void Tick();
+  // Returns for how long another server may still answer for a session that this one takes over now.
+  int64_t TakeOverMicros() const;
   void CloseReadOnlyConnections();
   void OnLeaseExtended();
-  // Returns for how long the server has not kept up with the cluster, or nothing if that is no reason to refuse
-  // clients.
-  std::optional<int64_t> CutOffMicros() const;
+  // Returns for how long the server has not kept up with the cluster. From CutOffMicrosMax on, it refuses clients.
+  int64_t CutOffMicros() const;
+  int64_t CutOffMicrosMax() const;
   void CloseCutOffConnections();
   void ExpireSilentSessions(int64_t now);
 
@@ -141,7 +149,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   size_t running_jobs_ = 0;
 
   std::optional<int64_t> needs_lease_since_;  // This is set while the server has sessions, or clients that want one.
-  bool is_interrupted_ = false;               // The server lacks its lease or is cut off, so its clients may seem idle.
+  int64_t tick_set_micros_ = 0;
+  int64_t take_over_micros_ = 0;  // Holds TakeOverMicros from before the records of the batch that is being applied.
   bool is_shut_down_ = false;
   int64_t connections_dropped_ = 0;
   int64_t sessions_expired_ = 0;
@@ -284,17 +293,14 @@ void Server::Parts::Shutdown() {
 
 bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
   if (header.owner != context_.batcher.owner()) return false;
+  take_over_micros_ = TakeOverMicros();
   context_.batcher.OnApplied(header.sequence);
   OnLeaseExtended();
   return true;
 }
 
 void Server::Parts::OnLeaseExtended() {
-  if ((!is_interrupted_ && awaiting_lease_.empty()) || !context_.batcher.has_lease()) return;
-  if (is_interrupted_ && !CutOffMicros().has_value()) {
-    is_interrupted_ = false;
-    sessions_.TouchAll(now_micros());
-  }
+  if (awaiting_lease_.empty() || !context_.batcher.has_lease()) return;
   // The connections take turns at being first, because there may be room for only one large write.
   const std::set<ConnectionId> awaiting = std::exchange(awaiting_lease_, {});
   auto next = awaiting.upper_bound(first_resumed_);
@@ -315,8 +321,8 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
     // The client of a resumed session may give up on this connection, even later, and go on using an earlier one. That
-    // connection's member can answer until its lease runs out, so the session's timeout starts one lease period later.
-    const int64_t start = now_micros() + (open.is_new ? 0 : ToMicros(context_.options.lease_millis));
+    // connection's member can answer until its lease runs out, so the session's timeout starts only then.
+    const int64_t start = now_micros() + (open.is_new ? 0 : take_over_micros_);
     sessions_.Set(open.session, {.epoch = epoch,
                                  .timeout_micros = ToMicros(open.timeout_millis),
                                  .connection = open.connection,
@@ -354,11 +360,13 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
 void Server::Parts::OnStateReplaced() {
   CloseReadOnlyConnections();
   CloseSessionConnections(absl::UnavailableError("this member fell behind, and has installed a snapshot"));
-  sessions_.Clear();
+  const OwnedSessions known = std::exchange(sessions_, {});
   if (const znodes::State* const state = replica_.state()) {
-    const int64_t start = now_micros() + ToMicros(context_.options.lease_millis);
+    const int64_t start = now_micros() + TakeOverMicros();
     state->VisitSessions([&](const znodes::SessionRow& row) {
       if (row.owner != context_.batcher.owner()) return;
+      const OwnedSessions::Session* const session = known.Find(row.id);
+      if (session != nullptr && session->epoch == row.epoch) return sessions_.Set(row.id, *session);
       const int64_t timeout = ToMicros(row.timeout_millis);
       sessions_.Set(row.id, {.epoch = row.epoch, .timeout_micros = timeout, .deadline_micros = start + timeout});
     });
@@ -367,21 +375,33 @@ void Server::Parts::OnStateReplaced() {
   if (!sessions_.empty()) StartTicking();
 }
 
-void Server::Parts::OnLeaderChanged() {
-  context_.batcher.SuspectAll();
-  sessions_.TouchAll(now_micros());
+void Server::Parts::OnLeaderChanged() { context_.batcher.SuspectAll(); }
+
+int64_t Server::Parts::TakeOverMicros() const {
+  const int64_t others_millis = replica_.state()->LongestLeaseMillis(/*other_than=*/context_.batcher.owner());
+  return std::max<int64_t>(context_.options.lease_millis, others_millis) * 1000;
 }
 
 // ---- Time.
 
+int64_t Server::Parts::TickMicros() const {
+  return ToMicros(std::min(context_.options.lease_millis, context_.options.session_timeout_millis_min)) / 8;
+}
+
 void Server::Parts::StartTicking() {
   if (tick_timer_.is_set()) return;
-  const int32_t shortest_millis = std::min(context_.options.lease_millis, context_.options.session_timeout_millis_min);
-  tick_timer_.Set(ToMicros(shortest_millis) / 8, [this] { Tick(); });
+  tick_set_micros_ = now_micros();
+  tick_timer_.Set(TickMicros(), [this] { Tick(); });
 }
 
 void Server::Parts::Tick() {
   const int64_t now = now_micros();
+  // A client may seem silent only because this member does not serve, or because its process has stood still. The
+  // sessions' timeouts stop for that time. If the other members go on, the leader expires the sessions instead.
+  const bool is_interrupted = !context_.batcher.has_lease() || !WhyUnavailable().empty();
+  const int64_t lost_micros = now - tick_set_micros_ - (is_interrupted ? 0 : TickMicros());
+  if (is_interrupted || lost_micros > TickMicros()) sessions_.PostponeAll(std::max<int64_t>(lost_micros, 0));
+
   if (!IsReadOnly()) CloseReadOnlyConnections();
   bool needs_lease = !sessions_.empty();
   for (const auto& [id, connection] : connections_) {
@@ -390,43 +410,48 @@ void Server::Parts::Tick() {
     needs_lease = needs_lease || connection->needs_session();
   }
   if (needs_lease) {
-    if (const ReplicaStatus status = replica_.status(); status.is_corrupt) {
-      CloseSessionConnections(absl::DataLossError(status.why_unavailable));
-    }
+    const ReplicaStatus status = replica_.status();
+    if (status.is_corrupt) CloseSessionConnections(absl::DataLossError(status.why_unavailable));
+    if (status.is_stalled) CloseSessionConnections(absl::UnavailableError(status.why_unavailable));
     if (!needs_lease_since_.has_value()) needs_lease_since_ = now;
     context_.batcher.RenewLease();
     CloseCutOffConnections();
   } else {
     needs_lease_since_.reset();
   }
-  is_interrupted_ = needs_lease && (is_interrupted_ || !context_.batcher.has_lease() || CutOffMicros().has_value());
-  // Expire idle sessions only while this server holds its lease. Without the lease, a client may seem idle only because
-  // this member is partitioned from the cluster, so the leader expires the sessions instead.
-  if (needs_lease && !is_interrupted_) ExpireSilentSessions(now);
+  if (!is_interrupted) ExpireSilentSessions(now);
   if (needs_lease || !connections_.empty()) StartTicking();
 }
 
 // A server keeps up while it renews its lease, and applies its batches as soon as its disk allows.
-std::optional<int64_t> Server::Parts::CutOffMicros() const {
-  if (!needs_lease_since_.has_value()) return std::nullopt;
+int64_t Server::Parts::CutOffMicros() const {
+  if (!needs_lease_since_.has_value()) return 0;
   const Lease& lease = context_.batcher.lease();
   const int64_t applied = std::max(*needs_lease_since_, lease.applied_micros());
   const int64_t proved = std::max(*needs_lease_since_, lease.proved_micros());
-  const int64_t micros = now_micros() - std::min(proved, applied + kLatenciesBehindMax * replica_.latency_micros());
-  const int64_t micros_max = ToMicros(context_.options.lease_millis) + ToMicros(context_.options.cut_off_millis);
-  return micros >= micros_max ? std::optional(micros) : std::nullopt;
+  return now_micros() - std::min(proved, applied + kLatenciesBehindMax * replica_.latency_micros());
 }
 
-// A stalled disk looks like a partition, and many clients give up their locks when they are disconnected. A connection
+int64_t Server::Parts::CutOffMicrosMax() const {
+  const int64_t election_micros = kElectionTimeoutsPerCutOff * replica_.election_timeout_micros();
+  return ToMicros(context_.options.lease_millis) + std::max(ToMicros(context_.options.cut_off_millis), election_micros);
+}
+
+// The other members may not serve either, and many clients give up their locks when they are disconnected. A connection
 // therefore stays for two thirds of its session timeout after the last renewal, which is how long ZooKeeper's clients
-// wait for a response. That leaves time to find another member.
+// wait for a response. A short session also waits for an election, while half of its timeout is left to move elsewhere.
 void Server::Parts::CloseCutOffConnections() {
-  const std::optional<int64_t> cut_off_micros = CutOffMicros();
-  if (!cut_off_micros.has_value()) return;
-  const absl::Status why = absl::UnavailableError(WhyUnavailable());
+  const int64_t cut_off_micros = CutOffMicros();
+  const int64_t micros_max = CutOffMicrosMax();
+  const int64_t lease_micros = ToMicros(context_.options.lease_millis);
+  if (cut_off_micros < lease_micros) return;
+  const absl::Status why = absl::UnavailableError(kCutOff);
   for (const auto& [id, connection] : connections_) {
-    const bool is_due = *cut_off_micros >= ToMicros(connection->timeout_millis()) * 2 / 3;
-    if (connection->session() != 0 ? is_due : connection->needs_session()) connection->Close(why);
+    const int64_t timeout = ToMicros(connection->timeout_millis());
+    const bool is_due = cut_off_micros >= std::max(timeout * 2 / 3, std::min(micros_max, lease_micros + timeout / 2));
+    if (connection->session() != 0 ? is_due : connection->needs_session() && cut_off_micros >= micros_max) {
+      connection->Close(why);
+    }
   }
 }
 
@@ -442,9 +467,7 @@ void Server::Parts::ExpireSilentSessions(int64_t now) {
 
 std::string Server::Parts::WhyUnavailable() const {
   if (std::string why = replica_.status().why_unavailable; !why.empty()) return why;
-  return CutOffMicros().has_value()
-             ? "this member cannot commit to the log: it is cut off from the leader, or far behind"
-             : "";
+  return CutOffMicros() >= CutOffMicrosMax() ? kCutOff : "";
 }
 
 bool Server::Parts::IsReadOnly() const {

@@ -316,17 +316,17 @@ TEST(ZooKeeperServerTest, HoldsResponsesWithoutItsLeaseAndSurvivesAnElection) {
   EXPECT_THAT(Received(*client), ElementsAre("-2:0"));
 }
 
-TEST(ZooKeeperServerTest, CutOffMemberDropsItsConnectionsAndLaterGivesAFullTimeout) {
+TEST(ZooKeeperServerTest, CutOffMemberDropsItsConnectionsAndStopsTheirTimeouts) {
   TestServer test;
   const auto client = test.Open();
-  test.Run(1000);
   test.is_cut_off = true;
   test.Run(3500);
   EXPECT_EQ(client->handler, nullptr);
   EXPECT_EQ(test.Open()->handler, nullptr);
   test.Run(20'000);
+  // The server has served for another 1.75 s, until its lease ran out.
   test.is_cut_off = false;
-  test.Run(3900);
+  test.Run(2200);
   EXPECT_TRUE(test.tree.FindSession(client->session.session).has_value());
   test.Run(1000);
   EXPECT_FALSE(test.tree.FindSession(client->session.session).has_value());

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace lockstep::model {
@@ -149,14 +150,15 @@ TEST(LeaderLeaseTest, EachGuardIsNeeded) {
 }
 
 constexpr int kPeriod = 2;
-constexpr int kExtension = 1;
+constexpr int kOtherPeriod = 1;
 
-enum class Kind : uint8_t { kBatch, kMove, kExpiry, kExtension };
-enum class Bug : uint8_t { kNone, kNoConfirmation, kFromBatchAlone, kWholePeriod, kPassesMove, kPassesExpiry };
+enum class Kind : uint8_t { kBatch, kMove, kExpiry };
+enum class Bug : uint8_t { kNone, kNoConfirmation, kIfKept, kIfLost, kWholePeriod, kPassesMove, kShortTakeOver };
 
 struct LeaseEntry {
   Kind kind = Kind::kBatch;
   int at = 0;
+  int time = 0;
   auto operator<=>(const LeaseEntry&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 using Entries = std::vector<LeaseEntry>;
@@ -164,6 +166,7 @@ using Entries = std::vector<LeaseEntry>;
 struct SessionState {
   int now = 0;
   std::vector<Entries> logs = {{}};
+  int lag = 0;
   size_t committed = 0;
   Entries copy;
   size_t copy_term = 1;
@@ -172,6 +175,8 @@ struct SessionState {
   size_t confirmed = 0;
   int lease_until = kPeriod;
   auto operator<=>(const SessionState&) const = default;  // NOLINT(modernize-use-nullptr)
+
+  int LogTime(size_t term) const { return term == 1 ? now : now - lag; }
 };
 
 Entries Prefix(Entries entries, size_t size) {
@@ -179,12 +184,12 @@ Entries Prefix(Entries entries, size_t size) {
   return entries;
 }
 
-int KeptUntil(const Entries& entries) {
+int KeptUntil(const Entries& entries, Bug bug) {
   int until = kPeriod;
   for (const LeaseEntry& entry : entries) {
-    if (entry.kind == Kind::kMove) return entry.at + kPeriod;
-    if (entry.kind == Kind::kExpiry) return 0;
-    until = std::max(until, entry.at + (entry.kind == Kind::kBatch ? kPeriod : kExtension));
+    if (entry.kind == Kind::kMove) return std::max(bug == Bug::kShortTakeOver ? 0 : until, entry.time + kOtherPeriod);
+    if (entry.kind == Kind::kExpiry && entry.time >= until) return 0;
+    if (entry.kind == Kind::kBatch) until = std::max(until, entry.time + kPeriod);
   }
   return until;
 }
@@ -193,25 +198,37 @@ template <typename Step>
 void ExpandCluster(const SessionState& s, const Step& step) {
   constexpr int kTimeMax = 3;
   constexpr size_t kLengthMax = 2;
-  if (s.now < kTimeMax) step([](SessionState& n) { ++n.now; });
+  if (s.now < kTimeMax) {
+    // What can no longer prove a lease is forgotten, so that fewer states differ.
+    step([](SessionState& n) {
+      n.lease_until = std::max(n.lease_until, ++n.now);
+      if (n.asked + kPeriod > n.now) return;
+      n.asked = -1;
+      n.confirmed = 0;
+    });
+  }
   if (s.committed < s.logs.back().size()) step([](SessionState& n) { ++n.committed; });
   for (size_t kept = s.committed; s.logs.size() == 1 && kept <= s.logs[0].size(); ++kept) {
     step([kept](SessionState& n) {
       n.logs.push_back(Prefix(n.logs[0], kept));
-      n.logs[1].push_back({Kind::kExtension, n.now});
+      n.lag = n.now - (kept == 0 ? 0 : n.logs[1].back().time);
     });
   }
-  for (size_t t = 0; t < s.logs.size(); ++t) {
+  // The deposed leader's log matters only until the server has heard from the new leader.
+  for (size_t t = s.copy_term - 1; t < s.logs.size(); ++t) {
     for (const Kind kind : {Kind::kBatch, Kind::kMove, Kind::kExpiry}) {
-      if (s.logs[t].size() >= kLengthMax || (kind == Kind::kExpiry && s.now < KeptUntil(s.logs[t]))) continue;
-      step([t, kind](SessionState& n) { n.logs[t].push_back({kind, n.now}); });
-    }
-    for (size_t size = s.applied; t + 1 >= s.copy_term && size <= s.logs[t].size(); ++size) {
-      step([t, size](SessionState& n) {
-        n.copy = Prefix(n.logs[t], size);
-        n.copy_term = t + 1;
+      if (s.logs[t].size() >= kLengthMax) continue;
+      step([t, kind](SessionState& n) {
+        n.logs[t].push_back({kind, kind == Kind::kBatch ? n.now : 0, n.LogTime(t + 1)});
       });
     }
+    // Looking ahead examines every prefix of the copy, so the server may as well receive the whole log.
+    step([t](SessionState& n) {
+      n.copy = n.logs[t];
+      n.copy_term = t + 1;
+      if (t == 1) n.logs[0].clear();
+      if (n.confirmed < n.copy_term) n.confirmed = 0;
+    });
   }
 }
 
@@ -229,13 +246,18 @@ void ExpandServer(const SessionState& s, Bug bug, const Step& step) {
   });
   if (s.asked >= 0) step([](SessionState& n) { n.confirmed = n.logs.size(); });
   if (s.confirmed != s.copy_term && bug != Bug::kNoConfirmation) return;
-  for (size_t i = s.applied; i < s.copy.size(); ++i) {
+  int renewed = 0;
+  int left = kPeriod;
+  for (size_t i = 0; i < s.copy.size(); ++i) {
     const LeaseEntry entry = s.copy[i];
-    if (entry.kind == Kind::kMove && bug != Bug::kPassesMove) return;
-    if (entry.kind == Kind::kExpiry && s.now >= s.lease_until && bug != Bug::kPassesExpiry) return;
+    if (i >= s.applied && entry.kind == Kind::kMove && bug != Bug::kPassesMove) return;
     if (entry.kind != Kind::kBatch) continue;
-    const int start = bug == Bug::kFromBatchAlone ? entry.at : std::min(s.asked, entry.at);
-    const int until = start + (bug == Bug::kWholePeriod ? kPeriod : std::min(kPeriod, kExtension));
+    const int gap = entry.time - std::exchange(renewed, entry.time);
+    if (i < s.applied) continue;
+    if (bug != Bug::kWholePeriod) left = std::min(left, kPeriod - gap);
+    const int if_kept = entry.at + kPeriod;
+    const int if_lost = s.asked + left;
+    const int until = bug == Bug::kIfKept ? if_kept : bug == Bug::kIfLost ? if_lost : std::min(if_kept, if_lost);
     step([until](SessionState& n) { n.lease_until = std::max(n.lease_until, until); });
   }
 }
@@ -245,20 +267,19 @@ bool IsSessionKept(Bug bug) {
     ExpandCluster(s, step);
     ExpandServer(s, bug, step);
   };
-  const auto holds = [](const SessionState& s) {
-    const bool has_ended = std::ranges::any_of(Prefix(s.copy, s.applied), [](const LeaseEntry& entry) {
-      return entry.kind == Kind::kMove || entry.kind == Kind::kExpiry;
-    });
-    return has_ended || s.now >= s.lease_until || s.now < KeptUntil(s.logs.back());
+  const auto holds = [bug](const SessionState& s) {
+    const Entries known = Prefix(s.copy, s.applied);
+    const bool has_ended = std::ranges::count(known, Kind::kMove, &LeaseEntry::kind) > 0 || KeptUntil(known, bug) == 0;
+    return has_ended || s.now >= s.lease_until || s.LogTime(s.logs.size()) < KeptUntil(s.logs.back(), bug);
   };
   return Search<SessionState>({SessionState()}, expand, holds).has_value();
 }
 
 TEST(SessionLeaseTest, TheTimeoutNeverStartsWhileTheServerMayAnswer) { EXPECT_TRUE(IsSessionKept(Bug::kNone)); }
 
-TEST(SessionLeaseTest, EachConditionOfLookingAheadIsNeeded) {
+TEST(SessionLeaseTest, EachConditionIsNeeded) {
   for (const Bug bug :
-       {Bug::kNoConfirmation, Bug::kFromBatchAlone, Bug::kWholePeriod, Bug::kPassesMove, Bug::kPassesExpiry}) {
+       {Bug::kNoConfirmation, Bug::kIfKept, Bug::kIfLost, Bug::kWholePeriod, Bug::kPassesMove, Bug::kShortTakeOver}) {
     EXPECT_FALSE(IsSessionKept(bug)) << static_cast<int>(bug);
   }
 }

@@ -122,16 +122,16 @@ std::shared_ptr<TestClient> TestServer::Open(const ConnectResponse& session) {
 
 void TestServer::Submit(std::string batch, std::function<void(bool)> done) {
   LOCKSTEP_CHECK(znodes::IsWellFormedBatch(batch));
-  submitted.push_back({std::move(batch), std::move(done)});
+  submitted.push_back({std::move(batch), std::move(done), clock.ReadWallMillis()});
 }
 
 void TestServer::ConfirmLeader(std::function<void(bool)> done) {
   clock.RunAfter(1, [this, done = std::move(done)] { done(hears_leader); });
 }
 
-void TestServer::VisitUnapplied(bool /*passes_expiry*/, absl::FunctionRef<bool(std::string_view)> visit) const {
+void TestServer::VisitUnapplied(BatchVisitor visit) const {
   for (const Submission& submission : submitted) {
-    if (!visit(submission.batch)) return;
+    if (!visit(submission.batch, submission.log_millis)) return;
   }
 }
 

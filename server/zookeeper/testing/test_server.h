@@ -60,6 +60,7 @@ class TestServer final : private Replica {
   struct Submission {
     std::string batch;
     std::function<void(bool)> done;
+    int64_t log_millis = 0;
   };
 
   explicit TestServer(const Options& options = {});
@@ -83,6 +84,7 @@ class TestServer final : private Replica {
   // If true, the leader is confirmed even while `is_cut_off`, and the member has received all that is `submitted`.
   bool hears_leader = false;
   int64_t apply_latency_micros = 0;
+  int64_t timeout_micros = 0;
   std::deque<Submission> submitted;
   std::vector<std::function<void(bool)>> awaiting_fresh;
   std::deque<std::function<void()>> aside;  // The test runs each of these jobs, with its completion.
@@ -104,8 +106,9 @@ class TestServer final : private Replica {
     });
   }
   void ConfirmLeader(std::function<void(bool)> done) override;
-  void VisitUnapplied(bool passes_expiry, absl::FunctionRef<bool(std::string_view)> visit) const override;
+  void VisitUnapplied(BatchVisitor visit) const override;
   int64_t latency_micros() const override { return apply_latency_micros; }
+  int64_t election_timeout_micros() const override { return timeout_micros; }
 };
 
 }  // namespace lockstep::zookeeper
