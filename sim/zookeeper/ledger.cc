@@ -187,6 +187,7 @@ void Ledger::AddVersion(Zxid new_zxid, const std::function<Events(Model&, const 
 bool Ledger::OnBatch(const znodes::BatchHeader& header) {
   ExecuteUnrequested(std::numeric_limits<Zxid>::max());
   batch_ = header;
+  renewed_micros_[header.owner] = context_.world.now;
   return true;
 }
 

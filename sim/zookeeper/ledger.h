@@ -114,6 +114,10 @@ class Ledger final : private znodes::Observer {
   // These return null if the ledger has never seen the session or the connection.
   const Session* FindSession(znodes::SessionId id) const;
   const WriteStream* FindStream(std::string_view address) const;
+  // Returns the state after the last committed command, or null if there are no znodes yet.
+  const znodes::State* state() const { return machine_ == nullptr ? nullptr : machine_->znodes(); }
+  // Returns when the last batch of `owner` was committed. Requires: there was one.
+  int64_t renewed_micros(znodes::OwnerId owner) const { return renewed_micros_.at(owner); }
   // Returns true if the session was opened in an earlier cluster.
   bool IsInherited(znodes::SessionId id) const;
   // Returns true if the server must eventually delete some container or TTL node, unless a client changes it first.
@@ -172,6 +176,7 @@ class Ledger final : private znodes::Observer {
   std::vector<Unrequested> unrequested_;
 
   std::map<uint32_t, int64_t> confirmed_micros_;
+  std::map<znodes::OwnerId, int64_t> renewed_micros_;
 };
 
 }  // namespace lockstep::sim::zk

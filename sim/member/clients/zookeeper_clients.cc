@@ -14,6 +14,7 @@
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "server/member/zookeeper_port.h"
+#include "sim/member/checks/late_sessions.h"
 #include "sim/member/clients/administrator.h"
 #include "sim/member/process.h"
 #include "sim/process/client_computer.h"
@@ -63,6 +64,8 @@ class ZooKeeperClients::Parts {
   }
 
  private:
+  static constexpr int64_t kCheckMicros = 100'000;
+
   // Progress records when the process on one host last applied a command, and how many snapshots it has restored.
   struct Progress {
     uint64_t process = 0;
@@ -70,6 +73,9 @@ class ZooKeeperClients::Parts {
     int64_t applied_micros = 0;
     int64_t in_time_micros = 0;  // The last check that found no connection past its deadline ran then.
     bool had_stale_clients = false;
+    // For `stalled_micros`, the member has had clients, committed entries to apply, and this applied index and latency.
+    std::pair<Index, int64_t> position;
+    int64_t stalled_micros = 0;
   };
 
   zk::Ledger& LedgerOf(const ClusterRecord& cluster) { return ledgers_.try_emplace(cluster.number, zk_).first->second; }
@@ -82,6 +88,7 @@ class ZooKeeperClients::Parts {
   void Visit();
   void ResumeInherited();
   void CheckCutOffMembers();
+  void CheckStall(const Host& host, bool has_clients, Progress& progress);
 
   Context& context_;
   World& world_;
@@ -98,6 +105,7 @@ class ZooKeeperClients::Parts {
   std::deque<zk::LockClient> lock_clients_;
   std::deque<zk::Session> survivors_;  // These sessions go on after the faults, while all others must expire.
   zk::Visitors visitors_;
+  std::optional<LateSessions> late_sessions_;
   StepQueue ping_steps_{context_, context_.pace_micros(), [](const std::string&) {}};
   runtime::Timer visit_timer_;
   runtime::Timer check_timer_;
@@ -142,6 +150,7 @@ void ZooKeeperClients::Parts::Start() {
   Visit();
   ResumeInherited();
   CheckCutOffMembers();
+  late_sessions_.emplace(context_, fleet_, zk_, LedgerOf(context_.clusters.front()));
 }
 
 std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* ledger) {
@@ -227,12 +236,12 @@ void ZooKeeperClients::Parts::Visit() {
 }
 
 // Checks that a member which applies no commands, and so cannot renew its lease, closes its sessions' connections. It
-// must do so within the lease period plus the grace period `cut_off_millis`, or two thirds of the session timeout.
+// must do so within two thirds of the session timeout, or within the lease period plus a grace period. That is
+// `cut_off_millis` or two election timeouts, but at most half of the session timeout.
 // A member that applies its entries slowly gets three times their latency more.
 // It then has a quarter of a lease period, because it notices a deadline only at a timer's next tick. That also holds
 // if the deadline moves into the past, because a change of the leader resets the latency.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
-  constexpr int64_t kCheckMicros = 100'000;
   check_timer_.Set(kCheckMicros, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;
   for (const Host* host : fleet_.Select(HasPort)) {
@@ -250,9 +259,13 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
       }
       if (client == nullptr || (stream != nullptr && stream->timeout_millis < client->timeout_millis)) client = stream;
     }
+    CheckStall(*host, client != nullptr, progress);
+    const runtime::Headway headway = host->server()->daemon()->group().headway();
+    const int64_t timeout_millis = client == nullptr ? options.session_timeout_millis_max : client->timeout_millis;
+    const int64_t grace_millis = std::max<int64_t>(options.cut_off_millis, 2 * headway.timeout_micros / 1000);
     const int64_t millis =
-        std::max(options.lease_millis + options.cut_off_millis, client == nullptr ? 0 : client->timeout_millis * 2 / 3);
-    const int64_t latency_micros = host->server()->daemon()->group().headway().latency_micros;
+        std::max(options.lease_millis + std::min(grace_millis, timeout_millis / 2), timeout_millis * 2 / 3);
+    const int64_t latency_micros = headway.latency_micros;
     const auto with_drift = [this](int64_t micros) { return micros * 1'000'000 / (1'000'000 - zk_.drift_ppm_max); };
     const int64_t tick_micros = with_drift(options.lease_millis / 4 * 1000);
     const int64_t cut_off_micros = with_drift(millis * 1000 + 3 * latency_micros) + tick_micros;
@@ -267,6 +280,26 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
         "CutOffMemberDrops", {host->number(), 0},
         absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", client->address));
   }
+}
+
+// Checks that a member sends its clients away if it cannot apply what other voters have committed. It has two election
+// timeouts and four times the latency of its entries, and two more timeouts to notice.
+void ZooKeeperClients::Parts::CheckStall(const Host& host, bool has_clients, Progress& progress) {
+  const State& state = *host.state();
+  const NodeSet& voters = state.configuration().voters;
+  const bool is_stalled = has_clients && state.commit_index > state.applied_index && !host.store()->is_applying() &&
+                          voters.size() > (voters.contains(state.id) ? 1U : 0U) &&
+                          host.process()->tasks().paused_until() < world_.now - kCheckMicros;
+  const int64_t latency_micros = host.server()->daemon()->group().headway().latency_micros;
+  const bool is_same = std::exchange(progress.position, {state.applied_index, latency_micros}) ==
+                       std::pair(state.applied_index, latency_micros);
+  progress.stalled_micros =
+      is_stalled && is_same ? progress.stalled_micros + kCheckMicros * (1'000'000 - zk_.drift_ppm_max) / 1'000'000 : 0;
+  const int64_t tick_micros = int64_t{zk_.options.lease_millis} * 1000 / 8;
+  if (progress.stalled_micros <= 4 * (world_.scenario.election_timeout_micros + latency_micros) + tick_micros) return;
+  world_.Fail("StalledMemberDrops", {host.number(), 0},
+              absl::StrCat("the member has not applied entry ", state.applied_index + 1, " for ",
+                           progress.stalled_micros, " us since it was committed, and still has clients"));
 }
 
 void ZooKeeperClients::Parts::ResumeInherited() {

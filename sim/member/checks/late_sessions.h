@@ -1,0 +1,58 @@
+// LateSessions checks that an interruption extends a ZooKeeper session by little more than its own length.
+//
+// It adds up the time for which a session has had no connection while the cluster was undisturbed. That sum may exceed
+// the session's timeout only by a fixed allowance, and by another one for each interruption.
+#ifndef LOCKSTEP_SIM_MEMBER_CHECKS_LATE_SESSIONS_H_
+#define LOCKSTEP_SIM_MEMBER_CHECKS_LATE_SESSIONS_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "kvsm/znodes/rows.h"
+#include "runtime/clock.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/zookeeper/ledger.h"
+
+namespace lockstep::sim::member {
+
+class LateSessions {
+ public:
+  // Watches the run's first cluster, whose history `ledger` holds. The arguments outlive this object.
+  LateSessions(Context& context, Fleet& fleet, zk::Context& zk, const zk::Ledger& ledger);
+
+ private:
+  // A Silence describes the undisturbed time since a session last had a connection.
+  struct Silence {
+    int64_t epoch = 0;
+    // The session's server has renewed its lease for this long, less the allowances.
+    int64_t owned_micros = 0;
+    bool was_owned = false;
+    // The server's last batch was committed at `renewed_micros`. This much has passed since, less the allowances.
+    int64_t renewed_micros = 0;
+    int64_t orphaned_micros = 0;
+  };
+
+  void Check();
+  // Returns true if every running member has kept up with one leader since the last call.
+  bool IsUndisturbed();
+  std::set<znodes::SessionId> FindConnected();
+  void Count(const znodes::SessionRow& session, bool is_undisturbed, bool has_new_term, Silence& silence);
+
+  Context& context_;
+  Fleet& fleet_;
+  zk::Context& zk_;
+  const zk::Ledger& ledger_;
+  const int64_t lease_micros_;
+  const int64_t step_micros_;
+  // The leader's log ended at `last_index_` at the last check, and `term_` is the last term that had a leader.
+  Index last_index_ = 0;
+  Term term_ = 0;
+  std::map<znodes::SessionId, Silence> silences_;
+  runtime::Timer timer_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_CHECKS_LATE_SESSIONS_H_
