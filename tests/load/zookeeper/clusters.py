@@ -4,6 +4,7 @@ import pathlib
 import socket
 import sys
 import time
+from collections.abc import Callable, Sequence
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'support'))
 from servers import Addresses, Failure, Server  # noqa: E402
@@ -18,13 +19,13 @@ class Cluster:
 
     name = ''
 
-    def __init__(self, directory):
+    def __init__(self, directory: str) -> None:
         self.directory = pathlib.Path(directory)
         self.directory.mkdir()
         self.addresses = Addresses()
         self.host = self.addresses.host
         self.client_ports = [self.addresses.next_port() for _ in range(MEMBERS)]
-        self.members = []
+        self.members: list[Server] = []
 
     @property
     def processes(self):
@@ -40,7 +41,7 @@ class Cluster:
         for member in self.members:
             member.launch()
 
-    def kill(self):
+    def kill(self) -> None:
         for member in self.members:
             if member.is_running():
                 member.process.kill()
@@ -67,7 +68,7 @@ class Cluster:
             time.sleep(0.1)
         raise Failure(f'{self.name} does not serve clients\n{self.log_tails()}')
 
-    def servers(self, first):
+    def servers(self, first: int) -> str:
         """Returns the connect string, beginning with the member `first`."""
         return ','.join(f'{self.host}:{port}' for port in self.client_ports[first:] + self.client_ports[:first])
 
@@ -76,7 +77,7 @@ class Cluster:
         statuses = [pathlib.Path(f'/proc/{process.pid}/status').read_text() for process in self.processes]
         return max(int(status.split('VmRSS:')[1].split()[0]) for status in statuses) * 1024 / 1e6
 
-    def log_tails(self):
+    def log_tails(self) -> str:
         lines = []
         for member in range(MEMBERS):
             tail = self.members[member].log().splitlines()[-5:]
@@ -94,7 +95,7 @@ class LockstepMember(Server):
 class Lockstep(Cluster):
     name = 'lockstepd'
 
-    def __init__(self, directory, program, flags):
+    def __init__(self, directory: str, program: str, flags: Sequence[str]) -> None:
         super().__init__(directory)
         self.members = [LockstepMember(program, f'm{n}', self.directory, self.addresses) for n in range(MEMBERS)]
         peers = ','.join(f'{member.name}={member.peer_url}' for member in self.members)
@@ -118,7 +119,7 @@ class ZooKeeper(Cluster):
 
     name = 'ZooKeeper'
 
-    def __init__(self, directory, route=lambda host, ports: host):
+    def __init__(self, directory: str, route: Callable[[str, Sequence[int]], str] = lambda host, ports: host) -> None:
         """`route` returns the host at which the other members reach a member's ports."""
         super().__init__(directory)
         ports = [[self.addresses.next_port(), self.addresses.next_port()] for _ in range(MEMBERS)]
