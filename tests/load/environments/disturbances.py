@@ -113,8 +113,9 @@ class Users:
             self._expiry.result(deadline - time.monotonic())
         self._over.set()
 
-    def harm(self, elections: int) -> Harm:
-        calls = self._calls.result()
+    def harm(self, begin: float, alive: Sequence[int], elections: int) -> Harm:
+        # Whether a call is in flight at a member that is killed is a matter of chance.
+        calls = [call for call in self._calls.result() if call.end >= begin and call.member in alive]
         time.sleep(1)  # The last events may still be on their way.
         at_survivors = [call for call in calls if call.member in self.survivors]
         lateness = [self._lateness.get(member, math.inf) for member in MEMBERS]
@@ -137,6 +138,7 @@ def measure(subject: Subject, disturbance: Disturbance, role: str, stack: contex
     survivors = [member for member in MEMBERS if member != victim]
     for each in users.values():
         each.survivors = survivors
+    begin = time.monotonic()
     disturbance.strike(subject, victim)
     deadline = time.monotonic() + EXPIRY_SECONDS_MAX
     time.sleep(AFTERMATH_SECONDS)
@@ -147,7 +149,7 @@ def measure(subject: Subject, disturbance: Disturbance, role: str, stack: contex
         if not server.is_running() or ZOOKEEPERS_FATAL_ERROR in server.log():
             print(f'bench: {disturbance} of a {role}: another member of {subject.name} has had a fatal error',
                   file=sys.stderr)
-    return {row: each.harm(elections) for row, each in users.items()}
+    return {row: each.harm(begin, subject.alive, elections) for row, each in users.items()}
 
 
 def play(name: str, programs: Mapping[str, str], disturbance: Disturbance, role: str,
