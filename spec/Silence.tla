@@ -48,7 +48,7 @@ Init ==
 Sample(f) ==
   CASE Flaw = "needless timeout is ignored" /\ f \in gaveUp -> 0
     [] Flaw = "sample is unlimited" -> silence[f] + 1
-    [] OTHER -> Min(silence[f] + 1, Timeout(f))
+    [] OTHER -> Min(silence[f] + 1, Max(Configured, 3 * worst[f]))
 
 \* A tick passes, at the end of which `hearers` hear the leader.
 Pass(hearers) ==
@@ -99,7 +99,7 @@ NoEarlyTimeout == \A f \in gaveUp : silence[f] >= Configured \/ f \in evidence \
 MinorityDeposesNoLeader == ~IsMajority(Troubled) => leader # "deposed"
 
 \* One long pause must not make the next failover slow.
-GrowsByHalfAtMost == [][\A f \in Follower : 2 * Timeout(f)' <= 3 * Timeout(f)]_vars
+GrowsByHalfAtMost == [][\A f \in Follower : 3 * worst[f] <= Configured => 2 * Timeout(f)' <= 3 * Configured]_vars
 
 \* If the worst delay keeps recurring before it is forgotten, then in the end only evidence makes a follower give up.
 NeedlessTimeoutsEnd ==

@@ -1,6 +1,7 @@
 // This file finds the outcomes of the proposals that were open when this node lost its leadership.
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "runtime/driver/driver.h"
 #include "runtime/driver/open_outcomes.h"
@@ -8,8 +9,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A former leader waits for this many timeouts or latencies without progress. Its caller then hears "unknown", and
-// still has time to turn to another member.
+// A former leader waits for this many timeouts or latencies without progress, and then answers "unknown".
 constexpr int64_t kOutcomeTimeoutsMax = 5;
 
 }  // namespace
@@ -23,8 +23,10 @@ void Driver::RecordEntriesOfProposals(Index last_before) {
 }
 
 bool Driver::AwaitsOutcome(const effect::Outcome& outcome, const Request& request) {
+  // A stalled disk may recover, but after a failed write the caller had better turn to another member at once.
   const bool is_deposed =
-      outcome.reason == effect::Reason::kLeadershipLost || outcome.reason == effect::Reason::kStorageFailed;
+      (outcome.reason == effect::Reason::kLeadershipLost || outcome.reason == effect::Reason::kStorageFailed) &&
+      !std::holds_alternative<input::WriteFailed>(input_.event);
   // A removed member hears no more from the others.
   if (outcome.kind != effect::OutcomeKind::kUnknown || !is_deposed || request.kind != RequestKind::kProposal ||
       request.is_repeatable || !state_.configuration().IsMember(state_.id)) {

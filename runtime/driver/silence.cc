@@ -19,10 +19,15 @@ bool SpeaksFor(NodeId source, NodeId leader, const State& state) {
 
 void Silence::OnStep(const Input& input, const State& state) {
   const int64_t now = input.now.micros;
-  if (now - period_micros_ >= kTimeoutsPerPeriod * floor_micros_ || now < period_micros_) {
+  // A time without a leader is not quiet, so nothing is forgotten then.
+  if (state.leader == kNoNode || now < period_micros_) period_micros_ = now;
+  if (now - period_micros_ >= kTimeoutsPerPeriod * floor_micros_) {
     earlier_worst_micros_ = std::exchange(worst_micros_, 0);
     period_micros_ = now;
   }
+  // A node that runs notices a silence: a leader by its heartbeats, and a follower by giving up.
+  const bool has_paused = now - std::exchange(step_micros_, now) > floor_micros_;
+  if (state.role == Role::kLeader && has_paused) gap_.since_micros = now;
   if (const auto* const lost = std::get_if<input::PeerUnreachable>(&input.event)) {
     if (SpeaksFor(lost->peer, gap_.leader, state)) gap_.has_broken_connection = true;
   }
@@ -34,7 +39,7 @@ void Silence::OnStep(const Input& input, const State& state) {
     former_gap_ = std::exchange(gap_, {state.leader, now});
     has_given_up_ = false;
   } else if (state.role == Role::kLeader ? is_confirmed : SpeaksFor(source, gap_.leader, state)) {
-    Count(gap_, now, /*may_be_long=*/std::exchange(has_given_up_, false));
+    Count(gap_, now, /*may_be_long=*/std::exchange(has_given_up_, false) || state.role == Role::kLeader);
     // A former leader that leads no more has no reason to keep talking.
     gap_ = {state.leader, now};
   } else if (source != kNoNode && source == former_gap_.leader) {

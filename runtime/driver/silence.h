@@ -1,13 +1,14 @@
 // Silence lets the election timeout follow the worst recent delay. It measures the gaps between a leader's messages to
 // a follower, and between a quorum's answers to a leader. The timeout in force is 3/2 of the worst gap that counts, and
-// never less than the configured one. A gap is forgotten after 32 to 64 configured timeouts. See spec/Silence.tla.
+// never less than the configured one. A gap is forgotten after 32 to 64 configured timeouts with a leader.
+// spec/Silence.tla specifies the follower's side.
 //
-//   the gap                                                         counts for at most
-//   is a crash, or has lasted over 10 configured timeouts           nothing: that is an outage
-//   has lasted over 2 timeouts in force, and the node never gave up nothing: the node itself has paused
-//   has lasted over 2 timeouts in force, and another leader serves  nothing: the election was useful
-//   has broken a connection                                         the configured timeout
-//   is any other, such as the cause of a needless election          the configured timeout, or 3 times the worst gap
+//   the gap                                                          counts for at most
+//   is a crash, or has lasted over 10 configured timeouts            nothing: that is an outage
+//   is a pause of this node itself                                   nothing
+//   has lasted over 2 timeouts in force, and another leader serves   nothing: the election was useful
+//   has broken a connection                                          the configured timeout
+//   is any other, such as the cause of a needless election           the configured timeout, or 3 times the worst gap
 #ifndef LOCKSTEP_RUNTIME_DRIVER_SILENCE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_SILENCE_H_
 
@@ -48,6 +49,7 @@ class Silence {
   Gap former_gap_;                // This is the gap of the leader before, until that one is heard again.
   bool has_given_up_ = false;     // The node has known no leader at some time during `gap_`.
   uint64_t confirmed_round_ = 0;  // A quorum had answered this round after the previous step.
+  int64_t step_micros_ = 0;       // The previous step was at this time.
   int64_t period_micros_ = 0;     // The current period began at this time.
   int64_t worst_micros_ = 0;
   int64_t earlier_worst_micros_ = 0;  // This is the worst gap of the previous period.
