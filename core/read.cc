@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/progress.h"
+#include "core/storage.h"
 
 namespace lockstep {
 namespace {
@@ -211,7 +212,8 @@ void ResendForwardedReads(Context& context) {
 void AwaitForwardedReads(Context& context) {
   if (context.state.following.reads.empty() || context.state.options.rules_revision == 0) return;
   SetTimer(context, effect::Timer::kHeartbeat);
-  ResendForwardedReads(context);
+  // Until the term is durable, no message leaves, and a repetition would only retry a failing disk.
+  if (VoteDurable(context.state)) ResendForwardedReads(context);
 }
 
 void RejectForwardedReads(Context& context, effect::Reason reason) {
