@@ -9,13 +9,11 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 
-from disturbances import Disturbance, Harm, play
+from disturbances import TOLERANCE_SECONDS, Disturbance, Harm, play
 
 PEERS = {'lockstepd': 'etcd', "lockstepd's ZooKeeper port": 'zookeeper'}
 COLUMNS = ['failed calls: survivors', 'disturbed member', 'cancelled watches', 'lost leases', 'latest expiry',
            'elections', 'longest wait: call', 'event']
-# Times that differ by no more than this count as equal.
-TOLERANCE_SECONDS = 0.25
 
 Cell = tuple[Disturbance, str]
 

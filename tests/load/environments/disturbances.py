@@ -28,6 +28,8 @@ BURSTS_SECONDS = 8
 AFTERMATH_SECONDS = 5
 EXPIRY_SECONDS_MAX = 3 * holders.LEASE_SECONDS
 POLL_SECONDS = 0.1
+# Times that differ by no more than this count as equal.
+TOLERANCE_SECONDS = 0.25
 # After this message, a member of ZooKeeper may keep running without serving.
 ZOOKEEPERS_FATAL_ERROR = 'Severe unrecoverable error'
 
@@ -116,6 +118,8 @@ class Users:
     def harm(self, begin: float, alive: Sequence[int], elections: int) -> Harm:
         # Whether a call is in flight at a member that is killed is a matter of chance.
         calls = [call for call in self._calls.result() if call.end >= begin and call.member in alive]
+        if (late := max(call.sent - call.due for call in calls)) > TOLERANCE_SECONDS:
+            print(f'bench: the machine is too busy, and sent a call {late:.1f} s late; lower --jobs', file=sys.stderr)
         time.sleep(1)  # The last events may still be on their way.
         at_survivors = [call for call in calls if call.member in self.survivors]
         lateness = [self._lateness.get(member, math.inf) for member in MEMBERS]

@@ -34,6 +34,7 @@ class Call:
     member: int
     is_write: bool
     due: float
+    sent: float
     end: float
     revision: int | None  # This is None if the call has failed.
 
@@ -81,8 +82,9 @@ class Subject:
     def load(self, client: Client, rate: int, is_over: Callable[[float], bool]) -> list[Call]:
         """Makes `rate` calls per second, spread over the live members, until `is_over` holds of the seconds so far."""
         def call(member: int, is_write: bool, due: float) -> Call:
+            sent = time.monotonic()
             revision = client.call(member, is_write)
-            return Call(member, is_write, due, time.monotonic(), revision)
+            return Call(member, is_write, due, sent, time.monotonic(), revision)
 
         begin = time.monotonic()
         calls = []
