@@ -72,9 +72,10 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc
-    driver_requests.cc driver_start.cc limits.cc log_clock.cc pace.cc payload_cache.cc read_ahead.cc requests.cc
-    restore_machine.cc snapshotter.cc state_at_start.cc state_exporter.cc writes.cc
-  PARTS 1
+    driver_outcomes.cc driver_requests.cc driver_start.cc handover.cc latencies.cc limits.cc log_clock.cc
+    payload_cache.cc quorum_time.cc read_ahead.cc requests.cc restore_machine.cc silence.cc snapshotter.cc
+    state_at_start.cc state_exporter.cc timeouts.cc writes.cc
+  PARTS 2
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
     lockstep.runtime.storage.snapshots.snapshots)
@@ -114,7 +115,7 @@ lockstep_library(lockstep.runtime.storage.wal.wal
 lockstep_library(lockstep.runtime.group.group
   DIRECTORY runtime/group
   SOURCES backup.cc cluster_version.cc data_directory.cc group.cc group_options.cc group_requests.cc kind_exchange.cc
-    machine_kind.cc members.cc new_cluster.cc offline_files.cc save_snapshot.cc state_comparison.cc
+    machine_kind.cc members.cc new_cluster.cc offline_files.cc promise_record.cc save_snapshot.cc state_comparison.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -358,6 +359,38 @@ lockstep_library(lockstep.server.embed.program
     lockstep.runtime.posix.threads lockstep.runtime.runtime lockstep.server.embed.dispatcher lockstep.server.kv.kv)
 lockstep_component(kv_client
   LINKS Lockstep::kv lockstep.server.embed.client lockstep.server.embed.program)
+lockstep_protos(lockstep.server.common.peer_request_proto
+  PROTOS server/common/peer_request.proto
+  LINKS lockstep.runtime.protos.protos)
+lockstep_library(lockstep.server.common.common
+  DIRECTORY server/common
+  SOURCES accepted_requests.cc fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
+  PARTS 1
+  LINKS absl::btree absl::status lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.runtime
+    lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
+lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
+  PROTOS server/etcd/files/etcd_files.proto
+  LINKS lockstep.runtime.protos.protos)
+lockstep_library(lockstep.server.etcd.files.files
+  DIRECTORY server/etcd/files
+  SOURCES bbolt_reader.cc bbolt_writer.cc etcd_backup.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.runtime.runtime
+    lockstep.server.etcd.files.etcd_files_proto)
+lockstep_library(lockstep.server.etcd.service.service
+  DIRECTORY server/etcd/service
+  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc composed_response.cc context.cc
+    corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc
+    leaderless.cc lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc parsed_request.cc
+    passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc reservation_line.cc
+    response_budget.cc service_call.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
+  PARTS 2
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
+    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
+    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
+    lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
+    lockstep.server.common.url lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
+    lockstep.server.rpc.rpc lockstep.server.store.store pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_library(lockstep.kvsm.disk.disk
   DIRECTORY kvsm/disk
   SOURCES batches.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc garbage.cc
@@ -370,15 +403,6 @@ lockstep_library(lockstep.runtime.timing.timing
   SOURCES service_summary.cc step_times.cc
   PARTS 1
   LINKS absl::strings lockstep.core.core)
-lockstep_protos(lockstep.server.etcd.files.etcd_files_proto
-  PROTOS server/etcd/files/etcd_files.proto
-  LINKS lockstep.runtime.protos.protos)
-lockstep_library(lockstep.server.etcd.files.files
-  DIRECTORY server/etcd/files
-  SOURCES bbolt_reader.cc bbolt_writer.cc etcd_backup.cc
-  PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.runtime.runtime
-    lockstep.server.etcd.files.etcd_files_proto)
 lockstep_library(lockstep.server.etcd.restore.restore
   DIRECTORY server/etcd/restore
   SOURCES latest_versions.cc plan.cc rendezvous.cc restored_image.cc staging.cc
@@ -407,29 +431,6 @@ lockstep_library(lockstep.server.etcd.history.history
   PARTS 1
   LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.kvsm lockstep.runtime.runtime lockstep.server.rpc.rpc
     lockstep.traces.trace_proto pkg:libcrypto)
-lockstep_protos(lockstep.server.common.peer_request_proto
-  PROTOS server/common/peer_request.proto
-  LINKS lockstep.runtime.protos.protos)
-lockstep_library(lockstep.server.common.common
-  DIRECTORY server/common
-  SOURCES fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
-  PARTS 1
-  LINKS absl::status lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.runtime
-    lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
-lockstep_library(lockstep.server.etcd.service.service
-  DIRECTORY server/etcd/service
-  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc composed_response.cc context.cc
-    corruption_check.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc leaderless.cc
-    lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc parsed_request.cc passwords.cc
-    prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc reservation_line.cc response_budget.cc
-    service_call.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
-  PARTS 2
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
-    lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
-    lockstep.runtime.group.group lockstep.runtime.limits.limits lockstep.runtime.protos.protos
-    lockstep.runtime.runtime lockstep.server.common.common lockstep.server.common.peer_request_proto
-    lockstep.server.common.url lockstep.server.etcd.files.files lockstep.server.etcd.service.keys
-    lockstep.server.rpc.rpc lockstep.server.store.store pkg:libcrypt pkg:libcrypto pkg:nlohmann_json)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto
   LINKS lockstep.runtime.protos.protos)
@@ -484,8 +485,8 @@ lockstep_library(lockstep.server.member.member
     lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver lockstep.runtime.group.group
     lockstep.runtime.limits.limits lockstep.runtime.protos.protos lockstep.runtime.recording.recording
     lockstep.runtime.remedy lockstep.runtime.runtime lockstep.runtime.storage.stamp.stamp
-    lockstep.runtime.timing.timing lockstep.server.etcd.files.files lockstep.server.etcd.files.imports
-    lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
+    lockstep.runtime.timing.timing lockstep.server.common.common lockstep.server.etcd.files.files
+    lockstep.server.etcd.files.imports lockstep.server.etcd.gateway.json_gateway lockstep.server.etcd.history.history
     lockstep.server.etcd.restore.restore lockstep.server.etcd.service.service lockstep.server.http.http
     lockstep.server.member.settings lockstep.server.rpc.rpc lockstep.server.rpc.services lockstep.server.store.store
     lockstep.server.telemetry.telemetry lockstep.server.zookeeper.files.files lockstep.server.zookeeper.hashes
@@ -510,8 +511,9 @@ lockstep_library(lockstep.server.embed.server_loop
   SOURCES loader.cc server_loop.cc server_options.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::strings lockstep.runtime.machine.machine lockstep.runtime.posix.posix
-    lockstep.runtime.remedy lockstep.server.embed.dispatcher lockstep.server.kv.local_client
-    lockstep.server.member.member lockstep.server.member.posix.posix lockstep.server.member.settings)
+    lockstep.runtime.remedy lockstep.server.embed.dispatcher lockstep.server.etcd.service.service
+    lockstep.server.kv.local_client lockstep.server.member.member lockstep.server.member.posix.posix
+    lockstep.server.member.settings)
 lockstep_library(lockstep.server.embed.server
   DIRECTORY server/embed
   SOURCES server.cc
@@ -731,28 +733,33 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
     runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
     runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc
-    runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/background_source.h
-    runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h runtime/driver/cluster_note.cc
-    runtime/driver/cluster_note.h runtime/driver/consensus.h runtime/driver/deliveries.cc runtime/driver/deliveries.h
-    runtime/driver/driver.cc runtime/driver/driver.h runtime/driver/driver_effects.cc
-    runtime/driver/driver_handover.cc runtime/driver/driver_requests.cc runtime/driver/driver_start.cc
-    runtime/driver/frozen_state.h runtime/driver/host.h runtime/driver/leadership.h runtime/driver/limits.cc
+    runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/apply_delay.h
+    runtime/driver/background_source.h runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h
+    runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
+    runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
+    runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_outcomes.cc
+    runtime/driver/driver_requests.cc runtime/driver/driver_start.cc runtime/driver/estimate.h
+    runtime/driver/frozen_state.h runtime/driver/handover.cc runtime/driver/handover.h runtime/driver/host.h
+    runtime/driver/latencies.cc runtime/driver/latencies.h runtime/driver/leadership.h runtime/driver/limits.cc
     runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
-    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/outcome.h runtime/driver/pace.cc
-    runtime/driver/pace.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
-    runtime/driver/peer_activity.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
+    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/open_outcomes.h
+    runtime/driver/outcome.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
+    runtime/driver/peer_activity.h runtime/driver/peer_quorum.h runtime/driver/quorum_time.cc
+    runtime/driver/quorum_time.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
     runtime/driver/requests.h runtime/driver/restore_machine.cc runtime/driver/restore_machine.h
-    runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/snapshotter.cc
-    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
-    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
-    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
-    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
-    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
-    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
-    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
-    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
-    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
-    runtime/group/part_host.h runtime/group/promotion.h runtime/group/read_only_files.h
+    runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/silence.cc
+    runtime/driver/silence.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
+    runtime/driver/stall_detector.h runtime/driver/state_at_start.cc runtime/driver/state_at_start.h
+    runtime/driver/state_exporter.cc runtime/driver/state_exporter.h runtime/driver/timeouts.cc
+    runtime/driver/timeouts.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
+    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
+    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
+    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
+    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
+    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
+    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
+    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promise_record.cc
+    runtime/group/promise_record.h runtime/group/promotion.h runtime/group/read_only_files.h
     runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
     runtime/group/shared_storage.h runtime/group/sole_voter.h runtime/group/state_comparison.cc
     runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
@@ -848,33 +855,35 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
     runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h runtime/timing/episode.h
     runtime/timing/service_summary.cc runtime/timing/service_summary.h runtime/timing/step_times.cc
-    runtime/timing/step_times.h server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h
-    server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h
-    server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h server/common/request_error.cc
-    server/common/request_error.h server/common/request_router.cc server/common/request_router.h
-    server/common/sha256.h server/common/side_channel.h server/common/url.cc server/common/url.h
-    server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
-    server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
-    server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h
-    server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc
-    server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h
-    server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc
-    server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h
-    server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h server/etcd/gateway/json_writer.cc
-    server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc server/etcd/gateway/paths.h
-    server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc
-    server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h
-    server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h server/etcd/restore/staging.cc
-    server/etcd/restore/staging.h server/etcd/service/access.cc server/etcd/service/access.h
-    server/etcd/service/admit_call.h server/etcd/service/auth_service.cc server/etcd/service/auth_service.h
-    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    runtime/timing/step_times.h server/common/accepted_requests.cc server/common/accepted_requests.h
+    server/common/apply_stall.h server/common/command_tag.h server/common/file_input.h server/common/fresh_reads.cc
+    server/common/fresh_reads.h server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc
+    server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
+    server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
+    server/common/request_router.h server/common/sha256.h server/common/side_channel.h server/common/url.cc
+    server/common/url.h server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc
+    server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h
+    server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc
+    server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h
+    server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc
+    server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h
+    server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc
+    server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h
+    server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc
+    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
+    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
+    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
+    server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
+    server/etcd/service/access.h server/etcd/service/admit_call.h server/etcd/service/auth_service.cc
+    server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
     server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
     server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
     server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
-    server/etcd/service/draft.cc server/etcd/service/draft.h server/etcd/service/errors.cc
-    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
-    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
-    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
+    server/etcd/service/dismissal.cc server/etcd/service/dismissal.h server/etcd/service/draft.cc
+    server/etcd/service/draft.h server/etcd/service/errors.cc server/etcd/service/errors.h
+    server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc
+    server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
+    server/etcd/service/kv_service.cc server/etcd/service/kv_service.h server/etcd/service/lasting_calls.h
     server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
     server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
     server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
@@ -1007,45 +1016,46 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h
     sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc
     sim/full/wires.h sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
-    sim/member/checks/idle_checks.h sim/member/checks/older_log.cc sim/member/checks/older_log.h
-    sim/member/checks/steady_load.cc sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc
-    sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
-    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
-    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
-    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h
-    sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc
-    sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h
-    sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h sim/member/clients/monitor.cc
-    sim/member/clients/monitor.h sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h
-    sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc
-    sim/member/clients/typed_clients.h sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc
-    sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h
-    sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc
-    sim/member/clients/typed_registers.h sim/member/clients/visitors.cc sim/member/clients/visitors.h
-    sim/member/clients/watcher.cc sim/member/clients/watcher.h sim/member/clients/workload.cc
-    sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h
-    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h
-    sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc
-    sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc sim/member/operator/operator.cc
-    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
-    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
-    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
-    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
-    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
-    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
-    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
-    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
-    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
-    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
-    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h
-    sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc
-    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc
-    sim/multi/site_host.h sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h
-    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/member/checks/idle_checks.h sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h
+    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
+    sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
+    sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
+    sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
+    sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
+    sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h sim/member/clients/careless_clients.cc
+    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
+    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
+    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
+    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
+    sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h
+    sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h
+    sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc
+    sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h
+    sim/member/clients/visitors.cc sim/member/clients/visitors.h sim/member/clients/watcher.cc
+    sim/member/clients/watcher.h sim/member/clients/workload.cc sim/member/clients/workload.h
+    sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h sim/member/command_line.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h sim/member/goals.h
+    sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc
+    sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h
+    sim/member/operator/older_copies.cc sim/member/operator/operator.cc sim/member/operator/operator.h
+    sim/member/operator/outages.cc sim/member/operator/outages.h sim/member/operator/procedure.cc
+    sim/member/operator/procedure.h sim/member/operator/restore_command.cc sim/member/operator/restore_command.h
+    sim/member/operator/site.cc sim/member/operator/site.h sim/member/operator/site_host.cc
+    sim/member/operator/site_host.h sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h
+    sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
+    sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
+    sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h
+    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
+    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
+    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
+    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
+    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
+    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
+    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
+    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
+    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
+    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
     sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
     sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
     sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
@@ -1071,20 +1081,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
     sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
     sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
-    sim/service/ledger.h sim/service/plain_history.cc sim/service/plain_history.h sim/service/reload_check.cc
-    sim/service/reload_check.h sim/service/replica_progress.cc sim/service/request_generator.cc
-    sim/service/request_generator.h sim/service/request_rules.cc sim/service/request_rules.h
-    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
-    sim/service/service_replica.h sim/service/starving_scheduler.h sim/service/watch_audit.cc
-    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
-    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc
-    sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc
-    sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc sim/zookeeper/random_client.h
-    sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h sim/zookeeper/session.cc
-    sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h
-    sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc
-    sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h sim/zookeeper/wire.cc
-    sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
+    sim/service/ledger.h sim/service/patience_check.cc sim/service/patience_check.h sim/service/plain_history.cc
+    sim/service/plain_history.h sim/service/reload_check.cc sim/service/reload_check.h sim/service/replica_failover.cc
+    sim/service/replica_progress.cc sim/service/request_generator.cc sim/service/request_generator.h
+    sim/service/request_rules.cc sim/service/request_rules.h sim/service/service_application.cc
+    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
+    sim/service/starving_scheduler.h sim/service/watch_audit.cc sim/zookeeper/connection.cc sim/zookeeper/connection.h
+    sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc
+    sim/zookeeper/judge.h sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc
+    sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
+    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
+    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
+    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
+    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
+    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
     spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
     spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
     spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
@@ -1176,16 +1186,16 @@ lockstep_library(lockstep.sim.service.service
   SOURCES call_audit.cc client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc
     client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc
     judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc
-    plain_history.cc reload_check.cc replica_progress.cc request_rules.cc service_application.cc service_replica.cc
-    watch_audit.cc
+    patience_check.cc plain_history.cc reload_check.cc replica_failover.cc replica_progress.cc request_rules.cc
+    service_application.cc service_replica.cc watch_audit.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.memory.memory lockstep.kvsm.memory.poisoning_engine
     lockstep.kvsm.model.model lockstep.runtime.driver.driver lockstep.runtime.machine.machine
-    lockstep.runtime.memory.memory lockstep.runtime.peers.peers lockstep.server.etcd.history.history
-    lockstep.server.etcd.service.keys lockstep.server.etcd.service.service lockstep.server.rpc.rpc
-    lockstep.sim.full.full lockstep.sim.service.goals lockstep.sim.service.request_generator lockstep.sim.sim
-    lockstep.spec.linearizability.linearizability)
+    lockstep.runtime.memory.memory lockstep.runtime.peers.peers lockstep.server.common.common
+    lockstep.server.etcd.history.history lockstep.server.etcd.service.keys lockstep.server.etcd.service.service
+    lockstep.server.rpc.rpc lockstep.sim.full.full lockstep.sim.service.goals lockstep.sim.service.request_generator
+    lockstep.sim.sim lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.sim.run
   DIRECTORY sim
   SOURCES run.cc
@@ -1478,15 +1488,16 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES checks/floods.cc checks/idle_checks.cc checks/older_log.cc checks/steady_load.cc checks/typed_backlog.cc
-    checks/typed_model.cc clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
-    clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc
-    clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc
-    clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc
-    clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc clients/zookeeper_clients.cc
-    host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc operator/older_copies.cc operator/operator.cc
-    operator/outages.cc operator/procedure.cc operator/restore_command.cc operator/site.cc operator/site_host.cc
-    operator/wrong_files.cc operator/zookeeper_import.cc run.cc simulation.cc
+  SOURCES checks/floods.cc checks/idle_checks.cc checks/late_sessions.cc checks/older_log.cc checks/steady_load.cc
+    checks/typed_backlog.cc checks/typed_model.cc clients/administrator.cc clients/api.cc clients/auth_clients.cc
+    clients/bad_requests.cc clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc
+    clients/http_exchange.cc clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc
+    clients/stalled_client.cc clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc
+    clients/typed_leases.cc clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc
+    clients/zookeeper_clients.cc host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc
+    operator/older_copies.cc operator/operator.cc operator/outages.cc operator/procedure.cc
+    operator/restore_command.cc operator/site.cc operator/site_host.cc operator/wrong_files.cc
+    operator/zookeeper_import.cc run.cc simulation.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
