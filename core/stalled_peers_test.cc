@@ -41,7 +41,8 @@ int StepsDownAt(Node& node, std::initializer_list<uint32_t> responding,
                 const std::function<void(int)>& meanwhile = {}) {
   for (int check = 1; check <= 100; ++check) {
     node.Take(input::HeartbeatTimeout{});
-    for (const uint32_t peer : responding) node.Receive(peer, kTerm, HeartbeatReply{node.state.leading.round});
+    const HeartbeatReply reply{node.state.leading.round, node.state.options.lease_micros};
+    for (const uint32_t peer : responding) node.Receive(peer, kTerm, reply);
     if (meanwhile) meanwhile(check);
     node.Take(input::Applied{node.state.apply_index});
     node.CompleteWrites();

@@ -150,11 +150,15 @@ TEST_F(MachineFaultsTest, ALeaderWhoseRestoreHangsHandsOver) {
   ASSERT_EQ(TryStart(2), absl::OkStatus());
   ProcessOf(2).machine_thread.Hang();
   clock_.Advance(2 * kSecond);
-  const Term term = At(1).state().current_term;
-  ASSERT_TRUE(At(1).TransferLeadership(Id(2), [](const Answer&) {}).ok());
+  const auto transfer = [this](const AnswerDone& done) { return At(1).TransferLeadership(Id(2), done); };
+  EXPECT_THAT(std::string(AwaitRequest(transfer).status.message()), HasSubstr("lags behind"));
+  links_.isolated = {"3"};
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  processes_.erase(1);
+  links_.isolated = {};
+  ASSERT_TRUE(clock_.RunUntil([this] { return At(2).state().role == Role::kLeader; })) << "only it has the whole log";
   clock_.Advance(5 * kSecond);
-  ASSERT_EQ(At(1).state().current_term, term + 2);
-  EXPECT_EQ(Put(At(1).state().leader.number), absl::OkStatus());
+  EXPECT_EQ(Put(3), absl::OkStatus());
 }
 
 TEST_F(MachineFaultsTest, TheOnlyWorkingMachineEndsUpLeading) {
