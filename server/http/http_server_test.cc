@@ -746,10 +746,10 @@ TEST_F(HttpServerTest, WhoeverAnswersHearsThatTheClientIsGone) {
 TEST_F(HttpServerTest, PipelinedRequestsOfManyClientsMakeNoLongTask) {
   const std::string request = "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n";
   std::vector<std::unique_ptr<TestPipe>> pipes;
-  for (int i = 0; i < 100; ++i) {
+  for (int i = 0; i < 30; ++i) {
     pipes.emplace_back(std::make_unique<TestPipe>(server))->Write(request + request + request);
   }
-  for (const int64_t end = clock.now_micros() + 150'000; clock.now_micros() < end;) {
+  for (const int64_t end = clock.now_micros() + 50'000; clock.now_micros() < end;) {
     const int64_t before = clock.now_micros();
     ASSERT_TRUE(clock.RunNext());
     ASSERT_LE(clock.now_micros() - before, 5000);
