@@ -287,6 +287,8 @@ TEST_F(ResponseBudgetTest, SoIsAFloodOfShortReads) {
 
 TEST_F(ResponseBudgetTest, OfHashesThatCannotAllFinishInTimeSomeDoAndNoneIsRefused) {
   Start();
+  // Every task takes time below, so the cluster must have finished the work of its start.
+  cluster.clock().Advance(2'000'000);
   // A hash needs about 15 tasks, so the timeout is enough for about ten.
   constexpr int64_t kTimeoutMicros = 100'000;
   std::vector<std::shared_ptr<MemoryRpc>> calls;
