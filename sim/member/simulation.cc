@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
@@ -152,6 +153,7 @@ class Simulation {
       recovery_.Do([this] { careless_.SendLastRequests(); });
       recovery_.Await("the generated calls have ended", [this] { return careless_.is_idle(); });
     }
+    PlanRevocation();
     PlanDeparture();
     PlanComparison();
     PlanReload();
@@ -282,6 +284,22 @@ class Simulation {
                         workload_.CallOnce(*host, OperationKind::kWrite, 0, [done](bool) { done(false); });
                       });
     }
+  }
+
+  // Appends a step that revokes the leases that would outlast the run. While one exists, the log keeps growing, and a
+  // slow member never has all of it.
+  void PlanRevocation() {
+    recovery_.RetryOnMember("the long leases are revoked", [this](const Host& host, const Procedure::Done& done) {
+      constexpr int64_t kShortSecondsMax = 60;
+      for (const auto& [id, lease] : host.store()->leases().all()) {
+        if (lease.ttl_seconds <= kShortSecondsMax) continue;
+        etcdserverpb::LeaseRevokeRequest revoke;
+        revoke.set_id(id);
+        return recovery_.Call<etcdserverpb::LeaseRevokeResponse>(host, kLeaseRevoke, revoke, kvsm::Error::kNone,
+                                                                 [done](bool) { done(false); });
+      }
+      done(true);
+    });
   }
 
   // Appends steps in which all clients leave, after which the members must hold nothing for them.
