@@ -72,8 +72,10 @@ void Batcher::StartBatch(int64_t lease_millis) {
 }
 
 void Batcher::SubmitAll() {
+  const int64_t now = clock_.ReadMonotonic().micros;
   for (Unsubmitted& batch : std::exchange(unsubmitted_, {})) {
-    replica_.Submit(std::move(batch.bytes), lifetime_.Guard([this, sequence = batch.sequence](bool is_applied) {
+    replica_.Submit(std::move(batch.bytes), lifetime_.Guard([this, now, sequence = batch.sequence](bool is_applied) {
+      if (is_applied) accepted_micros_ = std::max(accepted_micros_, now);
       if (!is_applied) last_failed_ = std::max(last_failed_, sequence);
       // A batch that has timed out may still be crossing a slow link. It is lost only if a later one arrives first.
       if (is_applied || sequence <= last_applied_ || sequence != last_started_.sequence) return;

@@ -47,6 +47,9 @@ class Batcher {
   // Returns true if a batch that may have been lost has also failed. Until then, the member may still bring it in.
   bool IsGivenUp(int64_t sequence) const { return sequence <= std::min(last_suspected_, last_failed_); }
 
+  // Returns when the last batch was submitted that the leader has reported as applied, or INT64_MIN.
+  int64_t accepted_micros() const { return accepted_micros_; }
+
   const Lease& lease() const { return lease_; }
   bool has_lease() const { return lease_.is_held(); }
   // Returns the size of the recent batches that have not been applied, including those of closed connections.
@@ -81,6 +84,7 @@ class Batcher {
   int64_t last_applied_ = 0;
   int64_t last_suspected_ = 0;
   int64_t last_failed_ = 0;
+  int64_t accepted_micros_ = INT64_MIN;
   runtime::Timer submit_;
   runtime::Timer probe_;
   runtime::Timer report_;

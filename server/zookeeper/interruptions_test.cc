@@ -61,15 +61,21 @@ TEST(ZooKeeperInterruptionsTest, AStallExtendsASessionByAtMostItsLength) {
   EXPECT_LE(millis, 10'000 + stalls * 5000);
 }
 
-TEST(ZooKeeperInterruptionsTest, AStalledMemberSendsItsClientsAwayAndKeepsTheirSessions) {
-  TestServer test;
-  const auto client = test.Open({.timeout_millis = 40'000});
-  test.replica_status = {.why_unavailable = "stalled", .is_stalled = true};
-  test.Run(300);
-  EXPECT_EQ(client->handler, nullptr);
-  test.Run(60'000);
-  test.replica_status = {};
-  EXPECT_EQ(test.Open(client->session)->session.session, client->session.session);
+TEST(ZooKeeperInterruptionsTest, AStalledMemberSendsItsClientsAwayAndExpiresThemOnlyIfOthersServe) {
+  for (const bool others_serve : {false, true}) {
+    TestServer test;
+    const auto client = test.Open({.timeout_millis = 10'000});
+    test.replica_status = {.why_unavailable = "stalled", .is_stalled = true};
+    test.is_cut_off = !others_serve;
+    test.Run(300);
+    EXPECT_EQ(client->handler, nullptr);
+    test.Run(9600);
+    EXPECT_EQ(test.tree.statistics().sessions, 1);
+    test.Run(1000);
+    test.is_cut_off = false;
+    test.Run();
+    EXPECT_EQ(test.tree.statistics().sessions, others_serve ? 0 : 1);
+  }
 }
 
 TEST(ZooKeeperInterruptionsTest, AShortSessionWaitsForAnElectionWhileItCanStillMove) {

@@ -396,9 +396,12 @@ void Server::Parts::StartTicking() {
 
 void Server::Parts::Tick() {
   const int64_t now = now_micros();
-  // A client may seem silent only because this member does not serve, or because its process has stood still. The
-  // sessions' timeouts stop for that time. If the other members go on, the leader expires the sessions instead.
-  const bool is_interrupted = !context_.batcher.has_lease() || !WhyUnavailable().empty();
+  // A client may seem silent only because no member serves it, or because this process has stood still. The sessions'
+  // timeouts stop for that time. A stalled member's clients can move, as long as the leader applies its batches.
+  const ReplicaStatus status = replica_.status();
+  const bool others_serve = context_.batcher.accepted_micros() > now - ToMicros(context_.options.lease_millis);
+  const bool is_interrupted =
+      status.is_stalled ? !others_serve : !context_.batcher.has_lease() || !WhyUnavailable().empty();
   const int64_t lost_micros = now - tick_set_micros_ - (is_interrupted ? 0 : TickMicros());
   if (is_interrupted || lost_micros > TickMicros()) sessions_.PostponeAll(std::max<int64_t>(lost_micros, 0));
 
@@ -410,7 +413,6 @@ void Server::Parts::Tick() {
     needs_lease = needs_lease || connection->needs_session();
   }
   if (needs_lease) {
-    const ReplicaStatus status = replica_.status();
     if (status.is_corrupt) CloseSessionConnections(absl::DataLossError(status.why_unavailable));
     if (status.is_stalled) CloseSessionConnections(absl::UnavailableError(status.why_unavailable));
     if (!needs_lease_since_.has_value()) needs_lease_since_ = now;
