@@ -113,7 +113,8 @@ TEST(FlagsTest, EachOfEtcdsIsKnownAndThePageExplainsIt) {
         << "the page lacks these rows, in this order, below '" << title << "':\n"
         << rows;
   };
-  expect_section("Supported flags", [](FlagKind kind) { return kind != FlagKind::kIgnored && kind != FlagKind::kRefused; });
+  expect_section("Supported flags",
+                 [](FlagKind kind) { return kind != FlagKind::kIgnored && kind != FlagKind::kRefused; });
   expect_section("Ignored flags", [](FlagKind kind) { return kind == FlagKind::kIgnored; });
   expect_section("Rejected flags", [](FlagKind kind) { return kind == FlagKind::kRefused; });
 }

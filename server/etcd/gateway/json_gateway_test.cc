@@ -107,7 +107,8 @@ TEST_F(JsonGatewayTest, AnErrorThatQuotesAPartOfACharacterIsValidJson) {
 }
 
 TEST_F(JsonGatewayTest, ACallIsAnsweredInProtobufsJson) {
-  const auto client = Post("/v3/kv/range", R"({"key":"Zm9v","rangeEnd":"AA==","limit":"5","sort_order":"DESCEND","x":{}})");
+  const auto client =
+      Post("/v3/kv/range", R"({"key":"Zm9v","rangeEnd":"AA==","limit":"5","sort_order":"DESCEND","x":{}})");
   EXPECT_EQ(range.key(), "foo");
   EXPECT_EQ(range.range_end(), std::string(1, '\0'));
   EXPECT_EQ(range.limit(), 5);
@@ -176,8 +177,9 @@ TEST_F(JsonGatewayTest, AStreamGoesOnLineByLineUntilItsClientLeaves) {
   SendEvent("a");
   SendEvent("b");
   EXPECT_EQ(client->first.status, 200);
-  EXPECT_EQ(client->body, "{\"result\":{\"events\":[{\"kv\":{\"key\":\"YQ==\"}}]}}\n"
-                          "{\"result\":{\"events\":[{\"kv\":{\"key\":\"Yg==\"}}]}}\n");
+  EXPECT_EQ(client->body,
+            "{\"result\":{\"events\":[{\"kv\":{\"key\":\"YQ==\"}}]}}\n"
+            "{\"result\":{\"events\":[{\"kv\":{\"key\":\"Yg==\"}}]}}\n");
   EXPECT_FALSE(client->ended);
   client->Leave();
   EXPECT_TRUE(kept->ended());

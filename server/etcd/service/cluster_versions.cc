@@ -124,8 +124,7 @@ void ClusterVersions::Update() {
 }
 
 void ClusterVersions::Require(uint32_t version, const std::shared_ptr<ServiceCall>& call, std::function<void()> then) {
-  AwaitVersion(version, context_.clock.ReadMonotonic().micros + context_.TimeoutMicros() * 2, call,
-               std::move(then));
+  AwaitVersion(version, context_.clock.ReadMonotonic().micros + context_.TimeoutMicros() * 2, call, std::move(then));
 }
 
 void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, std::shared_ptr<ServiceCall> call,
