@@ -274,7 +274,7 @@ TEST(DisturbancesTest, ApplyDelayGrowsWhileADiskHangs) {
   cluster.disk(cluster.After(leader)).delay = 5 * kSecond;
   ASSERT_TRUE(cluster.Propose(leader, "key=value").ok());
   cluster.clock().Advance(3 * kSecond);
-  EXPECT_NEAR(follower.headway().apply_delay_micros, 3 * kSecond, kSecond / 10);
+  EXPECT_NEAR(follower.headway().apply_delay_micros, 3 * kSecond, 0.1 * kSecond);
   cluster.clock().Advance(3 * kSecond);
   EXPECT_EQ(follower.headway().apply_delay_micros, 0);
 }
