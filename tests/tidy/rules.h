@@ -25,6 +25,10 @@ void CheckIncludes(const SourceTree& tree, Violations& violations);
 // The folders of runtime/ and server/ form a stack of layers, and each includes only layers below it. Tests are exempt.
 void CheckLayers(const SourceTree& tree, Violations& violations);
 
+// Every C++ file has a part in tests/tidy/parts.txt. The centre and the product include no header of an optional part,
+// except where that table allows it. Tests are exempt.
+void CheckParts(const SourceTree& tree, Violations& violations);
+
 // Words that would make a deterministic folder depend on time, chance, threads or hash
 // order do not appear in its code. Tests and benchmarks are free.
 void CheckPurity(const SourceTree& tree, Violations& violations);

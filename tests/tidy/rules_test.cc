@@ -153,7 +153,7 @@ TEST(CheckReadmesTest, WantsOneInEachFolderWithCodeAndAboveIt) {
 TEST(CheckAllTest, RunsEveryRule) {
   const std::string text =
       "#include \"sim/x.h\"\nstd::mutex m;\n#if 0\n// " + std::string("FIX") + "ME\n" + std::string(500, '\n');
-  EXPECT_THAT(CheckAll({MakeSourceFile("core/log.cc", text)}), SizeIs(5));
+  EXPECT_THAT(CheckAll({MakeSourceFile("core/log.cc", text)}), SizeIs(6));
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, 12> kExtensions = {".h",  ".cc", ".proto"
 bool IsSource(const fs::path& path) {
   const std::string name = path.filename().string();
   const std::string extension = path.extension().string();
-  return name == "run" || name == "WORKSPACE" || name == ".bazelrc" ||
+  return name == "run" || name == "WORKSPACE" || name == ".bazelrc" || name == "parts.txt" ||
          std::find(kExtensions.begin(), kExtensions.end(), extension) != kExtensions.end();
 }
 

@@ -118,6 +118,7 @@ Violations CheckAll(const SourceTree& tree) {
   Violations violations;
   CheckIncludes(tree, violations);
   CheckLayers(tree, violations);
+  CheckParts(tree, violations);
   CheckPurity(tree, violations);
   CheckPreprocessor(tree, violations);
   CheckText(tree, violations);

@@ -19,6 +19,18 @@ TEST(TidyTest, TheSourceTreeKeepsItsRules) {
   EXPECT_EQ(report, "");
 }
 
+// No other rule forbids this include.
+TEST(TidyTest, AnOptionalPartInTheCentreIsAViolation) {
+  auto tree = ReadSourceTree(ProjectRoot());
+  ASSERT_TRUE(tree.ok()) << tree.status();
+  tree->push_back(MakeSourceFile("sim/planted.cc", "#include \"sim/multi/simulation.h\"\n"));
+  Violations violations;
+  CheckParts(*tree, violations);
+  std::string report;
+  for (const std::string& violation : violations) report += violation + "\n";
+  EXPECT_NE(report.find("sim/planted.cc:1: the simulator must not include"), std::string::npos) << report;
+}
+
 // A reader that finds nothing would find no violation either.
 TEST(TidyTest, TheTreeReadIsTheWholeTree) {
   const auto tree = ReadSourceTree(ProjectRoot());
