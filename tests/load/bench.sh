@@ -376,16 +376,15 @@ leader_number() {
   done
 }
 
-# The longest time without a write around a SIGKILL of the leader, with etcd's timeouts and with ours, in turns.
+# The longest time without a write around a SIGKILL of the leader, for each system in turn.
 compare_failover() {
   local name round gap
   declare -A gaps=()
   for ((round = 0; round < rounds + 1; round++)); do
-    for name in other patient ours; do
+    for name in other ours; do
       case "$name" in
         other) begin_other failover ;;
         ours) begin_ours failover ;;
-        patient) begin_ours failover --heartbeat-interval=100 --election-timeout=1000 ;;
       esac
       (
         sleep 2
@@ -399,8 +398,8 @@ compare_failover() {
   done
   local theirs
   theirs="$(mean "${gaps[other]}")"
-  printf 'failover, ms without a write | %s %s | lockstepd with its timeouts %s  ratio %s | with its own %s\n' \
-    "$label" "${gaps[other]# }" "${gaps[patient]# }" "$(ratio "$(mean "${gaps[patient]}")" "$theirs")" "${gaps[ours]# }"
+  printf 'failover, ms without a write | %s %s | lockstepd %s  ratio %s\n' \
+    "$label" "${gaps[other]# }" "${gaps[ours]# }" "$(ratio "$(mean "${gaps[ours]}")" "$theirs")"
 }
 
 # etcd's own judgement: a minute of 150 puts a second.

@@ -37,7 +37,8 @@ def disturbance(word: str) -> Disturbance:
         return Disturbance(word, 0)
     kind, _, seconds = word.partition(':')
     if kind not in KINDS or kind == 'kill' or not seconds or not 0.01 <= float(seconds) <= 600:
-        raise argparse.ArgumentTypeError(f"'{word}' is not like one of {DISTURBANCES}, with 0.01 to 600 seconds")
+        raise argparse.ArgumentTypeError(f"'{word}' is not like one of {DISTURBANCES} or delay:1, "
+                                         'with 0.01 to 600 seconds')
     return Disturbance(kind, float(seconds))
 
 
@@ -56,10 +57,12 @@ def parse_arguments() -> argparse.Namespace:
     add('--syncs', type=numbers, default='1,50,300,2000', help='the milliseconds that are added to every sync')
     add('--links', type=numbers, default='0,30,150', help='the milliseconds of a round trip between members')
     add('--disturbances', type=disturbances, default=DISTURBANCES, help='the disturbances, each with its seconds')
-    add('--roles', nargs='+', choices=ROLES, default=ROLES, help='the members to disturb')
+    add('--roles', nargs='+', choices=[*ROLES, 'cluster'], default=ROLES, help='the members to disturb')
     add('--jobs', type=int, choices=range(1, 19), metavar='1..18', default=3,
         help='the number of disturbances that are played at the same time')
     arguments = parser.parse_args()
+    if 'cluster' in arguments.roles and any(each.kind == 'kill' for each in arguments.disturbances):
+        parser.error('nothing would survive a kill of the cluster; choose other --disturbances')
     defaults = parser.parse_args([])
     options = {'steady': ['syncs', 'links'], 'disturbances': ['disturbances', 'roles']}
     chosen = [part for part, names in options.items()

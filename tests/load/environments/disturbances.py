@@ -1,4 +1,4 @@
-"""Plays one disturbance on one member of a new cluster, and measures the harm that its clients suffer."""
+"""Plays one disturbance on a new cluster, and measures the harm that its clients suffer."""
 
 import concurrent.futures
 import contextlib
@@ -16,15 +16,17 @@ from typing import NamedTuple
 import disks
 import holders
 from relay import Relay
-from subject import Call, Subject, make_subject
+from subject import Call, Subject, in_parallel, make_subject
 from systems import MEMBERS, Client
 
-KINDS = ['pause', 'kill', 'disk', 'cut', 'bursts']
+KINDS_OF_LINKS = ['cut', 'bursts', 'delay']
+KINDS = ['pause', 'kill', 'disk', *KINDS_OF_LINKS]
 START_ATTEMPTS = 2
 CALLS_PER_SECOND = 18
 # The abandoned leases have used half of their time when the disturbance begins.
 LEAD_IN_SECONDS = holders.LEASE_SECONDS / 2
 BURSTS_SECONDS = 8
+DELAY_SECONDS = 12
 AFTERMATH_SECONDS = 5
 EXPIRY_SECONDS_MAX = 3 * holders.LEASE_SECONDS
 POLL_SECONDS = 0.1
@@ -32,6 +34,12 @@ POLL_SECONDS = 0.1
 TOLERANCE_SECONDS = 0.25
 # After this message, a member of ZooKeeper may keep running without serving.
 ZOOKEEPERS_FATAL_ERROR = 'Severe unrecoverable error'
+
+
+def pause(pid: int, seconds: float) -> None:
+    os.kill(pid, signal.SIGSTOP)
+    time.sleep(seconds)
+    os.kill(pid, signal.SIGCONT)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,20 +50,20 @@ class Disturbance:
     def __str__(self) -> str:
         return self.kind if self.kind == 'kill' else f'{self.kind}:{self.seconds:g}'
 
-    def strike(self, subject: Subject, member: int) -> None:
+    def strike(self, subject: Subject, members: Sequence[int]) -> None:
         """Returns when the disturbance is over."""
-        pid = subject.pid(member)
+        pids = {member: subject.pid(member) for member in members}
         if self.kind == 'kill':
-            subject.kill(member)
+            in_parallel(subject.kill, members)
         elif self.kind == 'pause':
-            os.kill(pid, signal.SIGSTOP)
-            time.sleep(self.seconds)
-            os.kill(pid, signal.SIGCONT)
+            in_parallel(lambda pid: pause(pid, self.seconds), pids.values())
         elif self.kind == 'disk':
-            disks.hang(subject.cluster.directory, pid, self.seconds)
+            in_parallel(lambda pid: disks.hang(subject.cluster.directory, pid, self.seconds), pids.values())
+        elif self.kind == 'delay':
+            subject.relay.hold(pids, DELAY_SECONDS, lambda arrival: arrival + self.seconds)
         else:
             bursts = 1 if self.kind == 'cut' else math.ceil(BURSTS_SECONDS / self.seconds)
-            subject.relay.hold(member, pid, self.seconds, bursts)
+            subject.relay.hold(pids, bursts * self.seconds, lambda arrival: arrival + -arrival % self.seconds)
 
 
 class Harm(NamedTuple):
@@ -138,12 +146,12 @@ def measure(subject: Subject, disturbance: Disturbance, role: str, stack: contex
     users = {row: Users(subject, client, stack) for row, client in subject.clients.items()}
     time.sleep(LEAD_IN_SECONDS)
     term, leader = subject.term_and_leader()
-    victim = leader if role == 'leader' else (leader + 1) % len(MEMBERS)
-    survivors = [member for member in MEMBERS if member != victim]
+    victims = {'leader': [leader], 'follower': [(leader + 1) % len(MEMBERS)], 'cluster': MEMBERS}[role]
+    survivors = [member for member in MEMBERS if member not in victims] or MEMBERS
     for each in users.values():
         each.survivors = survivors
     begin = time.monotonic()
-    disturbance.strike(subject, victim)
+    disturbance.strike(subject, victims)
     deadline = time.monotonic() + EXPIRY_SECONDS_MAX
     time.sleep(AFTERMATH_SECONDS)
     for each in users.values():
@@ -161,7 +169,7 @@ def play(name: str, programs: Mapping[str, str], disturbance: Disturbance, role:
     """Returns the harm for each protocol of the system `name`. Calls `await_others` once the cluster has started."""
     for _ in range(START_ATTEMPTS):
         # A relay's own port would not show what a member's port does, so only disturbed links have one.
-        relay = Relay(0, may_hold=disturbance.kind in ('cut', 'bursts'))
+        relay = Relay(0, may_hold=disturbance.kind in KINDS_OF_LINKS)
         with make_subject(name, relay, programs) as subject, contextlib.ExitStack() as stack:
             if None in subject.start(disks.hangable(subject.cluster.directory) if disturbance.kind == 'disk' else []):
                 print(f'bench: {name} does not start\n{subject.cluster.log_tails()}', file=sys.stderr)

@@ -9,7 +9,7 @@ import pathlib
 import sys
 import threading
 import time
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, TypeVar
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'support'))
@@ -44,17 +44,15 @@ def connections_of(pid: int) -> set[Ports]:
 
 @dataclasses.dataclass
 class Hold:
-    """Describes the member whose traffic is delivered in bursts, and the connections that it has opened."""
+    """Describes the members whose traffic is held back, and the connections that they have opened."""
 
-    member: int
-    pid: int
+    pids: Mapping[int, int]  # This maps each of the members to its process.
     opened: set[Ports]
-    begin: float
-    period: float
-    end: float
+    release: Callable[[float], float]  # This maps the time of a piece's arrival to that of its delivery.
 
-    def release(self, now: float) -> float:
-        return min(now + (self.begin - now) % self.period, self.end)
+    def find_connections(self) -> None:
+        for pid in self.pids.values():
+            self.opened |= connections_of(pid)
 
 
 class Relay:
@@ -95,12 +93,16 @@ class Relay:
         for listener in self._listeners[member]:
             self._loop.call_soon_threadsafe(listener.close)
 
-    def hold(self, member: int, pid: int, period: float, bursts: int) -> None:
-        """Delivers the traffic from and to a member only at the end of each period. Returns after the last burst."""
-        opened = connections_of(pid)
-        begin = time.monotonic()
-        self._hold = Hold(member, pid, opened, begin, period, begin + period * bursts)
-        time.sleep(period * bursts)
+    def hold(self, pids: Mapping[int, int], seconds: float, release: Callable[[float], float]) -> None:
+        """Holds back the traffic from and to some members, and returns after `seconds`.
+
+        `release` maps a piece's arrival to its delivery, both in seconds since the start.
+        """
+        hold = Hold(pids, set(), lambda now: begin + min(release(now - begin), seconds))
+        hold.find_connections()
+        begin: float = time.monotonic()
+        self._hold = hold
+        time.sleep(seconds)
         self._hold = None
 
     def _run(self, work: Coroutine[Any, Any, Result]) -> Result:
@@ -116,15 +118,15 @@ class Relay:
 
     def _due(self, member: int, ports: Ports) -> float:
         hold = self._hold
-        if hold is not None and (hold.member == member or ports in hold.opened):
+        if hold is not None and (member in hold.pids or ports in hold.opened):
             return hold.release(time.monotonic()) + self._delay
         return time.monotonic() + self._delay
 
     async def _join(self, member: int, host: str, port: int, reader: asyncio.StreamReader,
                     writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(OSError, asyncio.CancelledError):
-            if (hold := self._hold) is not None and hold.member != member:
-                hold.opened |= await asyncio.to_thread(connections_of, hold.pid)
+            if (hold := self._hold) is not None and member not in hold.pids:
+                await asyncio.to_thread(hold.find_connections)
             due = functools.partial(self._due, member, (writer.get_extra_info('peername', ('', 0))[1], port))
             far = await connect(host, port)
             with contextlib.closing(far[1]):
