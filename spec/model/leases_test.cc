@@ -42,6 +42,7 @@ enum class Flaw : uint8_t {
   kRestartForgetsTimeout,
   kPromisePrecedesRecord,
   kRecordFallsEarly,
+  kVoteCarriesNoTime,
 };
 
 struct Setting {
@@ -63,7 +64,9 @@ struct Follower {
 
 struct LeaderState {
   int lease_time = 0;
+  bool serves_reads = false;
   int lease_left = 0;
+  int wait = 0;
   int round_age = 0;
   std::array<Follower, 2> followers;
   auto operator<=>(const LeaderState&) const = default;  // NOLINT(modernize-use-nullptr)
@@ -73,6 +76,7 @@ template <typename Step>
 void ExpandLeader(const LeaderState& s, Flaw flaw, const Step& step) {
   step([](LeaderState& n) {
     n.lease_left = std::max(n.lease_left - 1, 0);
+    n.wait = std::max(n.wait - 1, 0);
     n.round_age = std::min(n.round_age + 1, kTimeoutMax);
     for (Follower& follower : n.followers) {
       follower.held = std::max(follower.held - 1, 0);
@@ -110,41 +114,51 @@ void ExpandFollower(const Follower& f, Flaw flaw, const Step& step) {
       n.bound = 0;
     });
   }
-  if (f.held == 0 && (f.bound == 0 || flaw == Flaw::kEvidenceShortensPromise)) {
-    step([](Follower& n) { n.has_voted = true; });
-  }
 }
 
-// Returns the number of states, or nothing if a rival can be elected within the lease.
+template <typename Step>
+void ExpandVote(const LeaderState& s, size_t voter, Flaw flaw, const Step& step) {
+  const Follower& f = s.followers[voter];
+  if (f.held > 0 || (f.bound > 0 && s.serves_reads && flaw != Flaw::kEvidenceShortensPromise)) return;
+  step([&](LeaderState& n) {
+    n.followers[voter].has_voted = true;
+    if (flaw != Flaw::kVoteCarriesNoTime) n.wait = std::max(n.wait, f.bound);
+  });
+}
+
+// Returns the number of states, or nothing if a rival can act within the lease.
 std::optional<size_t> SearchLeaderLease(Flaw flaw) {
   std::vector<LeaderState> initial;
   for (int lease_time = 1; lease_time <= kTimeoutMax; ++lease_time) {
     for (const Setting first : kSettings) {
       for (const Setting second : kSettings) {
         initial.push_back({.lease_time = lease_time, .followers = {{{.setting = first}, {.setting = second}}}});
+        initial.emplace_back(LeaderState(initial.back())).serves_reads = true;
       }
     }
   }
   const auto expand = [flaw](const LeaderState& s, const auto& step) {
     ExpandLeader(s, flaw, step);
     for (const size_t f : {0, 1}) {
+      ExpandVote(s, f, flaw, step);
       ExpandFollower(s.followers[f], flaw,
                      [&](const auto& change) { step([&](LeaderState& n) { change(n.followers[f]); }); });
     }
   };
   return Search(initial, expand, [](const LeaderState& s) {
-    return !s.followers[0].has_voted || !s.followers[1].has_voted || s.lease_left == 0;
+    return !s.followers[0].has_voted || !s.followers[1].has_voted || s.lease_left == 0 ||
+           (!s.serves_reads && s.wait > 0);
   });
 }
 
 TEST(LeaderLeaseTest, SettingsMayDifferAndChange) {
-  constexpr size_t kStatesOfTlc = 195'674;
+  constexpr size_t kStatesOfTlc = 529'436;
   EXPECT_EQ(SearchLeaderLease(Flaw::kNone), kStatesOfTlc);
 }
 
 TEST(LeaderLeaseTest, EachGuardIsNeeded) {
   for (const Flaw flaw : {Flaw::kLeaderUsesOwnLeaseTime, Flaw::kEvidenceShortensPromise, Flaw::kRestartForgetsTimeout,
-                          Flaw::kPromisePrecedesRecord, Flaw::kRecordFallsEarly}) {
+                          Flaw::kPromisePrecedesRecord, Flaw::kRecordFallsEarly, Flaw::kVoteCarriesNoTime}) {
     EXPECT_EQ(SearchLeaderLease(flaw), std::nullopt) << static_cast<int>(flaw);
   }
 }
