@@ -92,6 +92,7 @@ struct Context : StackContext {
   std::deque<GroupChecks> forgetful_checks;   // Each process that has a forgetful directory is a group of its own.
   int64_t last_renewal_micros = 0;            // A member has last applied a lease's grant or renewal at this time.
   std::map<int64_t, int64_t> renewal_micros;  // Holds the same for the renewals of each lease.
+  int64_t series_end_micros = 0;              // A series of generated calls may rely on its lease until this time.
   bool clients_raise_alarms = false;
   // A failure of progress reports the last call that has failed, if that was recently.
   std::string last_failed_call;

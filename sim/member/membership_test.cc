@@ -25,7 +25,6 @@ namespace {
 constexpr Method kAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
 constexpr Method kRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
 constexpr Method kUpdate{"/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update"};
-constexpr Method kAlarm{"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"};
 constexpr int64_t kWaitMicros = 30'000'000;
 
 Scenario WithFounders(uint32_t founders) {

@@ -289,10 +289,21 @@ class Simulation {
   // Appends a step that revokes the leases that would outlast the run. While one exists, the log keeps growing, and a
   // slow member never has all of it.
   void PlanRevocation() {
+    recovery_.Await("the typed series have ended", [this] { return world_.now > context_.series_end_micros; });
     recovery_.RetryOnMember("the long leases are revoked", [this](const Host& host, const Procedure::Done& done) {
       constexpr int64_t kShortSecondsMax = 60;
       for (const auto& [id, lease] : host.store()->leases().all()) {
         if (lease.ttl_seconds <= kShortSecondsMax) continue;
+        // A careless client may have raised this alarm, under which the store refuses a revocation.
+        for (const auto& [member, alarm] : host.store()->alarms()) {
+          if (alarm != etcdserverpb::CORRUPT) continue;
+          etcdserverpb::AlarmRequest disarm;
+          disarm.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
+          disarm.set_memberid(member);
+          disarm.set_alarm(etcdserverpb::CORRUPT);
+          return recovery_.Call<etcdserverpb::AlarmResponse>(host, kAlarm, disarm, kvsm::Error::kNone,
+                                                             [done](bool) { done(false); });
+        }
         etcdserverpb::LeaseRevokeRequest revoke;
         revoke.set_id(id);
         return recovery_.Call<etcdserverpb::LeaseRevokeResponse>(host, kLeaseRevoke, revoke, kvsm::Error::kNone,

@@ -74,8 +74,7 @@ void Administrator::Maintain(const Host& host) {
   const uint64_t other_id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
   switch (choices.Below(4)) {
     case 0:
-      return Send<pb::AlarmResponse>(host, {"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"},
-                                     pb::AlarmRequest());
+      return Send<pb::AlarmResponse>(host, kAlarm, pb::AlarmRequest());
     case 1: {
       pb::MoveLeaderRequest request;
       request.set_targetid(other_id);

@@ -44,6 +44,7 @@ struct Method {
 
 inline constexpr Method kLeaseGrant{"/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant"};
 inline constexpr Method kLeaseRevoke{"/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke"};
+inline constexpr Method kAlarm{"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"};
 
 // These constants are the user names that simulated clients use. The empty name means that the client does not
 // log in. Every other user's password equals the user's name.

@@ -51,7 +51,12 @@ class Series : public std::enable_shared_from_this<Series> {
   Enum UpTo(Enum last) {
     return static_cast<Enum>(choices_.Below(static_cast<uint64_t>(last) + 1));
   }
-  int64_t Deadline() const { return client_.caller().now() + 1'000'000; }
+  int64_t Deadline() const {
+    constexpr int64_t kCallMicros = 1'000'000;
+    // The client's clock may be slow.
+    client_.context.series_end_micros = client_.context.world.now + kCallMicros * 5 / 4;
+    return client_.caller().now() + kCallMicros;
+  }
 
   std::string DrawKey() { return prefix_ + client_.context.Pick<const char*>({"a", "a\xff", "b", "c"}); }
   std::string DrawValue() { return client_.context.Pick<const char*>({"1", "2", ""}); }
