@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <iterator>
 
 namespace lockstep::kv::internal {
 
@@ -44,14 +45,12 @@ void Dispatcher::Detach(const absl::Status& why) {
   }
   loop_thread_ = 0;
   if (!finished_.empty()) core_->caller.scheduler().Cancel(batch_task_);
+  if (slice_task_.has_value()) core_->caller.scheduler().Cancel(*std::exchange(slice_task_, std::nullopt));
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
-  // Fail the running jobs as well as the queued ones: a disk failure may have interrupted RunJobs.
-  refused.insert(refused.end(), running_.begin(), running_.end());
+  refused.insert(refused.begin(), running_.begin(), running_.end());
   running_.clear();
-  for (const std::shared_ptr<Job>& job : refused) {
-    if (job != nullptr) job->Refuse(why);
-  }
+  for (const std::shared_ptr<Job>& job : refused) job->Refuse(why);
 }
 
 void Dispatcher::Post(std::function<void(ClientCore&)> work) {
@@ -74,10 +73,23 @@ void Dispatcher::Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds tim
 void Dispatcher::RunJobs() {
   {
     const std::lock_guard lock(mutex_);
-    running_.swap(queued_);
+    std::ranges::move(queued_, std::back_inserter(running_));
+    queued_.clear();
   }
-  for (std::shared_ptr<Job>& job : running_) std::exchange(job, nullptr)->Begin(*core_);
-  running_.clear();
+  if (!running_.empty() && !slice_task_.has_value()) RunSlice();
+}
+
+// A program may have queued many expensive calls, which must not keep Raft's messages and timers waiting.
+void Dispatcher::RunSlice() {
+  constexpr int64_t kSliceMicros = 2'000;
+  slice_task_.reset();
+  const int64_t until_micros = core_->caller.now() + kSliceMicros;
+  do {
+    const std::shared_ptr<Job> job = std::move(running_.front());
+    running_.pop_front();
+    job->Begin(*core_);
+  } while (!running_.empty() && core_->caller.now() < until_micros);
+  if (!running_.empty()) slice_task_ = core_->caller.scheduler().RunAfter(0, [this] { RunSlice(); });
 }
 
 int64_t Dispatcher::now() const {

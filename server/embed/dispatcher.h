@@ -9,9 +9,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -93,6 +95,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   void Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds timeout);
   void RunJobs();
+  void RunSlice();
   bool Reserve(size_t bytes);
   void Release(size_t bytes);
   void ScheduleCallback(std::shared_ptr<Task> task);
@@ -108,9 +111,10 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   std::vector<std::shared_ptr<Job>> queued_;
   absl::Status refusal_ = absl::UnavailableError("the server has not started");
 
-  // Only the loop's thread uses the next four fields.
+  // Only the loop's thread uses the next five fields.
   ClientCore* core_ = nullptr;
-  std::vector<std::shared_ptr<Job>> running_;
+  std::deque<std::shared_ptr<Job>> running_;
+  std::optional<runtime::TaskId> slice_task_;  // This task begins the next of those jobs.
   std::vector<std::shared_ptr<Task>> finished_;
   runtime::TaskId batch_task_ = 0;  // This task passes `finished_` on.
 
