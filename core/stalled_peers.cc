@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/peer_quorum.h"
 #include "core/progress.h"
 
 namespace lockstep {
@@ -29,20 +30,9 @@ bool IsStalled(const Progress& progress, const Options& options, uint64_t factor
   return progress.recently_active && progress.stalled_checks > factor * options.stalled_checks_max;
 }
 
-// Returns true if the peers that satisfy `counts` form a quorum, together with the leader if `with_leader` is true.
-template <typename Predicate>
-bool IsQuorum(const State& state, bool with_leader, const Predicate& counts) {
-  const auto vote = [&](NodeId id) {
-    const Peer* peer = FindPeer(state.leading.peers, id);
-    const bool counted = id == state.id ? with_leader : peer != nullptr && counts(peer->progress);
-    return counted ? VoteResult::kWon : VoteResult::kLost;
-  };
-  return state.configuration().QuorumVote(vote) == VoteResult::kWon;
-}
-
 bool HasWorkingQuorum(const State& state, uint64_t factor) {
-  return IsQuorum(state, /*with_leader=*/true, [&state, factor](const Progress& progress) {
-    return progress.recently_active && !IsStalled(progress, state.options, factor);
+  return FormQuorum(state, /*with_leader=*/true, [&state, factor](const Peer& peer) {
+    return peer.progress.recently_active && !IsStalled(peer.progress, state.options, factor);
   });
 }
 
@@ -68,15 +58,12 @@ void CountStalledChecks(State& state) {
 }
 
 bool QuorumIsStalled(const State& state) {
-  const auto works = [&state](const Progress& progress) { return !IsStalled(progress, state.options, 1); };
-  const auto& peers = state.leading.peers;
-  if (std::all_of(peers.begin(), peers.end(), [&works](const Peer& peer) { return works(peer.progress); })) {
-    return false;
-  }
+  const auto works = [&state](const Peer& peer) { return !IsStalled(peer.progress, state.options, 1); };
+  if (std::ranges::all_of(state.leading.peers, works)) return false;
   // Check whether a quorum is possible without the stalled peers, which respond but do not store new entries. Peers
   // that do not respond at all count toward that quorum, because they may be healthy and reachable from another leader.
-  if (IsQuorum(state, /*with_leader=*/true, works)) return !HasWorkingQuorum(state, 1);
-  const bool is_replaceable = IsQuorum(state, /*with_leader=*/false, [](const Progress&) { return true; });
+  if (FormQuorum(state, /*with_leader=*/true, works)) return !HasWorkingQuorum(state, 1);
+  const bool is_replaceable = FormQuorum(state, /*with_leader=*/false, [](const Peer&) { return true; });
   return is_replaceable && !HasWorkingQuorum(state, kIndispensableFactor);
 }
 

@@ -45,6 +45,10 @@ struct Envelope {
   std::string checkpoint_form;
   TransitToken transit_token;  // The token may be null.
   bool is_behind = false;      // The sender of this HeartbeatReply could not serve at once if it became the leader.
+  // The next two fields belong to driver/former_leases.h. If this one is set on a Heartbeat, the receiver may help to
+  // elect another leader within its promise.
+  bool allows_early_election = false;
+  int64_t former_lease_micros = 0;  // An earlier leader's lease may last this much longer.
 
   friend bool operator==(const Envelope&, const Envelope&) = default;
 };

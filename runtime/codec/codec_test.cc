@@ -103,9 +103,12 @@ Envelope DrawEnvelope() {
       break;
     case 4:
       message.body = Heartbeat{number(), number()};
+      envelope.allows_early_election = coin();
+      envelope.former_lease_micros = static_cast<int64_t>(number() / 8);
       break;
     case 5:
       message.body = HeartbeatReply{number(), static_cast<int64_t>(number() / 2)};
+      envelope.is_behind = coin();
       break;
     case 6:
       message.body = DrawInstallSnapshot(term, envelope.payloads);

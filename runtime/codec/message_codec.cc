@@ -228,6 +228,8 @@ std::vector<SharedBytes> EncodeMessage(const Envelope& envelope) {
   header.set_term(envelope.message.term);
   header.set_group(envelope.group);
   header.set_is_behind(envelope.is_behind);
+  header.set_allows_early_election(envelope.allows_early_election);
+  header.set_former_lease_micros(envelope.former_lease_micros);
   if (!envelope.checkpoint_form.empty()) header.set_checkpoint_form(envelope.checkpoint_form);
   std::visit(PutBody{header}, envelope.message.body);
   std::vector<SharedBytes> parts;
@@ -255,6 +257,9 @@ absl::StatusOr<Envelope> DecodeMessage(const Frame& frame) {
   Envelope envelope{header.group(), {Take(header.source()), Take(header.dest()), header.term(), *std::move(body)}, {}};
   if (!header.checkpoint_form().empty()) envelope.checkpoint_form = header.checkpoint_form();
   envelope.is_behind = header.is_behind();
+  envelope.allows_early_election = header.allows_early_election();
+  if (header.former_lease_micros() > INT64_MAX / 4) return Invalid("a former lease is too long");
+  envelope.former_lease_micros = static_cast<int64_t>(header.former_lease_micros());
   if (absl::Status status = ValidateMessage(envelope.message); !status.ok()) return status;
   if (absl::Status status = TakePayloads(header, frame.payload, envelope); !status.ok()) return status;
   return envelope;

@@ -142,6 +142,46 @@ TEST(DisturbancesTest, FalseEvidenceAtOneFollowerDeposesNobody) {
   EXPECT_EQ(cluster.term(leader), term);
 }
 
+TEST(DisturbancesTest, ASuddenDelayThatFollowersTolerateDeposesNoLeader) {
+  for (int64_t tenths = 0; tenths < 10; ++tenths) {
+    DisturbedCluster cluster;
+    const uint32_t leader = cluster.Settle();
+    const Term term = cluster.term(leader);
+    cluster.clock().Advance(tenths * kSecond / 10);
+    cluster.link_micros = 8 * kSecond / 10;
+    cluster.clock().Advance(20 * kSecond);
+    EXPECT_EQ(cluster.driver(leader).state().role, Role::kLeader) << tenths;
+    EXPECT_EQ(cluster.term(leader), term) << tenths;
+  }
+}
+
+TEST(DisturbancesTest, ALeaderThatIsCutOffStepsDownWithinTwoTimeouts) {
+  for (int64_t tenths = 0; tenths < 10; ++tenths) {
+    DisturbedCluster cluster;
+    const uint32_t leader = cluster.Settle();
+    cluster.clock().Advance(tenths * kSecond / 10);
+    cluster.Silence(leader, 2 * kSecond);
+    EXPECT_NE(cluster.driver(leader).state().role, Role::kLeader) << tenths;
+  }
+}
+
+// The parameter is the time in milliseconds for which the links hold everything back, before they deliver it in order.
+using CutTest = testing::TestWithParam<int64_t>;
+
+TEST_P(CutTest, TheLateHeartbeatsOfALeaderThatHasSteppedDownDelayNoElection) {
+  DisturbedCluster cluster;
+  const uint32_t leader = cluster.Settle();
+  for (int64_t millis = 0; millis < GetParam(); ++millis) {
+    cluster.link_micros = 990 * (GetParam() - millis);
+    cluster.clock().Advance(1000);
+  }
+  cluster.link_micros = 0;
+  ASSERT_NE(cluster.driver(leader).state().role, Role::kLeader);
+  EXPECT_LE(cluster.MicrosUntilLeader(), kSecond / 2);
+}
+
+INSTANTIATE_TEST_SUITE_P(Lengths, CutTest, testing::Values(2050, 2500, 4000));
+
 TEST(DisturbancesTest, ANodeThatHasPromisedNothingBeginsItsFirstElectionEarly) {
   DisturbedCluster cluster;
   cluster.options.first_election_micros = kSecond / 4;
@@ -190,6 +230,64 @@ TEST_F(PromiseTest, ALeaderWithALongerTimeoutGetsOnlyWhatItsFollowersPromise) {
 
 TEST_F(PromiseTest, EvidenceOfACrashBreaksNoPromise) {
   for (const uint32_t number : {1, 2, 3}) Start(number, kSecond);
+  cluster_.Lead(1);
+  cluster_.cut_off = {1};
+  cluster_.ReportGone(1);
+  ExpectNoOverlap();
+}
+
+// The parameter says whether the successor passes its leadership on at once.
+class EarlyElectionTest : public PromiseTest, public testing::WithParamInterface<bool> {};
+
+TEST_P(EarlyElectionTest, TheSuccessorServesAtOnceButActsOnlyAfterTheFormerLease) {
+  // Only node 2 has promised enough for the lease, and node 3 is the first to campaign.
+  cluster_.options.serves_lease_reads = false;
+  for (const uint32_t number : {1, 2, 3}) Start(number, number == 3 ? kSecond : 4 * kSecond);
+  cluster_.Lead(1);
+  cluster_.clock().Advance(kSecond);
+  cluster_.cut_off = {1};
+  cluster_.ReportGone(1);
+  cluster_.clock().Advance(kSecond);
+  const uint32_t successor = cluster_.driver(2).state().leader.number;
+  ASSERT_GT(successor, 1U);
+  EXPECT_TRUE(cluster_.Propose(successor, "key=value").ok());
+  if (GetParam()) {
+    const NodeId other{5 - successor, 0};
+    const auto transfer = [&](const AnswerDone& done) {
+      return cluster_.driver(successor).TransferLeadership(other, done);
+    };
+    ASSERT_TRUE(cluster_.Await(transfer).ok());
+  }
+  ASSERT_TRUE(watches_[1].leads);
+  ASSERT_TRUE(cluster_.clock().RunUntil([this] { return watches_[2].leads || watches_[3].leads; }, 7 * kSecond / 2));
+  EXPECT_FALSE(watches_[1].leads);
+}
+
+INSTANTIATE_TEST_SUITE_P(Successors, EarlyElectionTest, testing::Bool());
+
+TEST_F(PromiseTest, ALeaseThatServesNoReadsDelaysNoFailover) {
+  cluster_.options.serves_lease_reads = false;
+  for (const uint32_t number : {1, 2, 3}) Start(number, kSecond);
+  cluster_.Lead(1);
+  cluster_.Stop(1);
+  cluster_.ReportGone(1);
+  EXPECT_LE(cluster_.MicrosUntilLeader(), kSecond / 4);
+}
+
+TEST_F(PromiseTest, ALeaderThatServesLeaseReadsBindsEveryFollower) {
+  for (const uint32_t number : {1, 2, 3}) {
+    cluster_.options.serves_lease_reads = number == 1;
+    Start(number, kSecond);
+  }
+  cluster_.Lead(1);
+  cluster_.cut_off = {1};
+  cluster_.ReportGone(1);
+  ExpectNoOverlap();
+}
+
+TEST_F(PromiseTest, AVoterThatMayNotKnowTheRulePreventsAnEarlyElection) {
+  cluster_.options.serves_lease_reads = false;
+  for (const uint32_t number : {1, 2, 3}) Start(number, kSecond, /*has_lease=*/number != 3);
   cluster_.Lead(1);
   cluster_.cut_off = {1};
   cluster_.ReportGone(1);

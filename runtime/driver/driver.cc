@@ -177,6 +177,9 @@ void Driver::PostponeTimeouts() {
     Do(again);
     HandOverIfUnfit();
     EndDeclinedTransfer();
+  } else if (const int64_t delay = timeouts_->StepDownDelay(state_); delay != 0) {
+    timed_out_[static_cast<size_t>(effect::Timer::kQuorumCheck)] = false;
+    quorum_check_timer_.Set(delay, [this] { TimeOut(effect::Timer::kQuorumCheck); });
   }
 }
 
@@ -235,8 +238,12 @@ void Driver::TakeInput(Queued&& queued) {
   }
   effects_.clear();
   const bool was_failing = state_.storage.failing;
+  const bool loses_quorum =
+      std::holds_alternative<input::QuorumCheckTimeout>(input_.event) && LeadsWithoutAnswers(state_);
   Step(state_, input_, effects_);
   timeouts_->OnStep(input_, state_, effects_);
+  // A leader has promised nothing.
+  if (loses_quorum) timeouts_->Hasten(state_, /*is_released=*/true);
   peer_activity_.ExtendWindow(timeouts_->timeout_micros() - options_.election_timeout_micros);
   if (!IsIdleStep(input_.event, effects_)) {
     latencies_->OnStep(input_, state_, effects_);
@@ -254,7 +261,8 @@ void Driver::TakeInput(Queued&& queued) {
   machine_delay_.Update(input_.now.micros, state_.applied_index,
                         std::min(state_.commit_index, state_.storage.durable_index));
   if (catch_up_index_ == 0) FindCatchUpIndex();
-  leadership_.Look(state_);
+  if (state_.role == Role::kLeader) log_clock_.Observe(state_);
+  leadership_.Look(state_, /*must_wait=*/former_leases_.MayHold(input_.now));
   if (step_observer_ != nullptr) step_observer_->OnStep(input_, state_, effects_);
   CarryOutAll();
   if (std::holds_alternative<input::SnapshotTaken>(input_.event)) {
@@ -281,6 +289,7 @@ void Driver::TakeInput(Queued&& queued) {
     }
   }
   input_payloads_.clear();
+  if (stopped_.ok() && ShowsResignation(input_.event, state_)) HastenElection();
   if (!confirming_.empty()) FinishConfirmations();
   if (holds_transfers_) ReleaseHeldTransfers();
   if (std::holds_alternative<input::HeartbeatTimeout>(input_.event)) HandOverIfReplaying();
@@ -369,6 +378,7 @@ void Driver::Stop(absl::Status why) {
 void Driver::Receive(Envelope envelope) {
   if (!turn_scheduled_) Prefetch();
   if (envelope.group != options_.group) return;
+  former_leases_.OnReceived(state_, envelope);
   const Message& message = envelope.message;
   if (std::holds_alternative<HeartbeatReply>(message.body) ||
       std::holds_alternative<AppendEntriesReply>(message.body)) {
@@ -415,7 +425,14 @@ void Driver::LoseContact(NodeId peer) {
 }
 
 void Driver::OnPeerGone(NodeId peer) {
-  if (!stopped_.ok() || peer != state_.leader || !timeouts_->OnLeaderGone(state_)) return;
+  if (!stopped_.ok() || peer != state_.leader) return;
+  timeouts_->OnLeaderGone();
+  HastenElection();
+}
+
+void Driver::HastenElection() {
+  if (!timeouts_->Hasten(state_, former_leases_.AllowsEarlyElection(state_))) return;
+  if (state_.options.lease_micros > 0) former_leases_.Expect(options_.election_timeout_micros);
   SetElectionTimer(timeouts_->BeginElectionTimer(DrawElectionTimeout(), state_));
 }
 

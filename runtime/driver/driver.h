@@ -29,6 +29,7 @@
 #include "runtime/driver/apply_delay.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/deliveries.h"
+#include "runtime/driver/former_leases.h"
 #include "runtime/driver/host.h"
 #include "runtime/driver/leadership.h"
 #include "runtime/driver/log_clock.h"
@@ -141,6 +142,7 @@ class Driver final : public Consensus, public MessageReceiver {
   void TakeTimeouts();
   void PostponeTimeouts();
   void SetElectionTimer(int64_t micros);
+  void HastenElection();
   // Returns true if far more waits for the state machine than it can apply soon.
   bool Lags() const;
   // Returns true if an entry has been waiting long for the state machine alone.
@@ -279,6 +281,7 @@ class Driver final : public Consensus, public MessageReceiver {
   std::unique_ptr<OpenOutcomes> open_outcomes_;  // This is null until the node has lost its leadership.
   bool holds_transfers_ = false;                 // This saves the steps of an idle group a look at `handover_`.
 
+  FormerLeases former_leases_;
   Leadership leadership_;
   Timer outcome_timer_;
   Timer former_promise_timer_;  // While this is set, the node neither votes nor asks for votes.

@@ -74,6 +74,7 @@ void Driver::FreeSends(WriteId id, bool done) {
 // ---- Network -------------------------------------------------------------------------------------------
 
 void Driver::Send(Envelope&& envelope) {
+  former_leases_.Describe(input_.now, state_, envelope);
   if (deliveries_.Track(envelope)) host_.sender.Send(std::move(envelope));
 }
 

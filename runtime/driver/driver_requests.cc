@@ -62,7 +62,7 @@ absl::StatusOr<RequestId> Driver::Read(std::string query, ReadLevel level, Answe
     lookups_.push_back({.id = *id, .is_stale = true});
     ScheduleTurn();
   } else {
-    const bool lease = level == ReadLevel::kLease;
+    const bool lease = level == ReadLevel::kLease && options_.serves_lease_reads;
     Enqueue(input::Read{*id, lease ? input::ReadMode::kLease : input::ReadMode::kReadIndex});
   }
   return id;

@@ -70,7 +70,7 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                {[this](Index index, std::string reply) { OnReply(index, std::move(reply)); },
                 [this](Index last) { OnApplied(last); }, [this](absl::Status why) { Stop(std::move(why)); },
                 [this](const absl::Status& status) { OnStorage(status); }, [this] { exporter_.Poll(); }}),
-      log_clock_(host_.clock, host_.machine.timed()),
+      log_clock_(host_.clock, host_.machine.timed(), options.election_timeout_micros / 2 + options.heartbeat_micros),
       snapshotter_(
           host_, calls_, writes_, applier_,
           {[this](Event event) { Enqueue(std::move(event)); }, [this](Envelope envelope) { Send(std::move(envelope)); },
@@ -100,6 +100,7 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                                                                                if (observer_ != nullptr)
                                                                                  observer_->OnSlowingFor(member);
                                                                              }})),
+      former_leases_(host.clock, options.serves_lease_reads),
       leadership_(host.clock, host.scheduler,
                   {[this](Term term) {
                      if (observer_ != nullptr) observer_->OnLeading(term);

@@ -4,8 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "core/peer_quorum.h"
 #include "core/progress.h"
-#include "runtime/driver/peer_quorum.h"
 
 namespace lockstep::runtime {
 namespace {

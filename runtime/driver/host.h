@@ -43,9 +43,9 @@ struct DriverOptions {
   NodeId id;
   uint64_t group = 0;
   Options core = {.defers_to_rivals = true};
-  // A node tolerates a silent leader for at least this long, and for longer after recent delays. Without a lease, it
-  // waits for only a fraction of it once the leader's port refuses connections. Choose the longest pause of a process
-  // or a link that should cause no election. The value may differ between nodes.
+  // A node tolerates a silent leader for at least this long, and for longer after recent delays. Without lease reads,
+  // it waits for only a fraction of it once the leader's port refuses connections. Choose the longest pause of a
+  // process or a link that should cause no election. The value may differ between nodes.
   int64_t election_timeout_micros = 500'000;
   // Each draw exceeds the timeout by less than this share of it: little is soon over, much seldom splits a vote [Raft
   // §9.3].
@@ -80,6 +80,9 @@ struct DriverOptions {
   // The node takes part in no election for this long after its start. Group sets it if the node had a longer election
   // timeout before, on which a leader's lease may still rely (group/promise_record.h).
   int64_t former_promise_micros = 0;
+  // If false, the lease guards only OnLeading, and lease reads are served as linearizable ones. A crashed leader is
+  // then replaced before its lease ends. Group clears this unless the program has set `core.lease_micros`.
+  bool serves_lease_reads = true;
 };
 
 // Returns the least time that a node which has just started waits for a leader.

@@ -1,6 +1,7 @@
 #include "runtime/driver/log_clock.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace lockstep::runtime {
 
@@ -8,11 +9,21 @@ void LogClock::Begin(Term term, int64_t log_millis) {
   term_ = term;
   base_millis_ = log_millis;
   base_micros_ = clock_.ReadMonotonic().micros;
+  stop_micros_ = base_micros_ + silence_micros_;
 }
 
 int64_t LogClock::Millis(const State& state) const {
   if (!is_running(state)) return 0;
-  return base_millis_ + std::max<int64_t>(clock_.ReadMonotonic().micros - base_micros_, 0) / 1000;
+  const int64_t now = std::min(clock_.ReadMonotonic().micros, stop_micros_);
+  return base_millis_ + std::max<int64_t>(now - base_micros_, 0) / 1000;
+}
+
+void LogClock::Observe(const State& state) {
+  const uint64_t round = state.leading.confirmed_round;
+  if (!is_running(state) || std::exchange(confirmed_round_, round) == round) return;
+  const int64_t now = clock_.ReadMonotonic().micros;
+  base_micros_ += std::max<int64_t>(now - stop_micros_, 0);
+  stop_micros_ = std::max(stop_micros_, now + silence_micros_);
 }
 
 void LogClock::OnApplied(const State& state, Index applied) {

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <variant>
 
+#include "core/peer_quorum.h"
 #include "core/progress.h"
-#include "runtime/driver/peer_quorum.h"
 
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kHeartbeatPollsPerTimeout = 16;
+constexpr int64_t kPollsPerTimeout = 16;
 // Within this fraction of a timeout, the other followers have the evidence of a crash too.
 constexpr int64_t kHastyTimeoutsPerTimeout = 8;
 
@@ -25,9 +25,10 @@ bool IsFromTransferTarget(const Event& event) {
 }
 
 // Returns true if an early timeout breaks no promise and disturbs no leader. A node in term 0 has heard no leader yet.
-bool MayTimeOutEarly(const State& state) {
+bool MayTimeOutEarly(const State& state, bool is_released) {
   const Options& options = state.options;
-  return options.pre_vote && options.check_quorum && (options.lease_micros == 0 || state.current_term == 0);
+  const bool is_bound = options.lease_micros > 0 && state.current_term > 0 && !is_released;
+  return options.pre_vote && options.check_quorum && !is_bound;
 }
 
 // Returns true if the peer's own disk has kept it from getting any further than the leader's.
@@ -37,6 +38,21 @@ bool IsAsSlowAsLeader(const Progress& progress, const State& leader) {
 }
 
 }  // namespace
+
+bool LeadsWithoutAnswers(const State& state) {
+  const auto is_active = [](const Peer& peer) { return peer.progress.recently_active; };
+  return state.role == Role::kLeader && !FormQuorum(state, /*with_leader=*/true, is_active);
+}
+
+bool ShowsResignation(const Event& event, const State& state) {
+  const auto* const receive = std::get_if<input::Receive>(&event);
+  if (receive == nullptr || receive->message.source != state.leader || receive->message.term != state.current_term) {
+    return false;
+  }
+  const auto* const request = std::get_if<RequestVote>(&receive->message.body);
+  const auto* const reply = std::get_if<RequestVoteReply>(&receive->message.body);
+  return (request != nullptr && request->pre_vote) || (reply != nullptr && reply->pre_vote && reply->granted);
+}
 
 Timeouts::Timeouts(int64_t election_timeout_micros, int64_t first_election_micros, const Latencies& latencies,
                    const PeerActivity& activity)
@@ -64,6 +80,10 @@ void Timeouts::OnStep(const Input& input, const State& state, const EffectSink& 
   if (state.role == Role::kCandidate) part_ = state.candidacy.leader_transfer ? Part::kInTransfer : Part::kInElection;
 }
 
+bool Timeouts::IsInHaste(const State& state) const {
+  return haste_.left_micros > 0 && MayTimeOutEarly(state, haste_.is_released);
+}
+
 int64_t Timeouts::ElectionTimeoutOf(const State& state) const {
   if (part_ != Part::kNone && state.leader == kNoNode) {
     // An election takes two writes in a row: the candidate's vote, and then a voter's.
@@ -73,7 +93,7 @@ int64_t Timeouts::ElectionTimeoutOf(const State& state) const {
     return std::max(WaitFor(estimate, floor_micros_), part_ == Part::kInTransfer ? UntimedWait(floor_micros_) : 0);
   }
   // The core would take a write that outlasts the timer for a stalled disk.
-  const bool hurries = haste_.left_micros > 0 && MayTimeOutEarly(state) && !state.storage.waiting;
+  const bool hurries = IsInHaste(state) && !state.storage.waiting;
   return hurries ? haste_.timeout_micros : timeout_micros();
 }
 
@@ -90,18 +110,16 @@ int64_t Timeouts::ElectionDelay(const State& state) {
     return std::max<int64_t>(1, static_cast<int64_t>(static_cast<double>(drawn_micros_) * scale));
   };
   // A delay is short, so that a newer measurement, or the end of a write, takes effect soon.
-  const bool is_in_haste = haste_.left_micros > 0 && MayTimeOutEarly(state);
-  const int64_t delay_max = is_in_haste ? scaled(haste_.timeout_micros) : drawn_micros_;
+  const int64_t delay_max = IsInHaste(state) ? scaled(haste_.timeout_micros) : drawn_micros_;
   const int64_t delay = std::clamp<int64_t>(scaled(ElectionTimeoutOf(state)) - waited_micros_, 0, delay_max);
   waited_micros_ += delay;
   haste_.left_micros = std::max<int64_t>(0, haste_.left_micros - delay);
   return delay;
 }
 
-bool Timeouts::OnLeaderGone(const State& state) {
-  silence_.OnLeaderGone();
-  if (haste_.timeout_micros != 0 || !MayTimeOutEarly(state)) return false;
-  haste_ = {floor_micros_ / kHastyTimeoutsPerTimeout, 2 * floor_micros_};
+bool Timeouts::Hasten(const State& state, bool is_released) {
+  if (haste_.timeout_micros != 0 || !MayTimeOutEarly(state, is_released)) return false;
+  haste_ = {floor_micros_ / kHastyTimeoutsPerTimeout, 2 * floor_micros_, is_released};
   return true;
 }
 
@@ -113,7 +131,7 @@ int64_t Timeouts::HeartbeatDelay(int64_t now_micros, const State& leader) const 
   const int64_t left = leading.round_began_micros + floor_micros_ / 2 - now_micros;
   const auto responds = [&](const Peer& peer) { return activity_.HasRespondedWithin(peer.id, floor_micros_); };
   if (left <= 0 || !FormQuorum(leader, /*with_leader=*/true, responds)) return 0;
-  return std::min(left, floor_micros_ / kHeartbeatPollsPerTimeout + 1);
+  return std::min(left, floor_micros_ / kPollsPerTimeout + 1);
 }
 
 bool Timeouts::PostponesQuorumCheck(int64_t now_micros, const State& leader, bool awaits_target) const {
@@ -145,6 +163,15 @@ bool Timeouts::PostponesQuorumCheck(int64_t now_micros, const State& leader, boo
   };
   return FormQuorum(leader, /*with_leader=*/false, [](const Peer&) { return true; }) &&
          !FormQuorum(leader, /*with_leader=*/false, may_do_better);
+}
+
+int64_t Timeouts::StepDownDelay(const State& leader) const {
+  if (!LeadsWithoutAnswers(leader)) return 0;
+  const int64_t delay = floor_micros_ / kPollsPerTimeout;
+  const auto may_answer = [&](const Peer& peer) {
+    return activity_.HasRespondedWithin(peer.id, 2 * floor_micros_ - delay);
+  };
+  return FormQuorum(leader, /*with_leader=*/true, may_answer) ? delay : 0;
 }
 
 }  // namespace lockstep::runtime

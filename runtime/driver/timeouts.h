@@ -2,12 +2,13 @@
 //
 //   the node                                                     waits for
 //   has campaigned or voted, and knows no leader yet             twice what an election takes (latencies.h)
-//   has evidence that its leader has crashed, and has no lease   1/8 of the configured timeout
+//   has evidence that its leader is gone, and is not bound       1/8 of the configured timeout
+//   has stepped down for lack of answers                         the same; its pre-vote is evidence for the others
 //   has just started, and has promised nothing                   DriverOptions::first_election_micros
 //   does anything else                                           the timeout in force (silence.h)
 //
-// Only pre-votes follow a shortened timer, so false evidence deposes no leader that a quorum still hears. With a lease,
-// no timer is shorter than the configured timeout, which is all that the node's promises rely on.
+// Only pre-votes follow a shortened timer, so false evidence deposes no leader that a quorum still hears. A lease binds
+// a node for the configured timeout, unless its leader has allowed an early election (former_leases.h).
 //
 // A quorum check waits for the timeout in force, and beyond that while a quorum that responds is as slow as measured.
 // A leader with a lease spaces its heartbeats by their round trip.
@@ -25,6 +26,13 @@
 
 namespace lockstep::runtime {
 
+// Returns true if the node leads, but no quorum has answered it since its last quorum check.
+bool LeadsWithoutAnswers(const State& state);
+
+// Returns true if the node's own leader asks for a pre-vote or grants one, and so has stepped down. After a cut, its
+// last heartbeats arrive just before that.
+bool ShowsResignation(const Event& event, const State& state);
+
 class Timeouts {
  public:
   // `latencies` and `activity` outlive this object. `first_election_micros` is FirstElectionMicros (host.h).
@@ -41,8 +49,11 @@ class Timeouts {
   int64_t BeginElectionTimer(int64_t drawn_micros, const State& state);
   // Returns how much longer the election timer must run before the next call, or 0 if the timeout is due.
   int64_t ElectionDelay(const State& state);
-  // Takes the evidence that the node's leader has crashed. Returns true if the election timer must then begin again.
-  bool OnLeaderGone(const State& state);
+  // Takes the evidence that the node's leader has crashed, so that its silence lengthens no timeout.
+  void OnLeaderGone() { silence_.OnLeaderGone(); }
+  // Call this if the node's leader seems to have crashed or stepped down. Returns true if the election timer must then
+  // begin again. `is_released` is FormerLeases::AllowsEarlyElection.
+  bool Hasten(const State& state, bool is_released);
 
   // Returns how much longer a leader's next heartbeat must wait. Only the answers to the latest round extend a lease,
   // so on a link whose round trip exceeds the heartbeat interval, the rounds must be further apart.
@@ -52,15 +63,20 @@ class Timeouts {
   // work, or because the leader would give up over its disk although no other member would do better.
   // `awaits_target` is Handover::AwaitsTarget.
   bool PostponesQuorumCheck(int64_t now_micros, const State& leader, bool awaits_target) const;
+  // Returns how much longer a quorum check must wait that would find no quorum, or 0. A delay that the followers
+  // tolerate strikes both a heartbeat and its answer, so a leader tolerates two configured timeouts of silence.
+  int64_t StepDownDelay(const State& leader) const;
 
  private:
   enum class Part : uint8_t { kNone, kInElection, kInTransfer };
   // The node is in haste while it knows that there is no live leader.
   struct Haste {
     int64_t timeout_micros = 0;
-    int64_t left_micros = 0;  // The haste ends once timers have run for this long, since the others may be away too.
+    int64_t left_micros = 0;   // The haste ends once timers have run for this long, since the others may be away too.
+    bool is_released = false;  // The leader has allowed an early election.
   };
 
+  bool IsInHaste(const State& state) const;
   // Returns the election timeout that applies in `state`.
   int64_t ElectionTimeoutOf(const State& state) const;
 

@@ -249,6 +249,8 @@ absl::Status Group::StartDriver() {
   options.cluster = options_.cluster;
   options.former_cluster = options_.former.has_value() ? options_.former->cluster : 0;
   options.requests.command_bytes_max = CommandBytesMax(options_);
+  // A lease is safe for reads only if the clocks' drift is bounded, and only the program can vouch for that.
+  if (options.core.lease_micros == 0) options.serves_lease_reads = false;
   options.core.lease_micros = LeaseMicrosOf(options_);
   if (promises_ != nullptr) {
     const absl::StatusOr<int64_t> former = promises_->Cover(options_);

@@ -80,8 +80,8 @@ struct GroupOptions {
   bool stops_if_diverged = false;
   // If true and no leader lease is configured (`driver.core.lease_micros` is 0), the leader gets a lease of 4/5 of the
   // election timeout. This enables the observer's OnLeading, which is called only if there is a lease. Lease reads use
-  // only an explicitly configured lease; without one, they are served as linearizable reads. With any lease, the
-  // failover after a crash takes a whole election timeout, because the followers keep their promises.
+  // only an explicitly configured lease; without one, they are served as linearizable reads. After a crash, the
+  // next leader serves at once, but gets OnLeading only after an election timeout.
   bool derives_lease = false;
 
   // ---- The data directory, network addresses and TLS certificate checks.

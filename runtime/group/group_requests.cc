@@ -41,9 +41,6 @@ absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, Answer
   if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
   if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
     return Refuse(query.size(), std::move(done));
-  // Serve lease reads as linearizable reads unless the lease duration is configured explicitly. A lease is safe
-  // for reads only if the clocks' drift is bounded, and only the program can vouch for that.
-  if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
   return driver_->Read(std::move(query), level, std::move(done));
 }
 

@@ -182,7 +182,7 @@ void MemoryHost::Meet(const std::shared_ptr<MemoryLink>& link, const std::string
   if (link->sides[0].handler == nullptr) return;
   const auto at = network_.listeners_.find(address);
   const absl::Status refused = absl::UnavailableError(absl::StrCat(address, ": nobody answers there"));
-  if (at == network_.listeners_.end()) {
+  if (at == network_.listeners_.end() || network_.faults_.Refuses(name_, at->second.host->name_)) {
     ++refusals_;
     link->sides[0].handler->OnRefused();
     return Break(link, 0, refused);

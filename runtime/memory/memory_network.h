@@ -26,6 +26,8 @@ class LinkFaults {
   virtual std::optional<int64_t> DelayMicros(const std::string&, const std::string&) { return 0; }
   // ... which `host` learns after this long: maybe long after the link is whole again, as TCP's tries come ever later.
   virtual int64_t BreakMicros(const std::string& /*host*/) { return 1'000'000; }
+  // Returns true if a firewall refuses a connection over a link that is cut, as the port of a crashed process does.
+  virtual bool Refuses(const std::string& /*from*/, const std::string& /*to*/) { return false; }
   // Asked when bytes arrive: whether the link carries them still. If not, the connection is cut here.
   virtual bool Carries(const std::string& /*from*/, const std::string& /*to*/) { return true; }
   // Returns how much longer a write of `bytes` takes because of the link's bandwidth.

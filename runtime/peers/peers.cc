@@ -12,6 +12,9 @@
 namespace lockstep::runtime {
 namespace {
 
+// A connection outlasts a hiccup, because a new one loses what was under way, and first needs two round trips.
+constexpr int64_t kElectionTimeoutsPerSilence = 4;
+
 // Whether a message may overtake others. What AppendEntries builds on comes with the ones before it, so that those keep
 // their order, even without entries.
 bool IsUrgent(const Message& message) { return !std::holds_alternative<AppendEntries>(message.body); }
@@ -21,7 +24,7 @@ bool IsUrgent(const Message& message) { return !std::holds_alternative<AppendEnt
 std::string CertificateName(NodeId node) { return absl::StrCat("lockstep-node-", node.number); }
 
 void PeersOptions::FitToElectionTimeout(int64_t micros) {
-  silence_micros = micros;
+  silence_micros = kElectionTimeoutsPerSilence * micros;
   ping_micros = micros / 4;
   reconnect_max_micros = std::max(reconnect_min_micros, std::min(reconnect_max_micros, micros / 3));
 }

@@ -125,6 +125,19 @@ TEST_F(PeersTest, ARoundTripMayTakeLongerThanTheSilenceThatEndsAConnection) {
   EXPECT_FALSE(one.lost.empty());
 }
 
+TEST_F(PeersTest, AConnectionOutlastsASuddenDelayOfThreeElectionTimeouts) {
+  one.options.FitToElectionTimeout(1'000'000);
+  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
+  one.peers->SetReceiver(7, &one);
+  Meet();
+  one.peers->Send(Beat(1));
+  clock.Advance(2'000'000);
+  lines.delay_micros = 1'500'000;
+  clock.Advance(20'000'000);
+  EXPECT_EQ(one.connected, 1);
+  EXPECT_TRUE(one.lost.empty()) << one.trouble;
+}
+
 TEST_F(PeersTest, OnlyAPeerWhoseConnectionsCloseAndWhosePortRefusesIsGone) {
   const auto talk = [this] {
     one.peers->Send(Beat(1));

@@ -260,7 +260,9 @@ class StackNode final : public Server, private runtime::NodeObserver {
   int64_t busy_until_ = 0;
   std::array<int64_t, 3> timers_set_at_{};  // By effect::Timer.
   uint64_t refusals_at_contact_ = 0;        // The network had refused this many connections when a leader last spoke.
-  Now looked_up_at_;                        // When the state machine was last asked.
+  bool has_leader_resigned_ = false;
+  bool has_resigned_ = false;  // The node has stepped down at a quorum check, and has known no leader since.
+  Now looked_up_at_;           // When the state machine was last asked.
   sim::Clock clock_;
   runtime::MemoryDisk disk_;
   State last_state_;

@@ -127,10 +127,11 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
 }
 
 // Who sets a timer anew has heard a leader, or promised a vote: nothing that it was set to before may end that sooner.
-// Only a node without a lease may ask for pre-votes earlier, if a port has refused it since the last heartbeat.
+// Only a node without lease reads may ask for pre-votes earlier, if since the last heartbeat a port has refused it, or
+// its leader has taken part in the next election.
 void StackNode::CheckTimers(const Input& input, const State& state) {
-  const bool may_hurry =
-      state.options.lease_micros == 0 && state.options.pre_vote && host_->refusals() != refusals_at_contact_;
+  const bool may_hurry = world_.scenario.options.lease_micros == 0 && state.options.pre_vote &&
+                         (host_->refusals() != refusals_at_contact_ || has_leader_resigned_);
   const auto check = [&](effect::Timer timer) {
     const int64_t waited = world_.now - timers_set_at_[static_cast<size_t>(timer)];
     if (waited >= clock_.TrueDuration(world_.scenario.election_timeout_micros)) return;
@@ -138,13 +139,23 @@ void StackNode::CheckTimers(const Input& input, const State& state) {
                 std::string("timer ") + lockstep::ToString(timer) + " ends " + std::to_string(waited) +
                     " us after it was last set, before an election timeout");
   };
-  if (std::holds_alternative<input::ElectionTimeout>(input.event) && !may_hurry) check(effect::Timer::kElection);
+  if (std::holds_alternative<input::ElectionTimeout>(input.event) && !may_hurry && !has_resigned_)
+    check(effect::Timer::kElection);
   if (std::holds_alternative<input::QuorumCheckTimeout>(input.event)) check(effect::Timer::kQuorumCheck);
+  // A leader has promised nothing, so it may hurry even with lease reads.
+  has_resigned_ = state.leader == kNoNode && state.options.pre_vote &&
+                  (has_resigned_ || std::holds_alternative<input::QuorumCheckTimeout>(input.event));
   const auto* const receive = std::get_if<input::Receive>(&input.event);
   if (receive != nullptr && std::holds_alternative<Heartbeat>(receive->message.body) &&
       receive->message.term == state.current_term) {
     refusals_at_contact_ = host_->refusals();
+    has_leader_resigned_ = false;
   }
+  if (receive == nullptr || receive->message.source != state.leader) return;
+  const auto* const request = std::get_if<RequestVote>(&receive->message.body);
+  const auto* const reply = std::get_if<RequestVoteReply>(&receive->message.body);
+  has_leader_resigned_ |= (request != nullptr && request->election_term > state.current_term) ||
+                          (reply != nullptr && reply->granted && reply->election_term > state.current_term);
 }
 
 void StackNode::NoteTimers(const EffectSink& effects) {

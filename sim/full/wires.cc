@@ -84,7 +84,11 @@ int64_t StackWires::HalfOpenMicros(NodeId node) {
 
 int64_t StackWires::BreakMicros(const std::string& host) {
   if (world_.Strikes(Fault::kHalfOpen)) return HalfOpenMicros(Named(host));
-  return world_.choices.Between(0, world_.scenario.election_timeout_micros);
+  return world_.choices.Between(0, world_.scenario.election_timeout_micros / (has_firewalls() ? 16 : 1));
+}
+
+bool StackWires::Refuses(const std::string& from, const std::string& to) {
+  return has_firewalls() && cut_.contains(ServerOf(from), ServerOf(to));
 }
 
 int64_t StackWires::EndMicros() {

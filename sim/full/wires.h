@@ -45,6 +45,9 @@ class StackWires final : public Wires, private runtime::LinkFaults {
   void DrawCapacities();
   void SetBandwidth(uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
 
+  // Returns true if this run's cuts reset and refuse connections, so that a live server looks crashed.
+  bool has_firewalls() const { return world_.scenario.seed % 5 == 0; }
+
   // Breaks `connection` as a fault of the network does.
   void Break(runtime::Connection& connection);
 
@@ -59,6 +62,7 @@ class StackWires final : public Wires, private runtime::LinkFaults {
  private:
   std::optional<int64_t> DelayMicros(const std::string& from, const std::string& to) override;
   int64_t BreakMicros(const std::string& host) override;
+  bool Refuses(const std::string& from, const std::string& to) override;
   bool Carries(const std::string& from, const std::string& to) override;
   int64_t TransferMicros(const std::string& from, const std::string& to, size_t bytes) override;
   int64_t QueueMicros(int64_t transfer_micros, int64_t& busy_until) override;

@@ -54,6 +54,7 @@ absl::Status WriteTrace(const std::string& path) {
   const absl::StatusOr<sim::Replayable> trace = sim::LoadTrace(path);
   if (!trace.ok()) return trace.status();
   StepWriter writer(stdout, path);
+  writer.FitTo(trace->scenario);
   const absl::StatusOr<sim::ReplayReport> report =
       sim::Replay(*trace, {.observer = &writer, .run = sim::RunWithDiskEngine});
   if (!report.ok()) {

@@ -38,7 +38,9 @@ int main(int argc, char** argv) {
     }
     lockstep::proof::StepWriter writer(stdout, absl::StrCat(argv[1], " seed ", seed));
     sim::Choices choices = sim::Choices::Seeded(seed);
-    const sim::RunResult result = sim::Run(sim::DrawScenario(seed, {.stack = *stack}), choices, &writer, checks);
+    const sim::Scenario scenario = sim::DrawScenario(seed, {.stack = *stack});
+    writer.FitTo(scenario);
+    const sim::RunResult result = sim::Run(scenario, choices, &writer, checks);
     if (result.violation.has_value()) {
       writer.EndStopped(absl::StrCat(result.violation->property, ": ", result.violation->evidence));
     } else {

@@ -72,7 +72,8 @@ void StepWriter::Step(uint64_t number, const Input& input, const EffectSink& eff
   }
   before = state.commit_index;
   const LeaderState& leading = state.leading;
-  if (leading.lease_until_micros != 0 && !leading.lease_revoked && state.commit_index >= leading.term_start_index) {
+  if (has_leases_ && leading.lease_until_micros != 0 && !leading.lease_revoked &&
+      state.commit_index >= leading.term_start_index) {
     PutLine('h', LeaseEnd(leading.lease_until_micros));
   }
   PutLine('.');
@@ -98,7 +99,7 @@ void StepWriter::PutText(char tag, std::string_view text) {
 }
 
 void StepWriter::PutTime(int64_t micros, const State& state) {
-  if (state.options.lease_micros > 0) PutLine('T', micros, state.options.lease_micros);
+  if (has_leases_ && state.options.lease_micros > 0) PutLine('T', micros, state.options.lease_micros);
 }
 
 void StepWriter::Put(uint64_t number) {

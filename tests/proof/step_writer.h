@@ -16,6 +16,7 @@
 #include "core/input.h"
 #include "core/state.h"
 #include "sim/observer.h"
+#include "sim/scenario.h"
 
 namespace lockstep::proof {
 
@@ -24,6 +25,10 @@ class StepWriter final : public sim::Observer {
  public:
   // Begins a run called `name` on `out`. If `may_have_gaps` is true, Gap() may be called.
   StepWriter(std::FILE* out, std::string_view name, bool may_have_gaps = false);
+
+  // Leaves out the times and the leases, unless `scenario` has lease reads. A lease that guards only OnLeading does not
+  // keep the next leader from being elected, so it is not the lease of the proof.
+  void FitTo(const sim::Scenario& scenario) { has_leases_ = scenario.options.lease_micros != 0; }
 
   void OnStart(const sim::StartEvent& event) override;
   void OnStep(const sim::StepEvent& event) override;
@@ -68,6 +73,7 @@ class StepWriter final : public sim::Observer {
   }
 
   std::FILE* const out_;
+  bool has_leases_ = true;
   std::string buffer_;
   std::map<NodeId, Index> commit_indexes_;  // Holds the commit index of each node after its previous step.
 };

@@ -71,14 +71,15 @@ OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t applicatio
   const Message& message = envelope.message;
   const RecordLabel label{envelope.group, message.source, message.dest, application_version};
   OutgoingRecord record;
-  if (const auto* heartbeat = std::get_if<Heartbeat>(&message.body)) {
+  // A heartbeat or a reply that says more than usual takes the general form, which every release can read.
+  const auto* heartbeat = std::get_if<Heartbeat>(&message.body);
+  if (heartbeat != nullptr && !envelope.allows_early_election && envelope.former_lease_micros == 0) {
     record.head = RecordPrefix(TransportRecordKind::kHeartbeat, label, kHeartbeatBytes, 0, kHeartbeatBytes);
     AppendLittle(record.head, message.term);
     AppendLittle(record.head, heartbeat->commit_index);
     AppendLittle(record.head, heartbeat->round);
     return record;
   }
-  // A reply that says more than its round takes the general form, which every release can read.
   const auto* reply = std::get_if<HeartbeatReply>(&message.body);
   if (reply != nullptr && reply->promise_micros == 0 && !envelope.is_behind) {
     const size_t bytes = kHeartbeatReplyBytes + envelope.checkpoint_form.size();

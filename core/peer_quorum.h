@@ -1,11 +1,11 @@
 // FormQuorum asks whether some of a leader's peers are enough for a quorum.
-#ifndef LOCKSTEP_RUNTIME_DRIVER_PEER_QUORUM_H_
-#define LOCKSTEP_RUNTIME_DRIVER_PEER_QUORUM_H_
+#ifndef LOCKSTEP_CORE_PEER_QUORUM_H_
+#define LOCKSTEP_CORE_PEER_QUORUM_H_
 
 #include "core/progress.h"
 #include "core/state.h"
 
-namespace lockstep::runtime {
+namespace lockstep {
 
 // Returns true if the peers that satisfy `counts` form a quorum, together with the leader if `with_leader` is true.
 template <typename Predicate>
@@ -17,6 +17,6 @@ bool FormQuorum(const State& leader, bool with_leader, const Predicate& counts) 
   return leader.configuration().QuorumVote(vote) == VoteResult::kWon;
 }
 
-}  // namespace lockstep::runtime
+}  // namespace lockstep
 
-#endif  // LOCKSTEP_RUNTIME_DRIVER_PEER_QUORUM_H_
+#endif  // LOCKSTEP_CORE_PEER_QUORUM_H_
