@@ -22,7 +22,7 @@ Open TakeOpen(JuteReader& in) {
   return open;
 }
 
-Write TakeWrite(JuteReader& in) {
+Record TakeWrite(JuteReader& in) {
   Write write;
   write.session = in.Long();
   write.epoch = in.Long();
@@ -30,7 +30,9 @@ Write TakeWrite(JuteReader& in) {
   write.identities = in.String();
   write.op = static_cast<OpCode>(in.Int());
   write.body = in.String();
-  return write;
+  const bool is_note = write.session == 0 && write.epoch == 0 && write.number == 0 && write.identities.empty() &&
+                       write.op == OpCode::kPing;
+  return is_note ? Record(Note{write.body}) : Record(write);
 }
 
 Expire TakeExpire(JuteReader& in) {
@@ -55,6 +57,8 @@ void AppendRecord(const Record& record, std::string& batch) {
   } else if (const auto* write = std::get_if<Write>(&record)) {
     out.Int(kWriteTag).Long(write->session).Long(write->epoch).Long(write->number);
     out.String(write->identities).Int(static_cast<int32_t>(write->op)).String(write->body);
+  } else if (const auto* note = std::get_if<Note>(&record)) {
+    AppendRecord(Write{.op = OpCode::kPing, .body = note->body}, batch);
   } else {
     const auto& expire = std::get<Expire>(record);
     out.Int(kExpireTag).Long(expire.session).Long(expire.epoch);

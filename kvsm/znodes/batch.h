@@ -2,7 +2,7 @@
 // one event loop iteration. All fields are encoded in Jute, ZooKeeper's serialization format.
 //
 //     batch    | no_space | owner | sequence | lease_millis | wall_millis | record ... |
-//     record   | 1, Open |  or  | 2, Write |  or  | 3, Expire |
+//     record   | 1, Open |  or  | 2, Write or Note |  or  | 3, Expire |
 //
 // The server that accepted a session's latest connection is the session's owner. Every batch, even an empty one, renews
 // its owner's lease. While the lease is valid, only the owner expires its sessions, when their clients fall silent.
@@ -69,7 +69,13 @@ struct Expire {
   int64_t epoch = 0;
 };
 
-using Record = std::variant<Open, Write, Expire>;
+// A Note tells the other servers something, and has no effect on the state. It is encoded as a ping's Write for session
+// 0, with the epoch and number 0 and no identities, which has no effect in any release.
+struct Note {
+  std::string_view body;
+};
+
+using Record = std::variant<Open, Write, Expire, Note>;
 
 void AppendBatchHeader(const BatchHeader& header, std::string& batch);
 void AppendRecord(const Record& record, std::string& batch);

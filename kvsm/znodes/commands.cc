@@ -69,6 +69,10 @@ bool Commands::ApplyRecord(const Record& record, const kvsm::Slice& slice, Obser
     ApplyOpen(*open, observer);
     return false;
   }
+  if (const auto* note = std::get_if<Note>(&record)) {
+    if (observer != nullptr) observer->OnNote(batch_->header, *note);
+    return false;
+  }
   const auto& expire = std::get<Expire>(record);
   const SessionRow* const session = tables_.sessions.Find(expire.session);
   if (session == nullptr || session->epoch != expire.epoch) return false;

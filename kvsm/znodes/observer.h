@@ -45,6 +45,9 @@ class Observer {
 
   // Reports that a session has been closed or has expired, and that its ephemeral nodes have been deleted.
   virtual void OnSessionEnded(SessionId session) = 0;
+
+  // Reports each Note in the log, with the header of its batch.
+  virtual void OnNote(const BatchHeader& /*header*/, const Note& /*note*/) {}
 };
 
 }  // namespace lockstep::znodes

@@ -135,7 +135,7 @@ TEST(Batches, RoundTripAndEndOnlyBetweenRecords) {
   AppendBatchHeader({.owner = -1, .sequence = 2, .lease_millis = 3, .wall_millis = 4}, batch);
   std::vector<size_t> ends = {batch.size()};
   for (const Record& record : {Record(Open{5, true, 6, {'p'}, 7}), Record(Write{8, 9, 10, "ids", OpCode::kMulti, "b"}),
-                               Record(Expire{11, 12})}) {
+                               Record(Expire{11, 12}), Record(Note{"note"})}) {
     AppendRecord(record, batch);
     ends.push_back(batch.size());
   }

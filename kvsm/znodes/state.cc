@@ -72,6 +72,8 @@ Statistics State::statistics() const {
           .bytes = tables.tree.bytes() + kSessionQuotaBytes * tables.sessions.size()};
 }
 
+int64_t State::clock_millis() const { return parts_->tables.head.clock_millis; }
+
 std::optional<int64_t> State::LeaseLeftMillis(OwnerId owner, int64_t log_millis) const {
   std::optional<int64_t> left;
   parts_->tables.sessions.VisitLeases([&](OwnerId any, std::optional<int64_t> deadline_millis) {

@@ -81,11 +81,13 @@ class State {
 
   // ---- Reads.
 
-  // Returns true if a command has paused in the middle of a transaction. Only the next four methods may be called then.
+  // Returns true if a command has paused in the middle of a transaction. Only the next five methods may be called then.
   bool is_in_transaction() const;
   // Returns the zxid of the last complete transaction.
   Zxid zxid() const;
   Statistics statistics() const;
+  // Returns the clock by which leases end. It advances with the timestamps of the commands that change the state.
+  int64_t clock_millis() const;
   // Returns the time that is left of the lease of `owner` at the log timestamp `log_millis`, which is negative if the
   // lease has lapsed. Returns nothing if that server owns no session.
   std::optional<int64_t> LeaseLeftMillis(OwnerId owner, int64_t log_millis) const;

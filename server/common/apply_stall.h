@@ -13,7 +13,12 @@ namespace lockstep::runtime {
 
 class ApplyStall {
  public:
-  explicit ApplyStall(int64_t election_timeout_micros) : election_timeout_micros_(election_timeout_micros) {}
+  // Many clients give up their locks or their places in line when they are sent away, so a disk's hiccup must not do
+  // that. A member keeps them for as many election timeouts as it does without a leader.
+  static constexpr int64_t kTimeoutsBeforeDismissal = 3;
+
+  // An entry may wait for `patience_micros` longer than usual.
+  explicit ApplyStall(int64_t patience_micros) : patience_micros_(patience_micros) {}
 
   // Call this from a timer that was set for `interval_micros`. Counting intervals keeps a pause of the whole process
   // from passing for a stall. `is_applying` is true while the state machine works through a long command.
@@ -25,15 +30,15 @@ class ApplyStall {
     const NodeSet& voters = state.configuration().voters;
     const bool has_others = voters.size() > (voters.contains(state.id) ? 1U : 0U);
     // A disk that is always slow shows in the latency.
-    is_stalled_ = has_others &&
-                  idle_micros_ >= election_timeout_micros_ + Patience::kLatenciesPerRequest * headway.latency_micros;
+    is_stalled_ =
+        has_others && idle_micros_ >= patience_micros_ + Patience::kLatenciesPerRequest * headway.latency_micros;
   }
 
   // Returns true if, at the last poll, a committed entry had waited far longer than usual with nothing being applied.
   bool is_stalled() const { return is_stalled_; }
 
  private:
-  const int64_t election_timeout_micros_;
+  const int64_t patience_micros_;
   Index applied_index_ = 0;
   int64_t idle_micros_ = 0;
   bool is_stalled_ = false;

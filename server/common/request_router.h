@@ -170,7 +170,7 @@ class RequestRouter {
   // Withdraws the attempts that the link to the leader may have lost.
   void WithdrawLost(int64_t now_micros);
 
-  // These handle the requests that other nodes have forwarded.
+  // These handle the requests that other nodes have forwarded (request_router_serving.cc).
   void Serve(const LeaderRequest& request, const PeerCalls::Source& source);
   void Reply(const PeerCalls::Source& source, const LeaderReply& reply);
   void OnWithdrawal(const PeerCalls::Source& source);

@@ -16,21 +16,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// The lease that keeps the ZooKeeper server's sessions alive lasts at least this many configured election timeouts, so
-// that slow links can renew it. It does not follow the timeout in force, because it delays the expiry of sessions.
-constexpr int64_t kElectionTimeoutsPerLease = 2;
-// Many of ZooKeeper's clients give up their locks when they are disconnected, so a member that cannot apply entries
-// keeps them for this many election timeouts.
-constexpr int64_t kElectionTimeoutsPerStall = 2;
 constexpr int64_t kStallPollsPerElectionTimeout = 4;
 constexpr int64_t kAdminRetryMicros = 1000;
-
-zookeeper::Options ServerOptionsOf(const Settings& settings) {
-  zookeeper::Options options = settings.zookeeper.options;
-  const int64_t millis = settings.election_timeout_micros / 1000 * kElectionTimeoutsPerLease;
-  options.lease_millis = std::max(options.lease_millis, static_cast<int32_t>(std::min<int64_t>(millis, INT32_MAX)));
-  return options;
-}
 
 // Returns the port of a "host:port", or "-1", as ZooKeeper prints it, if the address is empty.
 std::string PortOrNone(const std::string& address) {
@@ -65,11 +52,11 @@ bool ProtectsEtcdPorts(const Settings& settings) {
 ZooKeeperPort::ZooKeeperPort(const Member& member)
     : member_(member),
       poll_timer_(member.env.scheduler()),
-      stall_(kElectionTimeoutsPerStall * member.settings.election_timeout_micros),
+      stall_(ApplyStall::kTimeoutsBeforeDismissal * member.settings.election_timeout_micros),
       stall_timer_(member.env.scheduler()) {}
 
 absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member& member, ClientServers& clients) {
-  zookeeper::Options options = ServerOptionsOf(member.settings);
+  zookeeper::Options options = member.settings.zookeeper.options;
   if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
   std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
   // The ZooKeeper server is created below. That is safe, because `accept` runs only in later tasks.

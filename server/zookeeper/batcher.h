@@ -51,7 +51,6 @@ class Batcher {
   int64_t accepted_micros() const { return accepted_micros_; }
 
   const Lease& lease() const { return lease_; }
-  bool has_lease() const { return lease_.is_held(); }
   // Returns the size of the recent batches that have not been applied, including those of closed connections.
   size_t UnappliedBytes() const;
 

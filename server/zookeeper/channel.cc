@@ -110,9 +110,12 @@ std::string_view Channel::TakeFrames(std::string_view input) {
   return ignores_input_ ? std::string_view() : input;
 }
 
-void Channel::Flush() {
+void Channel::Flush(size_t held_bytes) {
   if (connection_ == nullptr) return;
-  while (output_.has_spans() && connection_->unsent_bytes() == 0) Write(output_.TakeFromSpans(kEventPieceBytes));
+  if (held_bytes > 0) output_.SealTail();
+  while (output_.has_spans() && output_.size() > held_bytes && connection_->unsent_bytes() == 0) {
+    Write(output_.TakeFromSpans(std::min(kEventPieceBytes, output_.size() - held_bytes)));
+  }
   if (!output_.has_spans() && output_.size() > 0) Write(std::exchange(output_.tail(), {}));
   UpdateCharge();
 }

@@ -53,7 +53,8 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   // Returns the buffer to which the owner appends its output. Flush sends it.
   std::string& output() { return output_.tail(); }
   OutputQueue& queue() { return output_; }
-  void Flush();
+  // Passes the output on as far as the connection takes it, except for its last `held_bytes`.
+  void Flush(size_t held_bytes = 0);
   // Returns the number of output bytes that have not been sent yet, including those that Flush has not passed on.
   size_t unsent_bytes() const { return output_.size() + (connection_ != nullptr ? connection_->unsent_bytes() : 0); }
   // Returns true if the owner should produce no more responses until the client has read some.

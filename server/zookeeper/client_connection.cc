@@ -26,6 +26,9 @@ constexpr size_t kLargeBytes = 32 << 10;
 constexpr size_t kBytesAheadOfLargeWriteMax = 512 << 10;
 // A throttled connection still queues this many bytes of requests, so that the server sees its pings.
 constexpr size_t kThrottledQueueBytes = 8 << 10;
+// A client trusts its session for two thirds of the timeout after it has last heard from its server. Nothing is sent
+// later than this fraction of the timeout after the end of the lease, so the session outlasts that trust.
+constexpr int64_t kGracesPerTimeout = 4;
 
 // Returns a random session id. It is positive, because ZooKeeper's clients interpret a negative ephemeralOwner as the
 // mark of a container or TTL node.
@@ -81,6 +84,8 @@ void ClientConnection::OnFrame(std::string_view frame) {
   ++traffic_.packets_received;
   ++context_.traffic.packets_received;
   is_active_ = true;
+  refuted_report_ = listing_report_;
+  if (AwaitsRetraction()) context_.owner.ReportSoon();
   if (stage_ == Stage::kAccepted) return OnConnectRequest(frame);
   context_.events.Flush();
   OnRequest(frame);
@@ -268,10 +273,10 @@ void ClientConnection::SubmitWrites() {
 
 runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
   // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
-  // lease. So it waits until the server has its lease, and few bytes are ahead of it.
+  // lease. So it waits until the lease is being renewed, and few bytes are ahead of it.
   const Batcher& batcher = context_.batcher;
   const size_t bytes_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
-  if (write.body.size() > kLargeBytes && (!batcher.has_lease() || batcher.UnappliedBytes() > bytes_max)) {
+  if (write.body.size() > kLargeBytes && (!batcher.lease().is_renewing() || batcher.UnappliedBytes() > bytes_max)) {
     context_.owner.ResumeWithLease(id_);
     return nullptr;
   }
@@ -461,6 +466,7 @@ void ClientConnection::CountLatency(int64_t received_micros) {
   const int64_t millis = received_micros == 0 ? 0 : (context_.clock.ReadMonotonic().micros - received_micros) / 1000;
   traffic_.CountResponse(millis);
   context_.traffic.CountResponse(millis);
+  held_.OnResponse(received_micros == 0 ? INT64_MAX : received_micros);
   is_active_ = true;
 }
 
@@ -492,13 +498,26 @@ void ClientConnection::Resume() {
   channel_.SetReadPaused(is_read_paused_);
 }
 
-// Sends the buffered output. Once the session is open, output is held back while the server has no lease: a
-// response implies that the session is alive, and only the lease guarantees that.
+// Sends the buffered output. A response implies that the session was alive when the request arrived, which only the
+// lease guarantees.
 void ClientConnection::Flush() {
-  if (channel_.queue().size() == 0) return;
-  if (epoch_ != 0 && !context_.batcher.has_lease()) return context_.owner.ResumeWithLease(id_);
+  const size_t bytes = channel_.queue().size();
+  if (bytes == 0) return;
+  const int64_t overdue_micros = context_.batcher.lease().overdue_micros();
+  size_t held_bytes = 0;
+  if (epoch_ == 0 || (overdue_micros < 0 && !AwaitsRetraction())) {
+    held_ = {};
+  } else {
+    const int64_t now = context_.clock.ReadMonotonic().micros;
+    held_.Hold(bytes, now);
+    const bool is_in_grace = overdue_micros < int64_t{session_.timeout_millis} * 1000 / kGracesPerTimeout;
+    held_bytes = bytes - (is_in_grace && !AwaitsRetraction() ? held_.BytesBefore(now - overdue_micros) : 0);
+    if (held_bytes > 0) context_.owner.ResumeWithLease(id_);
+    if (held_bytes == bytes) return;
+  }
   traffic_.last_sent_wall_millis = context_.clock.ReadWallMillis();
-  channel_.Flush();
+  channel_.Flush(held_bytes);
+  held_.OnSent(bytes - channel_.queue().size());
 }
 
 // ---- Closing.

@@ -23,6 +23,7 @@
 #include "server/zookeeper/credentials.h"
 #include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/frames.h"
+#include "server/zookeeper/held_output.h"
 #include "server/zookeeper/local_requests.h"
 #include "server/zookeeper/request_queue.h"
 #include "server/zookeeper/traffic.h"
@@ -50,8 +51,8 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
 
   // ---- Calls from the server.
 
-  // Answers the requests that can be answered now. Sends the output only while the server holds the server-wide
-  // lease that guarantees that its sessions have not expired (batcher.h).
+  // Answers the requests that can be answered now. Sends the output only as far as the server's lease guarantees that
+  // the session has not expired (lease.h).
   void Resume();
   void OnFresh(bool is_fresh);
   void OnWorkDone();
@@ -67,6 +68,10 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
 
   // Returns true if the client has given a sign of life, or a request has been answered, since the last call.
   bool TakeActivity();
+  // Returns true if the client has done nothing since the last TakeActivity, and waits for no response.
+  bool is_idle() const { return !is_active_ && queue_.empty() && !AwaitsRetraction(); }
+  // Reports that the report numbered `number` lists this connection's session as silent (reported_sessions.h).
+  void OnReported(int64_t number) { listing_report_ = number; }
 
   // Returns true from the client's connect request until its session ends or the connection closes.
   bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing && !is_read_only(); }
@@ -123,6 +128,8 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   void CountResponse(const QueuedRequest& request);
   void CountLatency(int64_t received_micros);
 
+  // Returns true if the client has spoken, but the report that lists it as silent may still stand.
+  bool AwaitsRetraction() const { return refuted_report_ >= context_.reporter.applied_number(); }
   void Flush();
   void ResumeSoon();
   // Stops serving, and closes the connection when its output has been sent.
@@ -137,6 +144,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   Credentials credentials_;
   Channel channel_;
   RequestQueue queue_;
+  HeldOutput held_;
   Traffic traffic_;
 
   Stage stage_ = Stage::kAccepted;
@@ -151,6 +159,8 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   znodes::Zxid last_zxid_seen_ = 0;
   int64_t open_batch_ = 0;
   int64_t epoch_ = 0;  // The epoch is 0 until the session has been opened, and again after the client has closed it.
+  int64_t listing_report_ = -1;  // This is the last report that has listed the session,
+  int64_t refuted_report_ = -1;  // and this is the last one after which the client has spoken.
 
   // Sync requests are numbered as they arrive. One read barrier (AwaitFresh) covers all syncs that arrived earlier.
   int64_t last_sync_ = 0;

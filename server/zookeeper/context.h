@@ -19,6 +19,7 @@
 #include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/options.h"
 #include "server/zookeeper/replica.h"
+#include "server/zookeeper/silence_report.h"
 #include "server/zookeeper/traffic.h"
 #include "server/zookeeper/watch_table.h"
 
@@ -42,6 +43,8 @@ class ConnectionOwner {
   virtual void ResumeSoon(ConnectionId connection) = 0;
   virtual void ResumeWithLease(ConnectionId connection) = 0;
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;
+  // Sends the next report of silent sessions soon, because one that it has listed has spoken.
+  virtual void ReportSoon() = 0;
   // Schedules a call of ClientConnection::OnFresh for when this member has applied everything committed so far.
   virtual void AwaitFresh(ConnectionId connection) = 0;
   // Runs `work` on another thread, and then calls ClientConnection::OnWorkDone. A connection has one job at a time.
@@ -57,6 +60,7 @@ struct Context {
   const Replica& replica;
   const Options options;
   Batcher batcher;
+  SilenceReporter reporter;
   const std::shared_ptr<runtime::MemoryBudget> memory;
   runtime::AdmissionQueue writes;
   WatchTable watches;

@@ -106,6 +106,26 @@ TEST(ZooKeeperInterruptionsTest, AnElectionFailsAConnectRequestOnlyIfItsBatchFai
   }
 }
 
+TEST(ZooKeeperInterruptionsTest, RenewalsThatAllComeTooLateStillLetResponsesOut) {
+  for (const int32_t timeout_millis : {4000, 10'000}) {
+    TestServer test;
+    const auto client = test.Open({.timeout_millis = timeout_millis});
+    test.is_cut_off = true;
+    size_t responses = 0;
+    for (int tenth = 0; tenth < 100 && client->handler != nullptr; ++tenth) {
+      client->Send(znodes::Request{{.op = znodes::OpCode::kPing}});
+      test.Run(100);
+      for (; !test.submitted.empty() && test.clock.ReadWallMillis() - test.submitted.front().log_millis >= 3000;
+           test.submitted.pop_front()) {
+        test.Apply(test.submitted.front().batch);
+      }
+      responses += client->TakeResponses().size();
+    }
+    // A renewal covers 1.75 s, so it is known 1.25 s after its end. That is too late for the short session.
+    EXPECT_NEAR(responses, timeout_millis == 4000 ? 18 : 86, 2);
+  }
+}
+
 // An election could keep the entries of the gap, and lose the batches after it.
 TEST(ZooKeeperInterruptionsTest, LookingAheadDoesNotPassAGapInTheLease) {
   for (const bool has_gap : {false, true}) {

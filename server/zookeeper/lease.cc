@@ -28,10 +28,15 @@ Lease::Instant Lease::EndOf(const Instant& start, int64_t millis) {
   return {start.monotonic_micros + usable_millis * 1000, start.wall_millis + usable_millis};
 }
 
-bool Lease::is_held() const {
-  if (!proof_.has_value()) return false;
+int64_t Lease::overdue_micros() const {
+  if (!proof_.has_value()) return INT64_MAX;
   const Instant now = Now();
-  return now.monotonic_micros < proof_->end.monotonic_micros && now.wall_millis < proof_->end.wall_millis;
+  return std::max(now.monotonic_micros - proof_->end.monotonic_micros,
+                  (now.wall_millis - proof_->end.wall_millis) * 1000);
+}
+
+bool Lease::is_renewing() const {
+  return overdue_micros() < 0 || extended_micros_ > Now().monotonic_micros - int64_t{millis_} * 1000 / 2;
 }
 
 void Lease::OnStarted(int64_t sequence) {
@@ -49,7 +54,9 @@ void Lease::OnApplied(int64_t sequence) {
 }
 
 void Lease::Extend(const Proof& proof) {
-  if (!proof_.has_value() || proof.end.monotonic_micros >= proof_->end.monotonic_micros) proof_ = proof;
+  const int64_t end_micros = proof_.has_value() ? proof_->end.monotonic_micros : INT64_MIN;
+  if (proof.end.monotonic_micros > end_micros) extended_micros_ = clock_.ReadMonotonic().micros;
+  if (proof.end.monotonic_micros >= end_micros) proof_ = proof;
 }
 
 bool Lease::is_late() const {

@@ -33,7 +33,10 @@ class Lease {
   Lease(runtime::Clock& clock, Replica& replica, znodes::OwnerId owner, int32_t millis, Callbacks callbacks);
 
   int32_t millis() const { return millis_; }
-  bool is_held() const;
+  // Returns how long ago the lease has ended. The result is negative while it is held.
+  int64_t overdue_micros() const;
+  // Returns true if the lease is held, or if renewals keep arriving although each comes too late.
+  bool is_renewing() const;
   // These return the start, on the monotonic clock, of the last batch that has proved a lease and of the last one that
   // has been applied. They return INT64_MIN if there is none.
   int64_t proved_micros() const { return proof_.has_value() ? proof_->start_micros : INT64_MIN; }
@@ -82,6 +85,7 @@ class Lease {
 
   std::deque<Started> unapplied_;  // Lists batches that may yet be applied, oldest first.
   std::optional<Proof> proof_;
+  int64_t extended_micros_ = INT64_MIN;  // The end of `proof_` has last moved at this time.
   int64_t applied_micros_ = INT64_MIN;
   int confirmations_ = 0;  // Counts the unanswered calls of Replica::ConfirmLeader.
   runtime::Lifetime lifetime_;

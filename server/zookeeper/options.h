@@ -22,7 +22,7 @@ struct Options {
   // The server responds to clients only while it holds a lease, that is, if the leader has accepted a batch within
   // the last `lease_millis`. That entry proves that its sessions are alive. If the server crashes, its sessions
   // expire up to this much later than their timeout. A shorter lease costs more log entries on an idle server (four
-  // for each lease period), and delays responses during elections.
+  // for each lease period), and delays responses during elections. It must be the same on all members.
   int32_t lease_millis = 2'000;
   // The server refuses connections once it has been without its lease (see `lease_millis`) for this long, or for two
   // election timeouts if that is longer.

@@ -37,6 +37,8 @@ class OutputQueue {
   // Divides the shared memory among those that still hold it. The last one pays for all of it.
   void Reapportion();
 
+  // Turns the tail into spans.
+  void SealTail();
   // Removes and returns up to `bytes_max` of the bytes in front of the tail.
   std::string TakeFromSpans(size_t bytes_max);
   void Clear();
@@ -47,7 +49,6 @@ class OutputQueue {
     size_t charged_bytes = 0;
   };
 
-  void SealTail();
   void PushOwn(std::string bytes);
   void Push(SharedSpan span);
   void SetCharge(Queued& queued, size_t bytes);

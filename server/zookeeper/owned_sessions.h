@@ -26,6 +26,7 @@ class OwnedSessions {
   };
 
   bool empty() const { return sessions_.empty(); }
+  const std::map<znodes::SessionId, Session>& all() const { return sessions_; }
   // Returns null if this server does not own the session.
   const Session* Find(znodes::SessionId id) const;
 

@@ -16,8 +16,8 @@
 #include "server/zookeeper/client_connection.h"
 #include "server/zookeeper/context.h"
 #include "server/zookeeper/four_letter_words.h"
-#include "server/zookeeper/hashes.h"
 #include "server/zookeeper/owned_sessions.h"
+#include "server/zookeeper/reported_sessions.h"
 
 namespace lockstep::zookeeper {
 namespace {
@@ -25,6 +25,10 @@ namespace {
 constexpr size_t kReadBytes = 64 << 10;
 // One task destroys at most this many connections, because each takes a system call.
 constexpr size_t kRemovalsPerTask = 128;
+// Each connection may have expensive reads waiting, so one task resumes connections for only this long.
+constexpr int64_t kResumeMicrosMax = 2'000;
+// Clients ping after a third of their timeout. One that is still connected counts as silent after this much of it.
+constexpr int64_t kSilentPercent = 40;
 // The other thread has at most this many jobs, so that those of closed connections do not pile up while it hangs.
 constexpr size_t kRunningJobsMax = 16;
 // A batch waits for the write that is under way and for its own, and the next one is applied a write later.
@@ -64,6 +68,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                                     {.owns = [this](znodes::SessionId id) { return sessions_.Find(id) != nullptr; },
                                      .extended = [this] { OnLeaseExtended(); }},
                                     [this](int64_t sequence) { OnBatchesLost(sequence); }),
+                 .reporter = SilenceReporter(ToMicros(options.lease_millis)),
                  .memory = memory,
                  .writes = runtime::AdmissionQueue(clock, scheduler,
                                                    int64_t{options.cut_off_millis} * 1000 / kAdmissionPeriodsPerCutOff,
@@ -72,6 +77,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                  .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
                  .read_space = std::vector<char>(kReadBytes),
                  .traffic = {}},
+        reported_(context_.batcher.owner()),
+        report_timer_(scheduler),
         resume_timer_(scheduler),
         fresh_timer_(scheduler),
         removal_timer_(scheduler),
@@ -92,6 +99,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void OnChange(const znodes::Change& change) override;
   void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body) override;
   void OnSessionEnded(znodes::SessionId session) override;
+  void OnNote(const znodes::BatchHeader& header, const znodes::Note& note) override;
 
  private:
   // The following methods implement ConnectionOwner.
@@ -101,6 +109,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void ResumeSoon(ConnectionId connection) override;
   void ResumeWithLease(ConnectionId connection) override { awaiting_lease_.insert(connection); }
   void ResumeAfterTransaction(ConnectionId connection) override { awaiting_transaction_.insert(connection); }
+  void ReportSoon() override;
   void AwaitFresh(ConnectionId connection) override;
   void RunAside(ConnectionId connection, std::function<void()> work) override;
   void Remove(ConnectionId connection, const absl::Status& why) override;
@@ -128,12 +137,15 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   int64_t CutOffMicrosMax() const;
   void CloseCutOffConnections();
   void ExpireSilentSessions(int64_t now);
+  void ReportSilentSessions();
+  void ExpireForfeitedSessions();
 
   Replica& replica_;
   const DropReporter report_;
   const int64_t started_micros_;
   Context context_;
   OwnedSessions sessions_;
+  ReportedSessions reported_;
   ConnectionId last_connection_ = 0;
   std::map<ConnectionId, std::unique_ptr<ClientConnection>> connections_;
   // As in ZooKeeper, each port has its own limit. The key is whether it is the secure port, and the client's host.
@@ -150,11 +162,13 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
 
   std::optional<int64_t> needs_lease_since_;  // This is set while the server has sessions, or clients that want one.
   int64_t tick_set_micros_ = 0;
-  int64_t take_over_micros_ = 0;  // Holds TakeOverMicros from before the records of the batch that is being applied.
+  int64_t take_over_micros_ = 0;   // Holds TakeOverMicros from before the records of the batch that is being applied.
+  bool is_report_wanted_ = false;  // A client waits for the next report.
   bool is_shut_down_ = false;
   int64_t connections_dropped_ = 0;
   int64_t sessions_expired_ = 0;
 
+  runtime::Timer report_timer_;
   runtime::Timer resume_timer_;
   runtime::Timer fresh_timer_;
   runtime::Timer removal_timer_;
@@ -195,9 +209,7 @@ void Server::Parts::ResumeSoon(ConnectionId connection) {
   if (!resume_timer_.is_set()) resume_timer_.Set(0, [this] { ResumeSome(); });
 }
 
-// Each connection may have expensive reads waiting, so the rest is left to a later task after a short time.
 void Server::Parts::ResumeSome() {
-  constexpr int64_t kResumeMicrosMax = 2'000;
   const int64_t until_micros = now_micros() + kResumeMicrosMax;
   for (size_t left = to_resume_.size(); left > 0; --left) {
     ClientConnection* const found = Find(to_resume_.front());
@@ -209,8 +221,14 @@ void Server::Parts::ResumeSome() {
 }
 
 void Server::Parts::ResumeAfterTransaction() {
+  if (awaiting_transaction_.empty()) return;
+  const int64_t until_micros = now_micros() + kResumeMicrosMax;
   for (const ConnectionId id : std::exchange(awaiting_transaction_, {})) {
-    if (ClientConnection* const connection = Find(id)) connection->Resume();
+    if (now_micros() >= until_micros) {
+      ResumeSoon(id);
+    } else if (ClientConnection* const connection = Find(id)) {
+      connection->Resume();
+    }
   }
 }
 
@@ -270,6 +288,7 @@ void Server::Parts::DestroyRemoved() {
 
 void Server::Parts::OnBatchesLost(int64_t sequence) {
   for (const auto& [id, connection] : connections_) connection->OnBatchesLost(sequence);
+  context_.reporter.OnLost();
 }
 
 void Server::Parts::CloseSessionConnections(const absl::Status& why) {
@@ -292,6 +311,11 @@ void Server::Parts::Shutdown() {
 // ---- Commands that the state machine applies.
 
 bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
+  for (const znodes::SessionId id : reported_.OnBatch(header, *replica_.state())) {
+    if (ClientConnection* const connection = Find(sessions_.all().at(id).connection)) {
+      connection->Close(absl::UnavailableError("the client was silent while this member was interrupted"));
+    }
+  }
   if (header.owner != context_.batcher.owner()) return false;
   take_over_micros_ = TakeOverMicros();
   context_.batcher.OnApplied(header.sequence);
@@ -299,8 +323,17 @@ bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
   return true;
 }
 
+void Server::Parts::OnNote(const znodes::BatchHeader& header, const znodes::Note& note) {
+  const std::optional<SilenceReport> report = DecodeSilenceReport(note.body);
+  reported_.OnReport(header, report, replica_.state()->clock_millis());
+  if (header.owner != context_.batcher.owner()) return StartTicking();
+  if (report.has_value()) context_.reporter.OnApplied(report->number);
+  OnLeaseExtended();
+  if (is_report_wanted_) ReportSoon();
+}
+
 void Server::Parts::OnLeaseExtended() {
-  if (awaiting_lease_.empty() || !context_.batcher.has_lease()) return;
+  if (awaiting_lease_.empty()) return;
   // The connections take turns at being first, because there may be room for only one large write.
   const std::set<ConnectionId> awaiting = std::exchange(awaiting_lease_, {});
   auto next = awaiting.upper_bound(first_resumed_);
@@ -317,6 +350,7 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
     if (ClientConnection* const replaced = Find(previous->connection)) replaced->Close(absl::OkStatus());
     sessions_.Remove(open.session);
   }
+  if (epoch != 0) reported_.Forget(open.session);
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
@@ -349,6 +383,7 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
     if (owned->is_expiring) ++sessions_expired_;
     sessions_.Remove(session);
   }
+  reported_.Forget(session);
   // A session has just ended, so the state machine is between two transactions. Run the waiting reads now. The
   // state machine works in time slices, and the next slice could stop in the middle of ending a further session,
   // which would block the reads again.
@@ -360,6 +395,7 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
 void Server::Parts::OnStateReplaced() {
   CloseReadOnlyConnections();
   CloseSessionConnections(absl::UnavailableError("this member fell behind, and has installed a snapshot"));
+  reported_ = ReportedSessions(context_.batcher.owner());
   const OwnedSessions known = std::exchange(sessions_, {});
   if (const znodes::State* const state = replica_.state()) {
     const int64_t start = now_micros() + TakeOverMicros();
@@ -401,7 +437,7 @@ void Server::Parts::Tick() {
   const ReplicaStatus status = replica_.status();
   const bool others_serve = context_.batcher.accepted_micros() > now - ToMicros(context_.options.lease_millis);
   const bool is_interrupted =
-      status.is_stalled ? !others_serve : !context_.batcher.has_lease() || !WhyUnavailable().empty();
+      status.is_stalled ? !others_serve : !context_.batcher.lease().is_renewing() || !WhyUnavailable().empty();
   const int64_t lost_micros = now - tick_set_micros_ - (is_interrupted ? 0 : TickMicros());
   if (is_interrupted || lost_micros > TickMicros()) sessions_.PostponeAll(std::max<int64_t>(lost_micros, 0));
 
@@ -422,7 +458,9 @@ void Server::Parts::Tick() {
     needs_lease_since_.reset();
   }
   if (!is_interrupted) ExpireSilentSessions(now);
-  if (needs_lease || !connections_.empty()) StartTicking();
+  ReportSilentSessions();
+  if (reported_.is_watching() && status.why_unavailable.empty()) ExpireForfeitedSessions();
+  if (needs_lease || !connections_.empty() || reported_.is_watching()) StartTicking();
 }
 
 // A server keeps up while it renews its lease, and applies its batches as soon as its disk allows.
@@ -463,6 +501,42 @@ void Server::Parts::ExpireSilentSessions(int64_t now) {
     if (ClientConnection* const connection = Find(session.connection)) connection->Close(absl::OkStatus());
     context_.batcher.Add(znodes::Expire{id, session.epoch});
   });
+}
+
+void Server::Parts::ReportSoon() {
+  is_report_wanted_ = true;
+  if (!report_timer_.is_set()) report_timer_.Set(0, [this] { ReportSilentSessions(); });
+}
+
+void Server::Parts::ReportSilentSessions() {
+  const int64_t now = now_micros();
+  if (replica_.state() == nullptr || context_.reporter.IsBusy(now)) return;
+  is_report_wanted_ = false;
+  std::vector<SilentSession> silent;
+  std::vector<ClientConnection*> connections;
+  for (const auto& [id, session] : sessions_.all()) {
+    const int64_t left_micros = session.is_expiring ? 0 : session.deadline_micros - now;
+    if (ClientConnection* const connection = Find(session.connection)) {
+      if (left_micros > session.timeout_micros * (100 - kSilentPercent) / 100 || !connection->is_idle()) continue;
+      connections.push_back(connection);
+    }
+    silent.push_back(
+        {id, session.epoch, static_cast<int32_t>(std::clamp<int64_t>(left_micros / 1000 + 1, 0, INT32_MAX))});
+    if (silent.size() == SilenceReport::kSessionsMax) break;
+  }
+  const SilenceReport* const report =
+      context_.reporter.Report(std::move(silent), replica_.state()->clock_millis(), now);
+  if (report == nullptr) return;
+  for (ClientConnection* const connection : connections) connection->OnReported(report->number);
+  context_.batcher.Add(znodes::Note{EncodeSilenceReport(*report)});
+}
+
+void Server::Parts::ExpireForfeitedSessions() {
+  const int64_t clock_millis = replica_.state()->clock_millis();
+  for (const znodes::Expire& expire : reported_.TakeDue(clock_millis, context_.options.lease_millis)) {
+    context_.batcher.Add(expire);
+  }
+  if (!needs_lease_since_.has_value()) context_.batcher.RenewLease();
 }
 
 // ---- Status.
@@ -514,43 +588,6 @@ ServerStatistics Server::Parts::statistics() const {
 }
 
 // ---- Server.
-
-absl::Status CheckOptions(const Options& options) {
-  if (options.session_timeout_millis_min < 1 ||
-      options.session_timeout_millis_max < options.session_timeout_millis_min) {
-    return absl::InvalidArgumentError("the minimum session timeout must be positive and at most the maximum");
-  }
-  if (options.lease_millis < 8 || options.cut_off_millis < 0) {
-    return absl::InvalidArgumentError("the lease must last at least 8 ms, and the cut-off time must not be negative");
-  }
-  if (options.request_bytes_max < 1024 || options.request_bytes_max > INT32_MAX / 2 ||
-      options.response_bytes_max > INT32_MAX / 2) {
-    return absl::InvalidArgumentError(
-        "the request size limit must be at least 1 KiB, and both size limits below 1 GiB");
-  }
-  if (options.requests_in_flight_max == 0) return absl::InvalidArgumentError("the limit of requests in flight is 0");
-  for (const std::string& word : options.four_letter_words) {
-    if (word != "*" && !IsFourLetterWord(word)) {
-      return absl::InvalidArgumentError(absl::StrCat("the whitelist has the unknown four-letter word '", word, "'"));
-    }
-  }
-  for (const std::string& scheme : options.required_schemes) {
-    if (scheme != "sasl" && scheme != "x509" && scheme != "digest" && scheme != "ip") {
-      return absl::InvalidArgumentError(absl::StrCat("the scheme '", scheme, "' is not sasl, x509, digest or ip"));
-    }
-  }
-  if (HashOf(options.digest_algorithm, "").empty()) {
-    return absl::InvalidArgumentError(absl::StrCat("the digest algorithm '", options.digest_algorithm,
-                                                   "' is unknown; use a name such as SHA1, SHA-256 or SHA3-256"));
-  }
-  const size_t colon = options.super_digest.find(':');
-  if (!options.super_digest.empty() &&
-      (colon == std::string::npos ||
-       options.super_digest.size() - colon != DigestOf("", options.digest_algorithm).size())) {
-    return absl::InvalidArgumentError("the super digest must have the form user:base64(hash(user:password))");
-  }
-  return absl::OkStatus();
-}
 
 Server::Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
                const Options& options, DropReporter report, std::shared_ptr<runtime::MemoryBudget> memory)

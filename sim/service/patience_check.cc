@@ -16,6 +16,7 @@ void PatienceCheck::Observe(int64_t now_micros, const State& state, bool is_appl
   if (state.leader != kNoNode) led_micros_ = now_micros;
 
   if (now_micros - moved_micros_ >= timeout_micros_ * 9 / 10) stalled_micros_ = now_micros;
+  if (now_micros - moved_micros_ >= timeout_micros_ * 29 / 10) long_stalled_micros_ = now_micros;
   const bool has_applied = std::exchange(applied_index_, state.applied_index) != state.applied_index;
   if (has_applied || is_applying || state.commit_index <= state.applied_index) {
     moved_micros_ = now_micros;
@@ -39,12 +40,14 @@ void PatienceCheck::Tick(const State& state) {
   stalled_ticks_ = has_others && state.commit_index > state.applied_index ? stalled_ticks_ + 1 : 0;
 }
 
-std::string PatienceCheck::FindEarlyEnd(int64_t begun_micros, const runtime::RpcStatus& status) const {
+std::string PatienceCheck::FindEarlyEnd(std::string_view method, int64_t begun_micros,
+                                        const runtime::RpcStatus& status) const {
   if (status.text == kvsm::InfoOf(kvsm::Error::kNoLeader).text && cut_off_micros_ < begun_micros) {
     return "fails for lack of a leader, although the member has had one within three election timeouts";
   }
-  if (status.text.ends_with("use another member") && stalled_micros_ < begun_micros) {
-    return "is sent away, although no committed entry has waited for an election timeout";
+  const int64_t stalled_micros = method.ends_with("/LeaseKeepAlive") ? stalled_micros_ : long_stalled_micros_;
+  if (status.text.ends_with("use another member") && stalled_micros < begun_micros) {
+    return "is sent away, although no committed entry has waited long enough";
   }
   return "";
 }
@@ -52,7 +55,7 @@ std::string PatienceCheck::FindEarlyEnd(int64_t begun_micros, const runtime::Rpc
 // Right after an election, the member knows only how long its vote took to write, so nothing is required then.
 bool PatienceCheck::IsDismissalOverdue(int64_t ticks) const {
   return calm_periods_ >= 2 &&
-         (std::min(ticks, stalled_ticks_) - 3) * timeout_micros_ > 4 * (slowest_micros_ + jump_micros_);
+         (std::min(ticks, stalled_ticks_) - 5) * timeout_micros_ > 4 * (slowest_micros_ + jump_micros_);
 }
 
 }  // namespace lockstep::sim

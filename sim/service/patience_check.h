@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "core/state.h"
 #include "server/rpc/rpc.h"
@@ -21,8 +22,9 @@ class PatienceCheck {
   // Call this once per election timeout while the member runs.
   void Tick(const State& state);
 
-  // Returns what is wrong if a call that began at `begun_micros` has ended with `status`, or an empty string.
-  std::string FindEarlyEnd(int64_t begun_micros, const runtime::RpcStatus& status) const;
+  // Returns what is wrong if a call of `method` that began at `begun_micros` has ended with `status`, or an empty
+  // string.
+  std::string FindEarlyEnd(std::string_view method, int64_t begun_micros, const runtime::RpcStatus& status) const;
   // Returns true if a watch that has been open for `ticks` should have been sent away by now.
   bool IsDismissalOverdue(int64_t ticks) const;
 
@@ -31,9 +33,11 @@ class PatienceCheck {
   const int64_t jump_micros_;          // A clock may jump by this much.
   std::optional<int64_t> led_micros_;  // The member last had a leader at this time.
   int64_t moved_micros_ = 0;           // It last applied something, or had nothing to apply, at this time.
-  // These are the last times at which it had a reason to refuse a call that requires a leader, and to send one away.
+  // These are the last times at which it had a reason to refuse a call that requires a leader, to send renewals away,
+  // and to send other calls away.
   int64_t cut_off_micros_ = INT64_MIN;
   int64_t stalled_micros_ = INT64_MIN;
+  int64_t long_stalled_micros_ = INT64_MIN;
 
   Index applied_index_ = 0;
   NodeId leader_ = kNoNode;

@@ -159,8 +159,10 @@ uint64_t ServiceReplica::Executed(const runtime::Command& command, std::string_v
   CheckVersion(command);
   if (awaits_command_) Release(world_.choices.Below(4));
   NoteApplied(command);
-  if (!has_proposed_ && !runtime::CommandTag::Of(command.bytes).has_value())
-    judge_.OnUnawaited(host_.node, command, reply);
+  // A tag repeats the lower half of the number that its member has drawn at its start.
+  const std::optional<runtime::CommandTag> tag = runtime::CommandTag::Of(command.bytes);
+  const bool has_forwarded = tag.has_value() && static_cast<uint32_t>(tag->origin ^ start_) == 0;
+  if (!has_proposed_ && !has_forwarded) judge_.OnUnawaited(host_.node, command, reply);
   return 0;
 }
 
@@ -168,7 +170,8 @@ void ServiceReplica::Attach(runtime::Driver& driver, runtime::Peers& peers) {
   driver_ = &driver;
   peers_ = &peers;
   peers.SetNoteReceiver(0, [this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
-  services_.Attach(*this, *this, world_.choices.Bits());
+  start_ = world_.choices.Bits();
+  services_.Attach(*this, *this, start_);
   check_timer_.Set(0, [this] { CheckProgress(); });
 }
 
@@ -364,7 +367,7 @@ void ServiceReplica::Pump(CallName name, Open& open) {
   const std::optional<runtime::RpcStatus> status = open.call->status();
   if (!status.has_value()) return;
   if (status->ok()) open.audit->OnSuccess();
-  if (const std::string wrong = patience_.FindEarlyEnd(open.begun_micros, *status); !wrong.empty()) {
+  if (const std::string wrong = patience_.FindEarlyEnd(open.method, open.begun_micros, *status); !wrong.empty()) {
     world_.Fail("PatienceProp", host_.node, absl::StrCat("a call of ", open.method, " ", wrong));
   }
   CheckOutcomeKnown(open, *status);

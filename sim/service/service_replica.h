@@ -164,6 +164,7 @@ class ServiceReplica final : public Replica,
   const uint64_t turn_max_;        // Of kvsm::Work's units: more must not be done in one turn.
   uint64_t done_ = 0;              // Up to the end of the last turn.
   uint64_t restores_ = 0;
+  uint64_t start_ = 0;
   bool has_proposed_ = false;
   uint64_t unknown_proposals_ = 0;  // Counts the proposals whose outcome the driver could not tell.
   // These name the last leadership transfer, and say how long it has lasted while this member had no backlog.

@@ -20,7 +20,6 @@ std::string DigestWith(const std::string& algorithm, std::string_view login) {
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
   zookeeper::Options options;
-  // A member would raise a `lease_millis` of less than two election timeouts.
   options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
   options.cut_off_millis = election_millis * 4;
   options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;

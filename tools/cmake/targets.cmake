@@ -72,9 +72,9 @@ lockstep_library(lockstep.runtime.storage.snapshots.snapshots
 lockstep_library(lockstep.runtime.driver.driver
   DIRECTORY runtime/driver
   SOURCES applier.cc catch_up_throttle.cc cluster_note.cc deliveries.cc driver.cc driver_effects.cc driver_handover.cc
-    driver_outcomes.cc driver_requests.cc driver_start.cc handover.cc latencies.cc limits.cc log_clock.cc
-    payload_cache.cc quorum_time.cc read_ahead.cc requests.cc restore_machine.cc silence.cc snapshotter.cc
-    state_at_start.cc state_exporter.cc timeouts.cc writes.cc
+    driver_outcomes.cc driver_requests.cc driver_start.cc former_leases.cc handover.cc latencies.cc limits.cc
+    log_clock.cc payload_cache.cc quorum_time.cc read_ahead.cc requests.cc restore_machine.cc silence.cc
+    snapshotter.cc state_at_start.cc state_exporter.cc timeouts.cc writes.cc
   PARTS 2
   LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.core lockstep.runtime.codec.codec
     lockstep.runtime.machine.machine lockstep.runtime.runtime lockstep.runtime.storage.blobs.blobs
@@ -141,11 +141,11 @@ lockstep_generated(lockstep.runtime.recording.make_core_build
     core/check.h core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc
     core/election.h core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc
     core/input.h core/log.cc core/log.h core/membership.cc core/membership.h core/message.cc core/message.h
-    core/node_set.cc core/node_set.h core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc
-    core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc
-    core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc
-    core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h
-    core/varint.h)
+    core/node_set.cc core/node_set.h core/options.cc core/options.h core/peer_quorum.h core/progress.cc
+    core/progress.h core/quorum.cc core/quorum.h core/read.cc core/read.h core/replication.cc core/replication.h
+    core/rpc_code.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc core/stalled_peers.h core/start.cc
+    core/start.h core/state.h core/step.cc core/step.h core/storage.cc core/storage.h core/transfer.cc core/transfer.h
+    core/types.cc core/types.h core/varint.h)
 lockstep_protos(lockstep.traces.core_proto
   PROTOS traces/core.proto
   LINKS lockstep.runtime.protos.protos)
@@ -365,6 +365,7 @@ lockstep_protos(lockstep.server.common.peer_request_proto
 lockstep_library(lockstep.server.common.common
   DIRECTORY server/common
   SOURCES accepted_requests.cc fresh_reads.cc peer_calls.cc pieces.cc request_error.cc request_router.cc
+    request_router_serving.cc
   PARTS 1
   LINKS absl::btree absl::status lockstep.core.core lockstep.runtime.driver.driver lockstep.runtime.runtime
     lockstep.server.common.peer_request_proto lockstep.server.rpc.rpc)
@@ -454,9 +455,9 @@ lockstep_library(lockstep.server.zookeeper.hashes
   LINKS pkg:libcrypto)
 lockstep_library(lockstep.server.zookeeper.server
   DIRECTORY server/zookeeper
-  SOURCES admin_commands.cc batcher.cc channel.cc client_connection.cc credentials.cc digest_md5.cc event_batcher.cc
-    four_letter_words.cc frames.cc lease.cc local_requests.cc output_queue.cc overview.cc owned_sessions.cc
-    request_queue.cc server.cc watch_table.cc
+  SOURCES admin_commands.cc batcher.cc channel.cc check_options.cc client_connection.cc credentials.cc digest_md5.cc
+    event_batcher.cc four_letter_words.cc frames.cc lease.cc local_requests.cc output_queue.cc overview.cc
+    owned_sessions.cc reported_sessions.cc request_queue.cc server.cc silence_report.cc watch_table.cc
   PARTS 1
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.znodes.znodes lockstep.runtime.limits.limits lockstep.runtime.runtime
@@ -688,67 +689,67 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc core/fingerprint.h
     core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h core/membership.cc
     core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h core/options.cc core/options.h
-    core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc core/read.h core/replication.cc
-    core/replication.h core/rpc_code.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc core/stalled_peers.h
-    core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc core/storage.h core/transfer.cc
-    core/transfer.h core/types.cc core/types.h core/varint.h kvsm/auth.cc kvsm/auth.h kvsm/cluster_version.cc
-    kvsm/cluster_version.h kvsm/command.cc kvsm/command.h kvsm/command.proto kvsm/deferred_ranges.cc
-    kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h kvsm/errors.cc kvsm/errors.h kvsm/fields.h
-    kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h kvsm/keys_of.cc kvsm/keys_of.h kvsm/lease_terms.cc
-    kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc kvsm/machine.h kvsm/members.cc kvsm/members.h
-    kvsm/page_counts.cc kvsm/page_counts.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc
-    kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/revocation.cc kvsm/revocation.h
-    kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h
-    kvsm/txn.cc kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc
-    kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto
-    kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto
-    kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto kvsm/api/reflection.proto
-    kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto kvsm/disk/batches.cc
-    kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc kvsm/disk/cursors.h
-    kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h
-    kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc kvsm/disk/key_cache.h
-    kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h kvsm/disk/prefetch.cc
-    kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h kvsm/disk/tombstones.cc
-    kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h kvsm/memory/memory_engine.cc
-    kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc
-    kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h kvsm/znodes/batch.cc kvsm/znodes/batch.h
-    kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc kvsm/znodes/journal.h kvsm/znodes/jute.cc
-    kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h kvsm/znodes/observer.h kvsm/znodes/path.cc
-    kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h kvsm/znodes/protocol.h kvsm/znodes/quota.h
-    kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc kvsm/znodes/request.h kvsm/znodes/row_format.cc
-    kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc kvsm/znodes/row_loader.h kvsm/znodes/rows.h
-    kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc kvsm/znodes/sessions.h kvsm/znodes/state.cc
-    kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h kvsm/znodes/test_state.h kvsm/znodes/transaction.cc
-    kvsm/znodes/transaction.h kvsm/znodes/tree.cc kvsm/znodes/tree.h kvsm/znodes/model/generator.cc
-    kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc kvsm/znodes/model/log_model.h
-    kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc kvsm/znodes/model/rules.h
-    runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc
-    runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h
-    runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h runtime/link_progress.cc
-    runtime/link_progress.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
-    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/remedy.cc
-    runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h runtime/task_queue.h runtime/version.h
-    runtime/limits/admission_queue.cc runtime/limits/admission_queue.h runtime/limits/connection_turns.cc
-    runtime/limits/connection_turns.h runtime/limits/memory_budget.cc runtime/limits/memory_budget.h
-    runtime/codec/codec.proto runtime/codec/configuration_codec.cc runtime/codec/configuration_codec.h
-    runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc runtime/codec/hello.h
-    runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h runtime/driver/applier.cc
-    runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/apply_delay.h
+    core/peer_quorum.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc core/read.h
+    core/replication.cc core/replication.h core/rpc_code.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc
+    core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc
+    core/storage.h core/transfer.cc core/transfer.h core/types.cc core/types.h core/varint.h kvsm/auth.cc kvsm/auth.h
+    kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h kvsm/command.proto
+    kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h kvsm/errors.cc
+    kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h kvsm/keys_of.cc
+    kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc kvsm/machine.h
+    kvsm/members.cc kvsm/members.h kvsm/page_counts.cc kvsm/page_counts.h kvsm/parse.h kvsm/permission.cc
+    kvsm/permission.h kvsm/persistence.cc kvsm/query.cc kvsm/query.h kvsm/range_request.cc kvsm/range_request.h
+    kvsm/revocation.cc kvsm/revocation.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc kvsm/state_hasher.h
+    kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h kvsm/version_reader.cc
+    kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc kvsm/znode_reader.h
+    kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto kvsm/api/health.proto
+    kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto kvsm/api/permission.proto
+    kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto kvsm/api/watch.proto
+    kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc
+    kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc
+    kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc
+    kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h
+    kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h
+    kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
+    kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
+    kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
+    kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
+    kvsm/znodes/journal.h kvsm/znodes/jute.cc kvsm/znodes/jute.h kvsm/znodes/node.cc kvsm/znodes/node.h
+    kvsm/znodes/observer.h kvsm/znodes/path.cc kvsm/znodes/path.h kvsm/znodes/planner.cc kvsm/znodes/planner.h
+    kvsm/znodes/protocol.h kvsm/znodes/quota.h kvsm/znodes/reads.cc kvsm/znodes/reads.h kvsm/znodes/request.cc
+    kvsm/znodes/request.h kvsm/znodes/row_format.cc kvsm/znodes/row_format.h kvsm/znodes/row_loader.cc
+    kvsm/znodes/row_loader.h kvsm/znodes/rows.h kvsm/znodes/schemes.cc kvsm/znodes/schemes.h kvsm/znodes/sessions.cc
+    kvsm/znodes/sessions.h kvsm/znodes/state.cc kvsm/znodes/state.h kvsm/znodes/tables.cc kvsm/znodes/tables.h
+    kvsm/znodes/test_state.h kvsm/znodes/transaction.cc kvsm/znodes/transaction.h kvsm/znodes/tree.cc
+    kvsm/znodes/tree.h kvsm/znodes/model/generator.cc kvsm/znodes/model/generator.h kvsm/znodes/model/log_model.cc
+    kvsm/znodes/model/log_model.h kvsm/znodes/model/model.cc kvsm/znodes/model/model.h kvsm/znodes/model/rules.cc
+    kvsm/znodes/model/rules.h runtime/bytes.h runtime/checkpoint.h runtime/clock.h runtime/crc32c.h
+    runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc runtime/crc32c_x86.cc runtime/data_store.h
+    runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h runtime/half_close.h runtime/lifetime.h
+    runtime/link_progress.cc runtime/link_progress.h runtime/little_endian.h runtime/log_store.h
+    runtime/message_sender.h runtime/network.h runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc
+    runtime/prometheus_text.h runtime/remedy.cc runtime/remedy.h runtime/shell_word.h runtime/snapshot_store.h
+    runtime/task_queue.h runtime/version.h runtime/limits/admission_queue.cc runtime/limits/admission_queue.h
+    runtime/limits/connection_turns.cc runtime/limits/connection_turns.h runtime/limits/memory_budget.cc
+    runtime/limits/memory_budget.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
+    runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
+    runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
+    runtime/driver/applier.cc runtime/driver/applier.h runtime/driver/apply_backlog.h runtime/driver/apply_delay.h
     runtime/driver/background_source.h runtime/driver/catch_up_throttle.cc runtime/driver/catch_up_throttle.h
     runtime/driver/cluster_note.cc runtime/driver/cluster_note.h runtime/driver/consensus.h
     runtime/driver/deliveries.cc runtime/driver/deliveries.h runtime/driver/driver.cc runtime/driver/driver.h
     runtime/driver/driver_effects.cc runtime/driver/driver_handover.cc runtime/driver/driver_outcomes.cc
     runtime/driver/driver_requests.cc runtime/driver/driver_start.cc runtime/driver/estimate.h
-    runtime/driver/frozen_state.h runtime/driver/handover.cc runtime/driver/handover.h runtime/driver/host.h
-    runtime/driver/latencies.cc runtime/driver/latencies.h runtime/driver/leadership.h runtime/driver/limits.cc
-    runtime/driver/limits.h runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h
-    runtime/driver/machine_calls.h runtime/driver/memory_cluster.h runtime/driver/open_outcomes.h
-    runtime/driver/outcome.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
-    runtime/driver/peer_activity.h runtime/driver/peer_quorum.h runtime/driver/quorum_time.cc
-    runtime/driver/quorum_time.h runtime/driver/read_ahead.cc runtime/driver/read_ahead.h runtime/driver/requests.cc
-    runtime/driver/requests.h runtime/driver/restore_machine.cc runtime/driver/restore_machine.h
-    runtime/driver/restore_progress.h runtime/driver/shared_resources.h runtime/driver/silence.cc
-    runtime/driver/silence.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
+    runtime/driver/former_leases.cc runtime/driver/former_leases.h runtime/driver/frozen_state.h
+    runtime/driver/handover.cc runtime/driver/handover.h runtime/driver/host.h runtime/driver/latencies.cc
+    runtime/driver/latencies.h runtime/driver/leadership.h runtime/driver/limits.cc runtime/driver/limits.h
+    runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/log_tail.h runtime/driver/machine_calls.h
+    runtime/driver/memory_cluster.h runtime/driver/open_outcomes.h runtime/driver/outcome.h
+    runtime/driver/payload_cache.cc runtime/driver/payload_cache.h runtime/driver/peer_activity.h
+    runtime/driver/quorum_time.cc runtime/driver/quorum_time.h runtime/driver/read_ahead.cc
+    runtime/driver/read_ahead.h runtime/driver/requests.cc runtime/driver/requests.h runtime/driver/restore_machine.cc
+    runtime/driver/restore_machine.h runtime/driver/restore_progress.h runtime/driver/shared_resources.h
+    runtime/driver/silence.cc runtime/driver/silence.h runtime/driver/snapshotter.cc runtime/driver/snapshotter.h
     runtime/driver/stall_detector.h runtime/driver/state_at_start.cc runtime/driver/state_at_start.h
     runtime/driver/state_exporter.cc runtime/driver/state_exporter.h runtime/driver/timeouts.cc
     runtime/driver/timeouts.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
@@ -860,29 +861,30 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/common/fresh_reads.h server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc
     server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
     server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
-    server/common/request_router.h server/common/sha256.h server/common/side_channel.h server/common/url.cc
-    server/common/url.h server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc
-    server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h
-    server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc
-    server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h
-    server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc
-    server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h
-    server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc
-    server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h
-    server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc
-    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
-    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
-    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
-    server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
-    server/etcd/service/access.h server/etcd/service/admit_call.h server/etcd/service/auth_service.cc
-    server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
-    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
-    server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
-    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
-    server/etcd/service/dismissal.cc server/etcd/service/dismissal.h server/etcd/service/draft.cc
-    server/etcd/service/draft.h server/etcd/service/errors.cc server/etcd/service/errors.h
-    server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc
-    server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
+    server/common/request_router.h server/common/request_router_serving.cc server/common/sha256.h
+    server/common/side_channel.h server/common/url.cc server/common/url.h server/etcd/files/bbolt_format.h
+    server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc
+    server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h
+    server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto
+    server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h
+    server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc
+    server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h
+    server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc
+    server/etcd/gateway/json_reader.h server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h
+    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
+    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
+    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
+    server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
+    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admit_call.h
+    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc
+    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
+    server/etcd/service/cluster_versions.h server/etcd/service/composed_response.cc
+    server/etcd/service/composed_response.h server/etcd/service/context.cc server/etcd/service/context.h
+    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/dismissal.cc
+    server/etcd/service/dismissal.h server/etcd/service/draft.cc server/etcd/service/draft.h
+    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
+    server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc server/etcd/service/jwt.h
+    server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
     server/etcd/service/kv_service.cc server/etcd/service/kv_service.h server/etcd/service/lasting_calls.h
     server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
     server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
@@ -960,18 +962,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/telemetry/snapshot_monitor.h server/telemetry/symptom.cc server/telemetry/symptom.h
     server/telemetry/timed_machine.h server/zookeeper/admin_commands.cc server/zookeeper/admin_commands.h
     server/zookeeper/batcher.cc server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
-    server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
-    server/zookeeper/credentials.cc server/zookeeper/credentials.h server/zookeeper/digest_md5.cc
-    server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc server/zookeeper/event_batcher.h
-    server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h server/zookeeper/frames.cc
-    server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc server/zookeeper/hashes.h
-    server/zookeeper/kerberos.cc server/zookeeper/kerberos.h server/zookeeper/lease.cc server/zookeeper/lease.h
-    server/zookeeper/local_requests.cc server/zookeeper/local_requests.h server/zookeeper/options.h
-    server/zookeeper/output_queue.cc server/zookeeper/output_queue.h server/zookeeper/overview.cc
-    server/zookeeper/overview.h server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h
-    server/zookeeper/principal_rules.cc server/zookeeper/principal_rules.h server/zookeeper/replica.h
-    server/zookeeper/request_queue.cc server/zookeeper/request_queue.h server/zookeeper/sasl.h
-    server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
+    server/zookeeper/check_options.cc server/zookeeper/client_connection.cc server/zookeeper/client_connection.h
+    server/zookeeper/context.h server/zookeeper/credentials.cc server/zookeeper/credentials.h
+    server/zookeeper/digest_md5.cc server/zookeeper/digest_md5.h server/zookeeper/event_batcher.cc
+    server/zookeeper/event_batcher.h server/zookeeper/four_letter_words.cc server/zookeeper/four_letter_words.h
+    server/zookeeper/frames.cc server/zookeeper/frames.h server/zookeeper/gssapi.h server/zookeeper/hashes.cc
+    server/zookeeper/hashes.h server/zookeeper/held_output.h server/zookeeper/kerberos.cc server/zookeeper/kerberos.h
+    server/zookeeper/lease.cc server/zookeeper/lease.h server/zookeeper/local_requests.cc
+    server/zookeeper/local_requests.h server/zookeeper/options.h server/zookeeper/output_queue.cc
+    server/zookeeper/output_queue.h server/zookeeper/overview.cc server/zookeeper/overview.h
+    server/zookeeper/owned_sessions.cc server/zookeeper/owned_sessions.h server/zookeeper/principal_rules.cc
+    server/zookeeper/principal_rules.h server/zookeeper/replica.h server/zookeeper/reported_sessions.cc
+    server/zookeeper/reported_sessions.h server/zookeeper/request_queue.cc server/zookeeper/request_queue.h
+    server/zookeeper/sasl.h server/zookeeper/server.cc server/zookeeper/server.h server/zookeeper/silence_report.cc
+    server/zookeeper/silence_report.h server/zookeeper/traffic.h server/zookeeper/watch_table.cc
     server/zookeeper/watch_table.h server/zookeeper/files/compatibility.cc server/zookeeper/files/compatibility.h
     server/zookeeper/files/conversion.cc server/zookeeper/files/conversion.h server/zookeeper/files/data_tree.cc
     server/zookeeper/files/data_tree.h server/zookeeper/files/log_reader.cc server/zookeeper/files/log_reader.h

@@ -39,6 +39,8 @@ void LogModel::Apply(std::string_view batch, int64_t log_millis, bool no_space, 
     } else if (const auto* write = std::get_if<Write>(&record)) {
       const Moment moment{tree_.zxid() + 1, header.wall_millis, clock_millis_, no_space || header.no_space};
       ApplyWrite(*write, moment, wants_responses, observer);
+    } else if (const auto* note = std::get_if<Note>(&record)) {
+      observer.OnNote(header, *note);
     } else {
       const auto [session, epoch] = std::get<znodes::Expire>(record);
       if (sessions_.contains(session) && sessions_.at(session).epoch == epoch) EndSession(session, observer);

@@ -44,7 +44,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       scheduler(the_scheduler),
       machine(the_machine),
       options(WithBudget(the_options, the_scheduler)),
-      log_clock(clock, nullptr),
+      log_clock(clock, nullptr, LeaderDuties::kTickMicros + options.election_timeout_micros / 2),
       turns(scheduler, machine),
       responses(clock, scheduler, turns, options),
       submitter(clock, scheduler, log_clock, responses, options),

@@ -14,19 +14,24 @@ namespace lockstep::runtime {
 
 class Dismissal {
  public:
-  explicit Dismissal(ServiceContext& context)
-      : context_(context), stall_(context.options.election_timeout_micros), timer_(context.scheduler) {}
+  explicit Dismissal(ServiceContext& context);
 
   // Returns `method`, whose full name is `name`, with that rule applied.
   RpcMethod Guard(std::string_view name, RpcMethod method);
 
  private:
-  void Keep(const std::shared_ptr<RpcCall>& call);
+  // A Line holds calls that are sent away after the same time.
+  struct Line {
+    ApplyStall stall;
+    LastingCalls calls = {};
+  };
+
+  void Keep(Line& line, const std::shared_ptr<RpcCall>& call);
   void PollLater();
 
   ServiceContext& context_;
-  ApplyStall stall_;
-  LastingCalls calls_;
+  Line renewals_;  // These leave sooner, because a short lease cannot wait, and its client loses nothing by moving.
+  Line others_;
   Timer timer_;
 };
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
 #include "kvsm/api/watch.pb.h"
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/testing/service_cluster.h"
@@ -121,7 +122,9 @@ TEST_F(DisturbanceTest, AMemberWhoseDiskHangsSendsItsClientsAway) {
     cluster.clock().Advance(2 * kTimeout);
     cluster.cluster().disk(hung).delay = 15 * kTimeout;
     const Rpc put = Put(leader);
-    EXPECT_EQ(Await(watch, kTimeout / 2).text, "open");
+    EXPECT_EQ(Await(renewals, kTimeout / 2).text, "open");
+    EXPECT_EQ(Await(renewals, kTimeout).code, RpcCode::kUnavailable);
+    EXPECT_EQ(Await(watch, 3 * kTimeout / 2).text, "open");
     const RpcStatus status = Await(watch, kTimeout);
     EXPECT_EQ(status.code, RpcCode::kUnavailable);
     EXPECT_TRUE(status.text.starts_with("etcdserver: unhealthy cluster: ")) << status.text;
@@ -138,6 +141,60 @@ TEST_F(DisturbanceTest, AMemberWhoseDiskHangsSendsItsClientsAway) {
     EXPECT_EQ(Await(later).text, "open");
   }
 }
+
+TEST_F(DisturbanceTest, APauseOrACutOfAllMembersDoesNotCountAgainstALease) {
+  Begin();
+  for (const bool is_pause : {true, false}) {
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_ttl(2);
+    etcdserverpb::LeaseGrantResponse granted;
+    ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Lease/LeaseGrant", grant, &granted).ok());
+    cluster.clock().Advance(kTimeout / 2);
+    if (is_pause) {
+      cluster.clock().Pass(9 * kTimeout / 5);
+    } else {
+      cluster.cluster().cut_off = {1, 2, 3};
+      cluster.clock().Advance(9 * kTimeout / 5);
+      cluster.cluster().cut_off = {};
+    }
+    leader = cluster.cluster().AwaitLeader();
+    ASSERT_EQ(Await(Put(leader)), RpcStatus());
+    cluster.clock().Advance(kTimeout / 4);
+    EXPECT_NE(cluster.keys(leader).FindLease(granted.id()), nullptr) << is_pause;
+    cluster.clock().Advance(2 * kTimeout);
+    EXPECT_EQ(cluster.keys(leader).FindLease(granted.id()), nullptr) << is_pause;
+  }
+}
+
+// The parameter is the time in milliseconds for which the followers' disks hang.
+class LateRenewalTest : public DisturbanceTest, public testing::WithParamInterface<int64_t> {};
+
+TEST_P(LateRenewalTest, GivesTheWholeTtlFromItsAnswerOn) {
+  Begin();
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(3);
+  etcdserverpb::LeaseGrantResponse granted;
+  ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.Lease/LeaseGrant", grant, &granted).ok());
+  ASSERT_TRUE(cluster.cluster().AwaitAllApplied());
+  for (uint32_t node = 1; node <= 3; ++node)
+    cluster.cluster().disk(node).delay = node == leader ? 200 : GetParam() * 1000;
+  const Rpc stream = cluster.Begin(leader, "/etcdserverpb.Lease/LeaseKeepAlive");
+  etcdserverpb::LeaseKeepAliveRequest renewal;
+  renewal.set_id(granted.id());
+  stream->Write(renewal.SerializeAsString());
+  cluster.clock().Advance(kTimeout / 10);
+  for (uint32_t node = 1; node <= 3; ++node) cluster.cluster().disk(node).delay = 200;
+  etcdserverpb::LeaseKeepAliveResponse renewed;
+  ASSERT_TRUE(cluster.Next(*stream, &renewed));
+  EXPECT_EQ(renewed.ttl(), 3);
+  cluster.clock().Advance(299 * kTimeout / 100);
+  EXPECT_NE(cluster.keys(leader).FindLease(granted.id()), nullptr);
+  cluster.clock().Advance(kTimeout);
+  EXPECT_EQ(cluster.keys(leader).FindLease(granted.id()), nullptr);
+  EXPECT_FALSE(stream->Take().has_value()) << "a renewal has one answer";
+}
+
+INSTANTIATE_TEST_SUITE_P(Hangs, LateRenewalTest, testing::Values(800, 1900, 4500));
 
 TEST_F(DisturbanceTest, SteadySlowDisksSendNobodyAway) {
   Begin(/*sync_micros=*/2 * kTimeout);

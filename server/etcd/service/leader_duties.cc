@@ -6,7 +6,6 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kTickMicros = 250'000;
 // While a lease or session exists, the log's last timestamp is renewed once it is this old.
 constexpr int64_t kUnrecordedMillisMax = 1000;
 
@@ -56,8 +55,17 @@ void LeaderDuties::Begin() {
   });
 }
 
+// A quorum whose disks hang still answers heartbeats, but no renewal can succeed.
+bool LeaderDuties::IsCommitting() {
+  const State& state = consensus_->state();
+  const bool has_moved = std::exchange(commit_index_, state.commit_index) != state.commit_index;
+  stuck_ticks_ = has_moved || state.commit_index == state.log.last_index() ? 0 : stuck_ticks_ + 1;
+  return (stuck_ticks_ - 1) * kTickMicros <= 2 * consensus_->headway().latency_micros;
+}
+
 void LeaderDuties::Tick() {
   tick_.Set(kTickMicros, [this] { Tick(); });
+  if (IsCommitting()) log_clock_.Observe(consensus_->state());
   const int64_t millis = log_clock_.Millis(consensus_->state());
   if (expiring_ || millis == 0) return;
   const kvsm::Machine& keys = *machine_.state();

@@ -23,6 +23,9 @@ namespace lockstep::runtime {
 
 class LeaderDuties {
  public:
+  // A leader looks for expired leases this often.
+  static constexpr int64_t kTickMicros = 250'000;
+
   LeaderDuties(Scheduler& scheduler, const KvMachine& machine, LogClock& log_clock)
       : scheduler_(scheduler), machine_(machine), log_clock_(log_clock), tick_(scheduler) {}
   void Attach(Consensus& consensus) { consensus_ = &consensus; }
@@ -38,6 +41,8 @@ class LeaderDuties {
  private:
   void Begin();
   void Tick();
+  // Returns false while an entry has been waiting far longer than usual for its commit. Call it once in each tick.
+  bool IsCommitting();
   // Proposes a command that expires leases at `log_millis`. It is never forwarded to another leader. `done` is called
   // in a later task, and only within the same term.
   void Expire(int64_t log_millis, std::function<void(bool is_applied)> done);
@@ -48,8 +53,10 @@ class LeaderDuties {
   LogClock& log_clock_;
   Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
-  Term term_ = 0;          // Holds the term in which this node leads, or 0 if it does not lead.
-  bool expiring_ = false;  // The flag is set while a command that expires leases is in flight.
+  Term term_ = 0;            // Holds the term in which this node leads, or 0 if it does not lead.
+  bool expiring_ = false;    // The flag is set while a command that expires leases is in flight.
+  Index commit_index_ = 0;   // The commit index has had this value, with entries beyond it,
+  int64_t stuck_ticks_ = 0;  // for this many ticks.
   Timer tick_;
   Lifetime lifetime_;
 };

@@ -16,6 +16,9 @@ namespace {
 constexpr size_t kKeptMax = 1000;
 // One stream may have this many unanswered keep-alives.
 constexpr size_t kUnansweredMax = 65'536;
+// Clients count a TTL from the answer's arrival, and the log counts it from the proposal. A lease is therefore renewed
+// once more if its answer has taken this long.
+constexpr int64_t kLateAnswerMicros = 250'000;
 
 // Requires: no command is half applied.
 void TellTimeToLive(ServiceContext& context, const etcdserverpb::LeaseTimeToLiveRequest& request,
@@ -131,11 +134,15 @@ void LeaseService::Grant(std::string_view bytes, Call call) {
   if (!context_.quota.AdmitsMetadata(call, 0)) return;
   request.set_ttl(std::max(request.ttl(), context_.options.lease_ttl_min_seconds));
   if (request.id() == 0) request.set_id(context_.lease_ids.Next());
+  const int64_t begin = context_.clock.ReadMonotonic().micros;
+  const auto told = [this, call, begin, id = request.id()](const RpcStatus& status, const kvsm::Reply& reply,
+                                                           const SharedBytes&) {
+    if (!status.ok()) return call->Finish(status);
+    if (context_.clock.ReadMonotonic().micros - begin >= kLateAnswerMicros) Enqueue({id});
+    call->Reply(reply.revision, reply.body);
+  };
   context_.submitter.SubmitFor(call, context_.access.Of(*call), CommandKind::kLeaseGrant, request.SerializeAsString(),
-                               [this, call](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
-                                 if (!status.ok()) return call->Finish(status);
-                                 call->Reply(reply.revision, reply.body);
-                               });
+                               told);
 }
 
 void LeaseService::Revoke(std::string_view bytes, Call call) {
@@ -173,7 +180,7 @@ void LeaseService::KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keepe
 }
 
 void LeaseService::Enqueue(Renewal renewal) {
-  if (renewal.keeper->call->ended()) return;
+  if (renewal.is_awaited() && renewal.keeper->call->ended()) return;
   keep_.push_back(std::move(renewal));
   if (!flush_.is_set()) flush_.Set(0, [this] { Flush(); });
 }
@@ -195,13 +202,14 @@ void LeaseService::Flush() {
     const bool good = status.ok() && ttls.ParseFromArray(reply.body.data(), static_cast<int>(reply.body.size()));
     const bool has_lost_leader = !status.ok() && (status == EtcdStatusOf(RequestError::kLeaderFailed) ||
                                                   status == EtcdStatusOf(RequestError::kLeaderChanged));
-    const int64_t age_seconds = (context_.clock.ReadMonotonic().micros - begin) / 1'000'000;
+    const int64_t age_micros = context_.clock.ReadMonotonic().micros - begin;
     for (size_t i = 0; i < asked->size(); ++i) {
       const Renewal& renewal = (*asked)[i];
+      if (!renewal.is_awaited()) continue;
       if (has_lost_leader) {
         Enqueue(renewal);
       } else if (good && static_cast<int>(i) < ttls.ttl_seconds_size()) {
-        Answer(renewal, reply.revision, ttls.ttl_seconds(static_cast<int>(i)), age_seconds);
+        Answer(renewal, reply.revision, ttls.ttl_seconds(static_cast<int>(i)), age_micros);
       } else {
         renewal.keeper->call->Finish(status.ok() ? RpcStatus{RpcCode::kInternal, "a reply that no machine gives"}
                                                  : status);
@@ -211,17 +219,25 @@ void LeaseService::Flush() {
   context_.submitter.Submit({}, CommandKind::kKeepAlive, command.SerializeAsString(), told);
 }
 
-// Clients count the TTL from the answer's arrival, so it must not include time that has passed already.
-void LeaseService::Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_seconds) {
-  Keeper& keeper = *renewal.keeper;
-  if (ttl_seconds > 0 && age_seconds > 0) {
-    // After an election, a second attempt gives the whole TTL. On slow disks, it would only double the wait.
-    const bool is_worth_repeating =
-        context_.consensus->headway().latency_micros < 1'000'000 || age_seconds >= ttl_seconds;
-    if (!renewal.was_slow && is_worth_repeating) return Enqueue({renewal.lease, renewal.keeper, /*was_slow=*/true});
-    ttl_seconds -= age_seconds;
-    if (ttl_seconds <= 0) return Refuse(*keeper.call, kvsm::Error::kTimeout);
+// The answer leaves out the whole seconds that have passed, in case the next renewal fails.
+void LeaseService::Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_micros) {
+  if (ttl_seconds <= 0 || age_micros < kLateAnswerMicros) return Reply(renewal, revision, ttl_seconds);
+  const int64_t left_seconds = ttl_seconds - age_micros / 1'000'000;
+  if (left_seconds < ttl_seconds && renewal.is_answered == nullptr) {
+    // After a hiccup, a second attempt soon gives the whole TTL. On slow disks, the client must not wait for it.
+    const Renewal second{renewal.lease, renewal.keeper, std::make_shared<bool>(false)};
+    if (left_seconds > 0)
+      context_.scheduler.RunAfter(kLateAnswerMicros, lifetime_.Guard([=] { Reply(second, revision, left_seconds); }));
+    return Enqueue(second);
   }
+  if (left_seconds <= 0) return Refuse(*renewal.keeper->call, kvsm::Error::kTimeout);
+  if (!renewal.keeper->call->ended()) Enqueue({renewal.lease});
+  Reply(renewal, revision, left_seconds);
+}
+
+void LeaseService::Reply(const Renewal& renewal, int64_t revision, int64_t ttl_seconds) {
+  if (renewal.is_answered != nullptr && std::exchange(*renewal.is_answered, true)) return;
+  Keeper& keeper = *renewal.keeper;
   etcdserverpb::LeaseKeepAliveResponse response;
   response.set_id(renewal.lease);
   response.set_ttl(ttl_seconds);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/lifetime.h"
 #include "server/etcd/service/context.h"
 
 namespace lockstep::runtime {
@@ -30,8 +31,11 @@ class LeaseService {
 
   struct Renewal {
     int64_t lease = 0;
-    std::shared_ptr<Keeper> keeper;
-    bool was_slow = false;  // An earlier attempt has succeeded, but so late that it was repeated.
+    std::shared_ptr<Keeper> keeper;  // This is null if the renewal only makes up for a late answer.
+    // This is null except in a second attempt, which may be answered with the result of the first.
+    std::shared_ptr<bool> is_answered;
+
+    bool is_awaited() const { return keeper != nullptr && (is_answered == nullptr || !*is_answered); }
   };
 
   void Grant(std::string_view bytes, Call call);
@@ -41,13 +45,15 @@ class LeaseService {
   void KeepAlive(int64_t lease, const std::shared_ptr<Keeper>& keeper);
   void Enqueue(Renewal renewal);
   void Flush();
-  // Answers a renewal that was submitted `age_seconds` ago, or repeats it.
-  void Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_seconds);
+  // Answers a renewal that was submitted `age_micros` ago, or repeats it.
+  void Answer(const Renewal& renewal, int64_t revision, int64_t ttl_seconds, int64_t age_micros);
+  static void Reply(const Renewal& renewal, int64_t revision, int64_t ttl_seconds);
 
   ServiceContext& context_;
   using Kept = std::vector<Renewal>;
   Kept keep_;  // For the next command.
   Timer flush_;
+  Lifetime lifetime_;
 };
 
 }  // namespace lockstep::runtime

@@ -102,9 +102,10 @@ void TestClient::StartReading() {
   if (handler != nullptr) handler->OnProgress();
 }
 
-TestServer::TestServer(const Options& options)
-    : server(clock, clock, entropy, *this, options,
-             [this](std::string_view, const absl::Status& why) { drops.push_back(why); }) {}
+TestServer::TestServer(const Options& options, uint64_t seed)
+    : entropy(seed), server(clock, clock, entropy, *this, options, [this](std::string_view, const absl::Status& why) {
+        drops.push_back(why);
+      }) {}
 
 std::shared_ptr<TestClient> TestServer::Connect(std::shared_ptr<TestClient> client) {
   if (client == nullptr) client = std::make_shared<TestClient>();

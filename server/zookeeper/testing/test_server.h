@@ -63,7 +63,8 @@ class TestServer final : private Replica {
     int64_t log_millis = 0;
   };
 
-  explicit TestServer(const Options& options = {});
+  // Servers that apply one log need different seeds.
+  explicit TestServer(const Options& options = {}, uint64_t seed = 1);
 
   // Accepts a connection from `client`, or from a new client if it is null.
   std::shared_ptr<TestClient> Connect(std::shared_ptr<TestClient> client = nullptr);
@@ -91,7 +92,7 @@ class TestServer final : private Replica {
   int batches_applied = 0;
   std::function<void()> between_slices;
   std::vector<absl::Status> drops;
-  runtime::MemoryEntropy entropy{1};
+  runtime::MemoryEntropy entropy;
   Server server;
 
  private:

@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "core/progress.h"
 #include "kvsm/znodes/state.h"
+#include "server/member/daemon.h"
+#include "server/member/member_server.h"
 #include "sim/member/process.h"
 
 namespace lockstep::sim::member {
@@ -67,6 +69,25 @@ std::set<znodes::SessionId> LateSessions::FindConnected() {
   return connected;
 }
 
+std::set<LateSessions::Witness> LateSessions::FindWitnesses() {
+  std::set<Witness> witnesses;
+  for (const Host* host : RunningMembers(context_, fleet_)) {
+    const runtime::Daemon& daemon = *host->server()->daemon();
+    if (daemon.settings().zookeeper.is_enabled()) witnesses.emplace(host->process()->id(), daemon.machine().restores());
+  }
+  return witnesses;
+}
+
+// A server reports a silent session in every lease period.
+bool LateSessions::IsWitnessed(bool is_owned, Silence& silence) {
+  const std::set<Witness> present = FindWitnesses();
+  std::erase_if(silence.witnesses, [&present](const Witness& witness) { return !present.contains(witness); });
+  if (silence.witnessed_micros > 2 * lease_micros_) return !silence.witnesses.empty();
+  silence.witnessed_micros = is_owned && present == silence.witnesses ? silence.witnessed_micros + step_micros_ : 0;
+  silence.witnesses = present;
+  return false;
+}
+
 void LateSessions::Check() {
   if (context_.clusters.size() > 1 || !context_.world.checks.liveness) return;
   timer_.Set(step_micros_, [this] { Check(); });
@@ -102,6 +123,12 @@ void LateSessions::Count(const znodes::SessionRow& session, bool is_undisturbed,
   const int64_t micros_max = int64_t{session.timeout_millis} * 1000 + kLeasesLateMax * lease_micros_ +
                              2 * world.scenario.clock_error_max_micros;
   const bool is_server_late = silence.owned_micros > micros_max;
+  const int64_t total_micros = silence.owned_micros + silence.orphaned_micros;
+  if (IsWitnessed(is_owned, silence) && silence.orphaned_micros > 2 * lease_micros_ && total_micros > micros_max) {
+    return world.Fail("SessionNotLate", kNoNode,
+                      absl::StrCat("the failure of its server has extended session ", absl::Hex(session.id), " of ",
+                                   session.timeout_millis, " ms to ", total_micros / 1000, " ms without a connection"));
+  }
   if (!is_server_late && silence.orphaned_micros <= micros_max + 2 * kExpiryTickMicros) return;
   world.Fail("SessionNotLate", kNoNode,
              absl::StrCat(is_server_late ? "its server" : "the leader", " has not expired session ",

@@ -282,8 +282,8 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
   }
 }
 
-// Checks that a member sends its clients away if it cannot apply what other voters have committed. It has two election
-// timeouts and four times the latency of its entries, and two more timeouts to notice.
+// Checks that a member sends its clients away if it cannot apply what other voters have committed. It has three
+// election timeouts and four times the latency of its entries, and one more timeout to notice.
 void ZooKeeperClients::Parts::CheckStall(const Host& host, bool has_clients, Progress& progress) {
   const State& state = *host.state();
   const NodeSet& voters = state.configuration().voters;
