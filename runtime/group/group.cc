@@ -303,7 +303,11 @@ absl::Status Group::StartDriver() {
     removed_ = why;
     relay_->OnRemoved(why);
   };
-  const auto is_responsive = [this](NodeId peer) { return driver_->peer_activity().IsResponsive(peer); };
+  // A change that counts on a dead voter can block the cluster, so earlier delays excuse no long silence here.
+  const auto is_responsive = [this](NodeId peer) {
+    const PeerActivity& activity = driver_->peer_activity();
+    return activity.IsResponsive(peer) && activity.HasRespondedWithin(peer, options_.driver.election_timeout_micros);
+  };
   const auto check_admitted = [this](NodeId peer) { return rollback_detector_->CheckAdmitted(peer); };
   members_ =
       std::make_unique<Members>(Members::Host{poll_scheduler(), *transport_, options_.group, get_state, change, removed,
