@@ -23,8 +23,10 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
     // because the scenarios that inject state machine stalls contain no clock faults of that size.
     options.derives_lease = true;
   }
-  // False evidence of a crash puts a derived lease to the test. Only runs with lease reads have wrong clocks.
-  if (wires_.has_firewalls() && scenario.stack() == Stack::kFull) options.derives_lease = true;
+  // False evidence of a crash puts a derived lease to the test. Only runs with lease reads have drifting clocks.
+  if (wires_.has_firewalls() && scenario.stack() == Stack::kFull && !scenario.suspends_lease_holders) {
+    options.derives_lease = true;
+  }
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {
     options.state_check_micros = scenario.seed % 3 == 0 ? 0 : 4 * scenario.pace_micros();
     options.stops_if_diverged = scenario.seed % 2 == 0;
