@@ -29,7 +29,8 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
 
 void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
   const auto done = [&reply](HttpResponse response) { reply->Respond(std::move(response)); };
-  if (request.method != "GET" && request.method != "HEAD") {
+  // A port without the JSON gateway lacks its paths for every method, as in etcd.
+  if (request.method != "GET" && request.method != "HEAD" && !request.path.starts_with("/v3")) {
     return done({.status = 405, .body = "Method Not Allowed\n"});
   }
   if (health_.Serve(request, reply)) return;
