@@ -28,10 +28,9 @@ Counters Once(const Counters& counters) {
   std::transform(counters.effects.begin(), counters.effects.end(), once.effects.begin(), one);
   std::transform(counters.transitions.begin(), counters.transitions.end(), once.transitions.begin(), one);
   for (const FaultRow& row : FaultTable()) once.faults[row.fault] = one(counters.faults[row.fault]);
-  once.goals.resize(counters.goals.size());
-  std::transform(counters.goals.begin(), counters.goals.end(), once.goals.begin(), one);
-  once.service.resize(counters.service.size());
-  std::transform(counters.service.begin(), counters.service.end(), once.service.begin(), one);
+  for (const auto list : {&Counters::goals, &Counters::service, &Counters::excuses, &Counters::promises}) {
+    for (const uint64_t count : counters.*list) (once.*list).push_back(one(count));
+  }
   once.operations_invoked = one(counters.operations_invoked);
   once.operations_ok = one(counters.operations_ok);
   once.operations_failed = one(counters.operations_failed);
@@ -184,6 +183,7 @@ class Campaign {
 SwarmOptions SwarmOf(const CampaignOptions& options) {
   SwarmOptions swarm;
   swarm.stack = options.stack;
+  swarm.revision = kScenarioRevision;
   swarm.disk_engine = options.disk_engine;
   if (options.faults.size() != FaultsOf(options.stack).size()) swarm.faults = options.faults;
   if (options.nodes != 0) swarm.servers = options.nodes;

@@ -29,7 +29,8 @@ void Clients::Begin() {
 void Clients::Invoke(uint32_t number) {
   if (clients_[number].open || stopped_) return;
   // Once healed, a write must succeed: so it is writes that are tried.
-  Open(number, write_to_ == 0 ? Conversation::Wish::kAnything : Conversation::Wish::kWrite);
+  const bool has_recovered = world_.scenario.revision != 0 && first_write_at_.has_value();
+  Open(number, write_to_ == 0 || has_recovered ? Conversation::Wish::kAnything : Conversation::Wish::kWrite);
   Try(number, ChooseServer(clients_[number]));
 }
 
@@ -208,6 +209,8 @@ void Clients::Complete(uint32_t number, Answer answer, uint64_t result, NodeId n
       ++counters.operations_unknown;
       break;
   }
+  CheckCall(world_, 0, client.invoked, client.asked.reads ? "a read" : "a write",
+            answer == Answer::kOk ? "" : ToString(answer));
   conversation_.End(number, answer, result, node);
   if (client.probed != nullptr) return std::exchange(client.probed, nullptr)(answer);
   QueuedEvent event;

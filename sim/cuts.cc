@@ -60,7 +60,9 @@ void Nemesis::ApplyCuts() {
     if (!cut.open) links = links | cut.links;
     whole_at = std::max(whole_at, cut.until);
   }
-  wires_.Cut(links, 100'000, whole_at);
+  // TCP outlasts a cut that nothing else makes worse.
+  const bool holds_all = world_.scenario.has_disturbances() && world_.scenario.full_stack;
+  wires_.Cut(links, holds_all ? 1'000'000 : 100'000, whole_at);
 }
 
 void Nemesis::OnFaultEnd(uint64_t number) {

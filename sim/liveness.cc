@@ -5,6 +5,7 @@
 
 #include "core/message.h"
 #include "sim/disk_stall.h"
+#include "sim/excuses.h"
 #include "sim/membership.h"
 #include "sim/simulation.h"
 
@@ -60,6 +61,7 @@ void Simulation::Heal(ServerSet healthy) {
   healthy_ = healthy;
   const Options& options = world_.scenario.options;
   if (!options.pre_vote || !options.check_quorum) healthy_ = WithoutOutsiders(servers_, healthy_, committed);
+  Take(world_, Excuse::kOutsiderNotHealed, healthy_ != healthy);
   world_.faults_on = false;
   nemesis_.Stop();
   healed_at_ = world_.now;
@@ -126,6 +128,7 @@ void Simulation::ScheduleProgressCheck() {
 void Simulation::UpgradeOutdatedServers() {
   for (Server& node : servers_) {
     if (world_.failed() || !Has(healthy_, node.id().number) || !node.up() || !node.is_outdated()) continue;
+    Take(world_, Excuse::kOutdatedRelease);
     world_.Inject(Fault::kVersionChange, FaultPhase::kOnce, node.id());
     node.Crash();
     node.Start();
@@ -145,6 +148,7 @@ void Simulation::AllowForInstallation() {
                           outgoing.snapshot.bytes - outgoing.offset <= leader->state().options.snapshot_chunk_bytes;
     if (!installs || checks <= installation_checks_ || checks > checks_max) continue;
     installation_checks_ = checks;
+    Take(world_, Excuse::kInstallation);
     deadline_ = std::max(deadline_, world_.now + world_.scenario.liveness_bound_micros / 2);
   }
 }
@@ -155,11 +159,15 @@ void Simulation::CheckProgress() {
   if (phase_ == Phase::kRecover) AllowForInstallation();
   const std::optional<int64_t> recovered_at = clients_.first_write_at();
   if (phase_ == Phase::kRecover && recovered_at.has_value() && *recovered_at <= deadline_) {
+    phase_ = Phase::kCatchUp;
+    deadline_ = world_.now + world_.scenario.liveness_bound_micros;
+  }
+  if (phase_ == Phase::kCatchUp && (world_.scenario.revision == 0 || FindLaggard() == nullptr)) {
     phase_ = Phase::kSettle;
     clients_.Stop();
     deadline_ = world_.now + world_.scenario.liveness_bound_micros;
   }
-  const std::string missing = Missing();
+  std::string missing = Missing();
   if (missing.empty()) {
     if (phase_ == Phase::kSettle && world_.scenario.calm_timeouts != 0) {
       BeginCalm();
@@ -179,7 +187,10 @@ void Simulation::CheckProgress() {
   phase_ = Phase::kOver;
   // A change of the members can be accepted before the loss of a disk shows, and then leave no majority.
   const bool changes_freely = world_.scenario.by_members || servers_.plans() != nullptr;
-  if (changes_freely && !HasQuorumInLogs(servers_, healthy_, world_.committed_configuration_index())) return;
+  if (changes_freely && !HasQuorumInLogs(servers_, healthy_, world_.committed_configuration_index())) {
+    missing = lost_voters_.FindWrongChange();
+    if (Take(world_, Excuse::kNoQuorumLeft, missing.empty())) return;
+  }
   if (!world_.checks.liveness) return;
   std::string healthy;
   for (const Server& node : servers_) {
@@ -194,6 +205,8 @@ std::string Simulation::Missing() {
   switch (phase_) {
     case Phase::kRecover:
       return "no write invoked since has been answered in time";
+    case Phase::kCatchUp:
+      return "node " + ToString(FindLaggard()->id()) + " does not catch up while clients write";
     case Phase::kCalm:
       return Unrest();
     case Phase::kHandOver:
@@ -219,18 +232,19 @@ std::string Simulation::Unrest() const {
   const Term term = leader == nullptr ? 0 : leader->state().current_term;
   // Without these, one that has been left out may rightly unseat every leader.
   const Options& options = world_.scenario.options;
-  if (!options.pre_vote || !options.check_quorum || term <= calm_term_ + kElectionsMax) return "";
+  if (term <= calm_term_ || Take(world_, Excuse::kElectionsWithoutPreVote, !options.pre_vote || !options.check_quorum))
+    return "";
   // The term of an election from before the calm may arrive within it, in a message that a fault has delayed.
   const bool is_old_news =
       term <= calm_highest_term_ + kElectionsMax && ElectionsBegun(world_.counters) <= calm_elections_ + kElectionsMax;
-  if (is_old_news) return "";
+  if (Take(world_, Excuse::kDelayedElection, term <= calm_term_ + kElectionsMax || is_old_news)) return "";
   return std::to_string(term - calm_term_) + " elections without a reason, up to term " + std::to_string(term);
 }
 
 void Simulation::BeginHandOver() {
   const Server* leader = Leader();
   phase_ = Phase::kOver;
-  if (leader == nullptr || !Has(healthy_, leader->id().number)) return;
+  if (Take(world_, Excuse::kNoHandover, leader == nullptr || !Has(healthy_, leader->id().number))) return;
   for (const Server& node : servers_) {
     const bool votes = leader->state().configuration().IsVoter(node.id());
     if (&node == leader || !Has(healthy_, node.id().number) || !votes) continue;
@@ -241,7 +255,7 @@ void Simulation::BeginHandOver() {
       const uint32_t b = other.id().number;
       has_all_links = has_all_links && !wires_.cut().contains(a, b) && !wires_.cut().contains(b, a);
     }
-    if (world_.scenario.round_micros() != 0 && !has_all_links) continue;
+    if (Take(world_, Excuse::kNoHandover, world_.scenario.round_micros() != 0 && !has_all_links)) continue;
     target_ = node.id().number;
     phase_ = Phase::kHandOver;
     deadline_ = world_.now + world_.scenario.liveness_bound_micros;
@@ -255,8 +269,10 @@ std::string Simulation::NotHandedOver() {
   const NodeId target = servers_[target_ - 1].id();
   if (leader != nullptr && leader->id() == target) return "";
   // A leader that has lost its lease hands over by itself, perhaps to a server that is cut off from the target.
-  if (leader != nullptr && wires_.cut().contains(leader->id().number, target_)) return "";
-  if (leader != nullptr && wires_.cut().contains(target_, leader->id().number)) return "";
+  if (leader != nullptr && Take(world_, Excuse::kNoHandover, wires_.cut().contains(leader->id().number, target_)))
+    return "";
+  if (leader != nullptr && Take(world_, Excuse::kNoHandover, wires_.cut().contains(target_, leader->id().number)))
+    return "";
   if (leader != nullptr) servers_[leader->id().number - 1].Operate(input::TransferLeadership{0, target});
   return "leadership has not been handed to node " + ToString(target) + ", a healthy voter";
 }
@@ -287,6 +303,23 @@ const Server* Simulation::Leader() const {
   return leader;
 }
 
+bool Simulation::MustFollow(const Server& leader, const Server& node) const {
+  const uint32_t from = leader.id().number;
+  const uint32_t to = node.id().number;
+  return Has(healthy_, to) && leader.state().configuration().IsMember(node.id()) &&
+         !Take(world_, Excuse::kUnreachedMember, wires_.cut().contains(from, to) || wires_.cut().contains(to, from));
+}
+
+const Server* Simulation::FindLaggard() {
+  const Server* const leader = Leader();
+  if (leader == nullptr) return nullptr;
+  if (!recovered_index_.has_value()) recovered_index_ = leader->applied();
+  for (const Server& node : servers_) {
+    if (node.applied() < *recovered_index_ && MustFollow(*leader, node)) return &node;
+  }
+  return nullptr;
+}
+
 std::string Simulation::Disagreement() const {
   const Server* leader = Leader();
   if (leader == nullptr) return "no leader";
@@ -297,9 +330,7 @@ std::string Simulation::Disagreement() const {
   }
   for (const Server& node : servers_) {
     const State& state = node.state();
-    if (!Has(healthy_, node.id().number) || !first.configuration().IsMember(node.id())) continue;
-    if (wires_.cut().contains(leader->id().number, node.id().number)) continue;
-    if (wires_.cut().contains(node.id().number, leader->id().number)) continue;
+    if (!MustFollow(*leader, node)) continue;
     // Raft does not require a new leader to append an entry, and without one the logs' ends may differ for ever.
     if (world_.scenario.adapter_stack) {
       if (node.applied() >= leader->applied()) continue;

@@ -32,14 +32,18 @@ void Nemesis::Stop() {
   ApplyCuts();
 }
 
-void Nemesis::OnInterval() {
-  if (!world_.faults_on) return;
+void Nemesis::Strike() {
   Cuts();
   Processes();
   Disks();
   Hosts();
   Operators();
   cluster_.MoreFaults();
+}
+
+void Nemesis::OnInterval() {
+  if (!world_.faults_on) return;
+  Strike();
   QueuedEvent event;
   event.kind = EventKind::kFaultInterval;
   world_.After(world_.choices.Between(1, 2 * world_.scenario.fault_interval_micros), event);
@@ -47,7 +51,7 @@ void Nemesis::OnInterval() {
 
 void Nemesis::OnNewLeader(NewLeader leader) {
   const auto stream = world_.DrawAs(StreamKind::kNemesis, 1);
-  if (!world_.faults_on || world_.now < directed_until_) return;
+  if (!world_.faults_on || world_.now < directed_until_ || world_.scenario.has_disturbances()) return;
   Server& node = servers_[leader.server - 1];
   if (few_followers_armed_ != 0) {
     --few_followers_armed_;
@@ -90,7 +94,7 @@ bool Nemesis::Begins(Fault fault) { return world_.now >= directed_until_ && worl
 int64_t Nemesis::Duration() {
   // Mostly short; the longest may outlast several elections.
   const int64_t longest = world_.scenario.fault_duration_max_micros >> world_.choices.Below(4);
-  return world_.choices.Between(1, std::max<int64_t>(1, longest));
+  return world_.FaultMicros(world_.choices.Between(1, std::max<int64_t>(1, longest)));
 }
 
 Server& Nemesis::AnyServer() { return servers_[world_.choices.Below(servers_.size())]; }
@@ -119,7 +123,10 @@ void Nemesis::RestartLater(const Server& node, int64_t within) {
   QueuedEvent event;
   event.kind = EventKind::kRestart;
   event.node = static_cast<uint8_t>(node.id().number);
-  world_.After(world_.choices.Between(0, within), event);
+  // A quick restart still leaves the others time to find the port closed.
+  const int64_t quick = world_.scenario.election_timeout_micros / 10;
+  const int64_t drawn = world_.choices.Between(0, within);
+  world_.After(!world_.scenario.has_disturbances() ? drawn : drawn < within / 3 ? quick : within, event);
 }
 
 void Nemesis::CrashNode(Server& node, Fault fault) {
@@ -187,8 +194,8 @@ void Nemesis::StallDisk() {
   Server* leader = AnyLeader();
   Server& node = leader != nullptr && world_.choices.Below(2) == 0 ? *leader : AnyServer();
   const int64_t election = world_.scenario.election_timeout_micros;
-  const int64_t duration =
-      world_.choices.Below(3) == 0 ? world_.choices.Between(4 * election, 100 * election) : 2 * Duration();
+  const int64_t duration = world_.FaultMicros(
+      world_.choices.Below(3) == 0 ? world_.choices.Between(4 * election, 100 * election) : 2 * Duration());
   node.StallDisk(world_.now + duration);
   world_.Inject(Fault::kDiskStall, FaultPhase::kOnce, node.id(), kNoNode, duration);
 }

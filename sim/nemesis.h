@@ -26,6 +26,8 @@ class Nemesis {
   void Begin();
   // Lets faults begin after one interval.
   void StartIntervals();
+  // Gives each fault one opportunity.
+  void Strike();
   // No more faults: what was cut is whole again. Nodes stay as they are.
   void Stop();
 

@@ -130,6 +130,8 @@ struct ActivityEvent {
 class Observer {
  public:
   virtual ~Observer() = default;
+  // Returns true to undo the run's draw of `setting`. Only the test that each setting binds does (settings.h).
+  virtual bool KeepsDefault(std::string_view /*setting*/, bool /*is_drawn*/) { return false; }
   virtual void OnStart(const StartEvent&) {}
   virtual void OnCrash(const CrashEvent&) {}
   virtual void OnStep(const StepEvent&) {}

@@ -10,7 +10,7 @@ namespace {
 // Returns a fault of `scenario` that may cut a leader off from all other servers.
 std::optional<Fault> IsolatingFault(const Scenario& scenario) {
   for (const Fault fault : {Fault::kIsolateLeader, Fault::kPartition, Fault::kFewFollowers}) {
-    if (scenario.fault_ppm[fault] != 0) return fault;
+    if (scenario.fault_ppm[fault] != 0 && !scenario.has_disturbances()) return fault;
   }
   return std::nullopt;
 }
@@ -62,6 +62,8 @@ void Nemesis::ChangeMembership(Server& node) {
     cuts_.back().until += 3 * world_.scenario.election_timeout_micros;  // The others need time for an election.
     ApplyCuts();
   }
+  for (const MemberChange& member : request.change.members)
+    world_.change_asked_micros.try_emplace(member.node.number, world_.now);
   node.Operate(std::move(request));
 }
 

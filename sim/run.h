@@ -81,6 +81,8 @@ struct Counters {
   uint64_t operations_failed = 0;
   uint64_t operations_unknown = 0;
   uint64_t activities = 0;  // Counts the calls, locks and log lines of an application's processes.
+  std::vector<uint64_t> excuses;   // The index is an Excuse (excuses.h).
+  std::vector<uint64_t> promises;  // The index is that of Promises (promises.h).
 
   void Add(const Counters& other);
 };

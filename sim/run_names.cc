@@ -120,10 +120,12 @@ void Counters::Add(const Counters& other) {
   for (size_t i = 0; i < kEffectCount; ++i) effects[i] += other.effects[i];
   for (size_t i = 0; i < kTransitionCount; ++i) transitions[i] += other.transitions[i];
   for (const FaultRow& row : FaultTable()) faults[row.fault] += other.faults[row.fault];
-  if (goals.size() < other.goals.size()) goals.resize(other.goals.size());
-  for (size_t i = 0; i < other.goals.size(); ++i) goals[i] += other.goals[i];
-  if (service.size() < other.service.size()) service.resize(other.service.size());
-  for (size_t i = 0; i < other.service.size(); ++i) service[i] += other.service[i];
+  for (const auto list : {&Counters::goals, &Counters::service, &Counters::excuses, &Counters::promises}) {
+    std::vector<uint64_t>& sums = this->*list;
+    const std::vector<uint64_t>& counts = other.*list;
+    if (sums.size() < counts.size()) sums.resize(counts.size());
+    for (size_t i = 0; i < counts.size(); ++i) sums[i] += counts[i];
+  }
   operations_invoked += other.operations_invoked;
   operations_ok += other.operations_ok;
   operations_failed += other.operations_failed;

@@ -4,12 +4,16 @@
 #ifndef LOCKSTEP_SIM_SCENARIO_H_
 #define LOCKSTEP_SIM_SCENARIO_H_
 
+#include <array>
 #include <cstdint>
 
 #include "core/options.h"
 #include "sim/faults.h"
 
 namespace lockstep::sim {
+
+// Campaigns draw their scenarios with this Scenario::revision.
+inline constexpr uint32_t kScenarioRevision = 1;
 
 struct Scenario {
   uint64_t seed = 1;
@@ -122,6 +126,14 @@ struct Scenario {
   uint64_t rare_operation = 0;
   uint32_t rare_fault = 0;
 
+  // From revision 1 on, the load goes on while members catch up, and more settings are drawn (settings.h).
+  uint32_t revision = 0;
+  // If one of these is not 0, no fault strikes at random. Each is then a Fault plus one, or 0, and they strike one
+  // after the other in a calm world (disturbances.h). A fault whose rate is 0 is left out.
+  std::array<uint32_t, 3> disturbances{};
+
+  bool has_disturbances() const { return (disturbances[0] | disturbances[1] | disturbances[2]) != 0; }
+
   Stack stack() const {
     if (adapter_stack) return Stack::kAdapter;
     if (application_stack) return Stack::kApplication;
@@ -221,6 +233,10 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("rare_fault", s.rare_fault);
   for (const FaultRow& row : FaultTable()) visit(row.name, s.fault_ppm[row.fault]);
   visit("adapter_stack", s.adapter_stack);
+  visit("revision", s.revision);
+  visit("disturbance_1", s.disturbances[0]);
+  visit("disturbance_2", s.disturbances[1]);
+  visit("disturbance_3", s.disturbances[2]);
 }
 
 }  // namespace lockstep::sim

@@ -23,6 +23,12 @@ namespace lockstep::sim {
 
 class Workload;
 
+// Estimates is what a whole node has measured. Checks may judge it, but must take no bound from it.
+struct Estimates {
+  int64_t latency_micros = 0;
+  int64_t timeout_micros = 0;
+};
+
 class Server {
  public:
   virtual ~Server() = default;
@@ -62,6 +68,7 @@ class Server {
   virtual size_t open_requests() const = 0;
   // Returns true if the server runs a release that lacks the cluster's version, so that its peers refuse it.
   virtual bool is_outdated() const { return false; }
+  virtual Estimates estimates() const { return {}; }
 
   // ---- What happens to it ----
   // An event that names this server. One that is not of this life is dropped, one that comes during a pause waits.

@@ -72,6 +72,11 @@ RunResult Simulation::Run() {
 void Simulation::RunToEnd() {
   uint64_t step = 0, idle_since = 0;
   Begin();
+  if (world_.scenario.has_disturbances()) {
+    RunDisturbances();
+    if (!world_.checks.heals || world_.failed()) return;
+    Heal(IntactServers());
+  }
   while (phase_ != Phase::kOver && !world_.failed()) {
     const bool safety_over =
         phase_ == Phase::kSafety &&
@@ -124,8 +129,8 @@ int Simulation::BeginRound(bool is_light, const LoadComparison::Done& done) {
 void Simulation::Begin() {
   nemesis_.Begin();
   const bool compares = world_.scenario.steady_load && world_.scenario.clients != 0;
-  world_.faults_on = !compares;
-  if (!compares) nemesis_.StartIntervals();
+  world_.faults_on = !compares && !world_.scenario.has_disturbances();
+  if (world_.faults_on) nemesis_.StartIntervals();
   for (Server& node : servers_) {
     if (!world_.failed()) node.Start();
   }
@@ -160,6 +165,7 @@ void Simulation::Dispatch(const QueuedEvent& event) {
     case EventKind::kTimeout:
       return clients_.TimeOut(event.detail, event.argument);
     case EventKind::kFaultInterval:
+      lost_voters_.Observe();
       return nemesis_.OnInterval();
     case EventKind::kFaultEnd:
       return nemesis_.OnFaultEnd(event.argument);
@@ -174,7 +180,7 @@ void Simulation::Dispatch(const QueuedEvent& event) {
 
 // What is done to the run as a whole, or to the server that stands still, waits until its task has ended.
 void Simulation::PassTime(uint32_t server, int64_t micros) {
-  const int64_t until = std::min(world_.now + micros, safety_end_);
+  const int64_t until = std::min(world_.now + micros, world_.now + world_.FaultMicros(safety_end_ - world_.now));
   std::vector<QueuedEvent> waiting;
   world_.standing_still = server;
   while (!world_.failed() && !world_.queue.empty() && world_.queue.next_time() < until) {

@@ -6,9 +6,11 @@
 #define LOCKSTEP_SIM_SIMULATION_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "sim/load_comparison.h"
+#include "sim/lost_voters.h"
 #include "sim/nemesis.h"
 #include "sim/run.h"
 #include "sim/server.h"
@@ -24,7 +26,7 @@ class Simulation {
   RunResult Run();
 
  private:
-  enum class Phase : uint8_t { kSafety, kRecover, kSettle, kCalm, kHandOver, kOver };
+  enum class Phase : uint8_t { kSafety, kRecover, kCatchUp, kSettle, kCalm, kHandOver, kOver };
 
   void RunToEnd();
   void Begin();
@@ -33,6 +35,14 @@ class Simulation {
   void Dispatch(const QueuedEvent& event);
   void PassTime(uint32_t server, int64_t micros);
   void Restart(uint32_t server);
+
+  // quiet_periods.cc
+  void RunDisturbances();
+  void Repair();
+  // Starts the servers that have stopped, as a supervisor would. Returns what must still happen, or an empty string.
+  std::string Tend();
+  // Returns the servers that have their files, and that may run without deposing every leader.
+  ServerSet IntactServers() const;
 
   // liveness.cc
   // Starts the liveness phase, in which only `healthy` work.
@@ -49,6 +59,9 @@ class Simulation {
   void ScheduleProgressCheck();
   // What is not yet as it must be in the end; empty if nothing is.
   std::string Missing();
+  // Returns a healthy member that lacks what was committed when the cluster recovered, or null.
+  const Server* FindLaggard();
+  bool MustFollow(const Server& leader, const Server& node) const;
   std::string Unsettled() const;
   std::string Disagreement() const;
   const Server* Leader() const;
@@ -80,6 +93,8 @@ class Simulation {
   uint32_t target_ = 0;               // Who is to lead in the end.
   int64_t healed_at_ = 0;
   int64_t deadline_ = 0;
+  std::optional<Index> recovered_index_;
+  LostVoters lost_voters_{world_, servers_};
 };
 
 }  // namespace lockstep::sim

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "sim/calm_scenario.h"
 #include "sim/choices.h"
 #include "sim/links.h"
 #include "sim/load_comparison.h"
@@ -474,23 +475,8 @@ void DrawSteadySpeeds(Choices& choices, Scenario& scenario) {
 // limit a load.
 void DrawSteadyLoad(Choices& choices, Scenario& scenario) {
   scenario.steady_load = true;
-  const Scenario defaults;
-  Options& options = scenario.options;
-  options.pre_vote = options.check_quorum = true;
-  options.append_entries_max = defaults.options.append_entries_max;
-  options.append_bytes_max = defaults.options.append_bytes_max;
-  options.inflight_messages_max = defaults.options.inflight_messages_max;
-  options.inflight_bytes_max = defaults.options.inflight_bytes_max;
-  options.uncommitted_bytes_max = defaults.options.uncommitted_bytes_max;
-  options.apply_entries_max = defaults.options.apply_entries_max;
-  // A simulated write arrives in one piece, so a chunk of the default size would silence its link for a second.
-  options.snapshot_chunk_bytes = 32 << 10;
-  options.snapshot_interval_entries *= 10;
-  scenario.data_bytes_min = defaults.data_bytes_min;  // Each command outside the log takes a sync of its own.
-  scenario.apply_commands_max = defaults.apply_commands_max;
-  scenario.requests_max = defaults.requests_max;
-  scenario.session_ttl_millis = defaults.session_ttl_millis;
-  scenario.caller_window = defaults.caller_window;
+  UseDefaultLimits(scenario);
+  scenario.options.snapshot_interval_entries *= 10;
   // Only a large segment shows whether someone waits for a number of syncs that depends on its size.
   const bool is_large = scenario.member_stack && choices.Below(8) == 0;
   if (scenario.full_stack) scenario.segment_bytes = is_large ? 8 << 20 : 64 << 10;
@@ -511,6 +497,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   Choices choices = Choices::Seeded(~seed);
   Scenario scenario;
   scenario.seed = seed;
+  scenario.revision = options.revision;
   scenario.adapter_stack = options.stack == Stack::kAdapter;
   scenario.full_stack = options.stack != Stack::kCore && !scenario.adapter_stack;
   scenario.services = options.stack == Stack::kService;
@@ -532,6 +519,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   }
   if (scenario.adapter_stack) {
     DrawAdapter(choices, options, scenario);
+    MaybeMakeCalm(options, scenario);
     return scenario;
   }
   DrawLaggards(choices, options, scenario);
@@ -563,6 +551,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
     DrawInterruptedSnapshots(choices, options, scenario);
   }
   DrawCarelessOperator(choices, options, scenario);
+  MaybeMakeCalm(options, scenario);
   return scenario;
 }
 

@@ -12,6 +12,7 @@
 #include "core/fingerprint.h"
 #include "sim/choices.h"
 #include "sim/command.h"
+#include "sim/disturbance.h"
 #include "sim/event_queue.h"
 #include "sim/observer.h"
 #include "sim/pool.h"
@@ -77,12 +78,18 @@ class World {
   bool Strikes(Fault fault) { return faults_on && Strikes(fault, scenario.fault_ppm[fault]); }
   // Does the same at the given rate, in any phase.
   bool Strikes(Fault fault, uint32_t ppm) {
-    if (ppm == 0) return false;
+    if (ppm == 0 || (scenario.has_disturbances() && !disturbance.Includes(fault))) return false;
     DrawStream stream = choices.label().stream;
     stream.fault = static_cast<uint8_t>(static_cast<int>(fault) + 1);
     const Choices::Scope scope(choices, {stream, now});
-    return choices.Chance(ppm);
+    return scenario.has_disturbances() ? StrikesInDisturbance(fault, ppm) : choices.Chance(ppm);
   }
+  // Returns true if `fault` may strike now.
+  bool MayStrike(Fault fault) const {
+    return faults_on && scenario.fault_ppm[fault] != 0 && (!scenario.has_disturbances() || disturbance.Includes(fault));
+  }
+  // Returns how long a fault lasts that begins now, and for which `drawn_micros` was drawn.
+  int64_t FaultMicros(int64_t drawn_micros) const;
   // These attribute the draws to a source for as long as the result lives.
   Choices::Scope DrawAs(StreamKind kind, uint32_t id = 0) {
     return {choices, {{.kind = kind, .id = static_cast<uint16_t>(id)}, now}};
@@ -143,7 +150,7 @@ class World {
   int64_t now = 0;
   uint64_t step = 0;
   uint64_t events = 0;  // That happened: those of the queue which found somebody waiting for them.
-  bool faults_on = true;
+  bool faults_on = !scenario.has_disturbances();
   bool over = false;  // What is taken apart now draws nothing more.
 
   spec::Monitor monitor;
@@ -161,6 +168,12 @@ class World {
   std::optional<Hazard> hazard;
   std::optional<Index> reported_configuration_index;  // A cluster sets this if the monitor does not see its steps.
   std::map<uint32_t, Acting> acting;  // By server.
+  Disturbance disturbance;
+  // Maps a server's number to the time at which an operator first asked to change its membership.
+  std::map<uint32_t, int64_t> change_asked_micros;
+
+ private:
+  bool StrikesInDisturbance(Fault fault, uint32_t ppm);
 };
 
 }  // namespace lockstep::sim

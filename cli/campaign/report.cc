@@ -10,9 +10,11 @@
 #include "core/effect.h"
 #include "core/types.h"
 #include "sim/adapter/goals.h"
+#include "sim/excuses.h"
 #include "sim/full/goals.h"
 #include "sim/member/goals.h"
 #include "sim/multi/goals.h"
+#include "sim/promises.h"
 #include "sim/service/goals.h"
 #include "spec/properties/goals.h"
 
@@ -112,6 +114,28 @@ std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::C
     sections[5].rows.push_back({ToString(static_cast<sim::ServiceGoal>(i)), at(times.service), at(seeds.service)});
   }
   return sections;
+}
+
+void AddPromisesAndExcuses(const sim::Counters& times, const sim::Counters& seeds, sim::Stack stack,
+                           std::vector<CoverageSection>& coverage) {
+  const auto at = [](const std::vector<uint64_t>& counts, size_t i) { return i < counts.size() ? counts[i] : 0; };
+  CoverageSection promises{"promises", {}};
+  for (size_t i = 0; i < sim::Promises().size(); ++i) {
+    const sim::Promise& promise = sim::Promises()[i];
+    if (!promise.IsCheckedOn(stack)) continue;
+    CoverageRow row{"", at(times.promises, i), at(seeds.promises, i)};
+    for (const CoverageSection& section : coverage) {
+      const auto witness = std::ranges::find(section.rows, promise.witness, &CoverageRow::name);
+      if (witness != section.rows.end()) row = *witness;
+    }
+    row.name = absl::StrCat("'", promise.text, "'");
+    promises.rows.push_back(row);
+  }
+  coverage.push_back(promises);
+  coverage.push_back({"excuses", {}});
+  for (size_t i = 0; i < sim::kExcuseNames.size(); ++i)
+    coverage.back().rows.push_back(
+        {sim::kExcuseNames[i], at(times.excuses, i), at(seeds.excuses, i), /*hoped_never=*/true});
 }
 
 std::string SeedsWord(uint64_t seeds) { return WithThousands(seeds) + (seeds == 1 ? " seed" : " seeds"); }

@@ -23,6 +23,11 @@ namespace lockstep::cli {
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack);
 
+// Appends a section with the promises that `stack` checks (sim/promises.h), and one with the excuses that checks have
+// taken. `coverage` is a result of CoverageOf.
+void AddPromisesAndExcuses(const sim::Counters& times, const sim::Counters& seeds, sim::Stack stack,
+                           std::vector<CoverageSection>& coverage);
+
 // OperationTotals counts the operations of clients by their outcome.
 struct OperationTotals {
   uint64_t invoked = 0;

@@ -67,6 +67,7 @@ Tally CountsOf(const sim::CampaignResult& result, const CampaignPlan& plan) {
       .seconds = result.seconds,
       .coverage = CoverageOf(times, result.seeds_with, options.faults, options.stack)};
   AddSituations(plan.situations, times, result.seeds_with, tally.coverage);
+  AddPromisesAndExcuses(times, result.seeds_with, options.stack, tally.coverage);
   if (plan.has_adapter()) DropImpossibleRows(plan, tally.coverage);
   return tally;
 }

@@ -132,7 +132,7 @@ void RunWriter::OnResult(const sim::RunResult& result) {
         violation.node, violation.evidence, result.history, result.steps, result.events, result.simulated_micros,
         result.digest, counters.actions, counters.effects, counters.transitions, counters.faults, counters.goals,
         counters.service, counters.operations_invoked, counters.operations_ok, counters.operations_failed,
-        counters.operations_unknown, counters.activities);
+        counters.operations_unknown, counters.activities, counters.excuses, counters.promises);
 }
 
 // ---- Reading -------------------------------------------------------------------------------------------
@@ -332,7 +332,8 @@ bool RunReader::ReadResult(Fields& fields) {
                   violation.evidence, result.history, result.steps, result.events, result.simulated_micros,
                   result.digest, counters.actions, counters.effects, counters.transitions, counters.faults,
                   counters.goals, counters.service, counters.operations_invoked, counters.operations_ok,
-                  counters.operations_failed, counters.operations_unknown, counters.activities)) {
+                  counters.operations_failed, counters.operations_unknown, counters.activities, counters.excuses,
+                  counters.promises)) {
     return false;
   }
   if (has_violation) result.violation = std::move(violation);

@@ -11,6 +11,7 @@
 #include "sim/application/repeatable_heap.h"
 #include "sim/application/resource_call.h"
 #include "sim/application_run.h"
+#include "sim/excuses.h"
 #include "sim/process/run_result.h"
 
 namespace lockstep::sim {
@@ -45,29 +46,20 @@ class Simulation final : public Declaration {
     if (names_.empty()) Refuse("the deployment has no process; call AddClient or AddMember");
     if (world_.failed() || scenario_.steps_max == 0) return;
     has_started_ = true;
+    // A script has its own times, so its run has no quiet period but the last.
+    if (actions_due_ > 0 || scenario_.fault_ppm == FaultArray<uint32_t>()) scenario_.disturbances = {};
+    world_.faults_on = !scenario_.has_disturbances();
     StartProcesses();
     context_.tasks.RunAfter(kBootstrapMicros, [this] {
       operator_->Start();
       faults_.Start(members_.size());
     });
-    while (!world_.failed() && (world_.now < scenario_.safety_micros || actions_due_ > 0) &&
+    if (scenario_.has_disturbances()) RunDisturbances();
+    while (!world_.failed() && ((world_.faults_on && world_.now < scenario_.safety_micros) || actions_due_ > 0) &&
            world_.step < scenario_.steps_max)
       Step();
-    if (world_.failed() || !world_.checks.heals) return;
-    operator_->Heal();
-    for (ProgramHost& host : hosts_) host.SetHeldDown(false);
-    while (!world_.failed() && world_.now < std::max(operator_->calm_micros(), kernel_.calm_micros())) Step();
-    faults_.CorrectClocks();
-    Await({"OperatorFinishesProp", [this] { return operator_->CheckIdle(); }});
-    // A member that has quit during a replacement may have taken the majority with it, so no progress is owed.
-    if (operator_->is_busy()) return;
-    have_faults_ended_ = true;
-    // Until the leases of dead processes have expired, their keys could satisfy a condition.
-    const int64_t settled = world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0);
-    while (!world_.failed() && world_.now < settled) Step();
-    for (const auto& condition : conditions_) Await(condition);
-    Await({"NoDeadlockProp", [this, now = world_.now] { return kernel_.CheckMutexWaits(now); }});
-    Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
+    if (world_.failed() || !world_.checks.heals || checked_micros_ == world_.now) return;
+    CheckQuietPeriod();
   }
 
   // Returns Counters::service (sim/application_run.h).
@@ -109,7 +101,8 @@ class Simulation final : public Declaration {
       return 0;
     };
     Eventually(name, [this, &status, name, main] {
-      if (status.has_value()) return *status;
+      // The next quiet period starts another process.
+      if (status.has_value()) return status->ok() ? *std::exchange(status, std::nullopt) : *status;
       AddHost(Readable(name, 100), main, 0).actor().is_check = true;
       return status.emplace(absl::UnknownError("the check has not returned"));
     });
@@ -133,7 +126,10 @@ class Simulation final : public Declaration {
   void Fail(std::string name, std::string_view evidence) override {
     world_.Fail(Readable(name, 100), kNoNode, Readable(evidence, 4000));
   }
-  bool have_faults_ended() const override { return have_faults_ended_; }
+  bool have_faults_ended() const override {
+    has_seen_end_ |= have_faults_ended_;
+    return have_faults_ended_;
+  }
   bool IsRunning(std::string_view process) override {
     if (!names_.contains(process)) Refuse("IsRunning: no process has the name " + std::string(process));
     return std::ranges::any_of(
@@ -141,6 +137,52 @@ class Simulation final : public Declaration {
   }
 
  private:
+  void RunDisturbances() {
+    Disturbances::Stack stack = operator_->MakeStack();
+    stack.step = [this] { Step(); };
+    stack.strike = [this] { Strike(); };
+    stack.members = [] { return std::vector<Disturbances::Member>(); };
+    stack.tend = [] { return ""; };
+    // A program that has seen the end of the faults may rely on it.
+    stack.check_quiet = [this] {
+      return actions_due_ == 0 && (!world_.checks.heals || CheckQuietPeriod()) && !has_seen_end_;
+    };
+    stack.has_forecasts = false;
+    StepUntil(kBootstrapMicros + world_.choices.Between(0, scenario_.safety_micros / 2));
+    Disturbances(world_, context_.wires, std::move(stack)).Run();
+  }
+
+  // The fault may first strike at a moment of the program's own, such as one of its calls.
+  void Strike() {
+    const int64_t end = world_.now + world_.choices.Between(0, scenario_.fault_interval_micros);
+    while (!world_.failed() && world_.disturbance.is_due && world_.now < end) Step();
+    world_.choices.Below(2) == 0 ? operator_->InjectFaults() : faults_.Strike(members_.size());
+  }
+
+  // Returns false if the cluster owes no progress.
+  bool CheckQuietPeriod() {
+    operator_->Heal();
+    for (ProgramHost& host : hosts_) host.SetHeldDown(false);
+    while (!world_.failed() && world_.now < std::max(operator_->calm_micros(), kernel_.calm_micros())) Step();
+    faults_.CorrectClocks();
+    Await({"OperatorFinishesProp", [this] { return operator_->CheckIdle(); }});
+    // A member that has quit during a replacement may have taken the majority with it.
+    if (Take(world_, Excuse::kMemberQuit, operator_->is_busy())) return false;
+    have_faults_ended_ = true;
+    // Until the leases of dead processes have expired, their keys could satisfy a condition.
+    StepUntil(world_.now + (has_leases_ ? kernel_.time_scale_micros() * 3 / 2 : 0));
+    for (const auto& condition : conditions_) Await(condition);
+    Await({"NoDeadlockProp", [this, now = world_.now] { return kernel_.CheckMutexWaits(now); }});
+    Await({"NoCrashLoopProp", [this] { return CheckStaysUp(); }});
+    have_faults_ended_ = has_seen_end_;
+    checked_micros_ = world_.now;
+    return true;
+  }
+
+  void StepUntil(int64_t micros) {
+    while (!world_.failed() && world_.now < micros) Step();
+  }
+
   void Keep(std::shared_ptr<void> object) override { objects_.push_back(std::move(object)); }
   kv::Result<kv::Empty> CallResource(const std::string& name, std::string_view label, kv::Timeout timeout,
                                      std::function<void()> operation) override {
@@ -254,6 +296,8 @@ class Simulation final : public Declaration {
   int actions_due_ = 0;
   bool has_leases_ = false;
   bool have_faults_ended_ = false;
+  mutable bool has_seen_end_ = false;
+  int64_t checked_micros_ = -1;  // The checks of the last quiet period ended at this time.
 };
 
 }  // namespace

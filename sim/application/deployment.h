@@ -57,8 +57,9 @@ class Deployment {
 
   // Requires `check`, which must not wait, to pass after every step.
   virtual void Always(std::string name, std::function<absl::Status()> check) = 0;
-  // Requires `check`, which must not wait, to pass at some time after the faults have ended. The run awaits such checks
-  // in the order of their declaration, each for 30 times the time scale.
+  // Requires `check`, which must not wait, to pass at some time after the faults have ended, and in each quiet period
+  // between two disturbances. The run awaits such checks in the order of their declaration, each for 30 times the time
+  // scale.
   virtual void Eventually(std::string name, std::function<absl::Status()> check) = 0;
   // Does the same for a check that calls the store. It is repeated in a process of its own.
   virtual void Eventually(std::string name, std::function<absl::Status(kv::Client&)> check) = 0;

@@ -16,13 +16,17 @@ ProgramFaults::ProgramFaults(member::Context& context, Kernel& kernel, std::dequ
 
 void ProgramFaults::Start(size_t members) {
   if (!world_.faults_on) return;
+  Strike(members);
+  context_.tasks.RunAfter(world_.scenario.fault_interval_micros, [this, members] { Start(members); });
+}
+
+void ProgramFaults::Strike(size_t members) {
   const auto stream = world_.DrawAs(StreamKind::kNemesis, 1);
   for (const Fault fault : {Fault::kPartition, Fault::kPartial, Fault::kOneWay}) {
     if (world_.Strikes(fault))
       members > 1 && world_.choices.Below(2) != 0 ? LetMemberLag(fault, members) : CutAtRandom(fault);
   }
   MaybeStrandWatchers(members);
-  context_.tasks.RunAfter(world_.scenario.fault_interval_micros, [this, members] { Start(members); });
 }
 
 void ProgramFaults::CutAtRandom(Fault fault) {

@@ -22,6 +22,8 @@ class ProgramFaults final : public FaultScript {
 
   // Injects random faults from now on, for as long as the run has any. The first `members` hosts have a member.
   void Start(size_t members);
+  // Gives each of these faults one opportunity.
+  void Strike(size_t members);
   void CorrectClocks();
   // Returns the index of the member that a client which starts now tries first. That is often one that lags.
   size_t DrawFirstMember(size_t members);

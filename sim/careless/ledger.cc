@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "sim/excuses.h"
 
 namespace lockstep::sim::careless {
 
@@ -27,7 +28,8 @@ Writes Ledger::Owed() const {
 
 void Ledger::KeepOnly(const Writes& kept) {
   const size_t excused = std::erase_if(wanted_, [&kept](uint64_t write) { return !kept.contains(write); });
-  if (excused != 0) context_.Log(0, absl::StrCat(excused, " writes may be lost, and ", wanted_.size(), " must stay"));
+  if (Take(context_.world, Excuse::kLostWithFiles, excused != 0))
+    context_.Log(0, absl::StrCat(excused, " writes may be lost, and ", wanted_.size(), " must stay"));
 }
 
 void Ledger::OnFilesChanged(DiskNote& note, const Writes& surviving) {
@@ -37,10 +39,11 @@ void Ledger::OnFilesChanged(DiskNote& note, const Writes& surviving) {
   KeepOnly(surviving);
 }
 
-void Ledger::OnTakingPart(uint64_t history, NodeId node, const DiskNote& note) {
+void Ledger::OnTakingPart(uint64_t history, NodeId node, const DiskNote& note, Writes guarded) {
+  guarded.insert(note.held.begin(), note.held.end());
   uint64_t& version = versions_.try_emplace({history, node}, note.version).first->second;
   if (std::exchange(version, note.version) != note.version)
-    return Diverge(note.held, absl::StrCat("node ", ToString(node), " takes part with other files"));
+    return Diverge(guarded, absl::StrCat("node ", ToString(node), " takes part with other files"));
   if (!histories_.insert(history).second) return;
   if (is_repaired_) context_.world.Fail("WritesKept", node, "a group that serves has been restarted by force");
   const std::optional<Writes> surviving = std::exchange(expected_, std::nullopt);
@@ -54,6 +57,7 @@ void Ledger::OnFounding(const Writes& surviving) {
 
 void Ledger::Diverge(const Writes& kept, const std::string& why) {
   context_.Log(0, "this can lose data: " + why);
+  Take(context_.world, Excuse::kSecondHistory);
   has_diverged_ = true;
   context_.assumes_raft = false;
   KeepOnly(kept);

@@ -44,13 +44,15 @@ class Ledger {
   bool is_intact() const { return !has_changed_files_ && !has_diverged_; }
   // Returns true if a fault that can lose data has let a second history begin since the last repair.
   bool has_diverged() const { return has_diverged_; }
+  bool is_repaired() const { return is_repaired_; }
 
   // Declares a history, such as the first cluster's, with which nothing is lost.
   void AddHistory(uint64_t history) { histories_.insert(history); }
   // Records that the operator has changed the files of `note`. Only `surviving` is still on an intact disk.
   void OnFilesChanged(DiskNote& note, const Writes& surviving);
-  // Records that `node` votes, leads or follows in `history`, which names a cluster or a forced restart.
-  void OnTakingPart(uint64_t history, NodeId node, const DiskNote& note);
+  // Records that `node` votes, leads or follows in `history`, which names a cluster or a forced restart. The operator
+  // has left `guarded` on so many other disks that every majority has it.
+  void OnTakingPart(uint64_t history, NodeId node, const DiskNote& note, Writes guarded);
   // Records that a group is founded, although `surviving` is on intact disks.
   void OnFounding(const Writes& surviving);
   // Records that a second history begins with `kept`. No later write is safe until the repair.

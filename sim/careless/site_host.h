@@ -3,6 +3,7 @@
 #define LOCKSTEP_SIM_CARELESS_SITE_HOST_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -55,13 +56,24 @@ class SiteHost : public Supervisor {
     Term first_term = 0;
     NodeId first_vote;
     bool is_founder = false;
+    Index first_last_index = 0;
     bool takes_part = false;
     Index seen_index = 0;
     Index held_index = 0;
+    // While this node led, its followers have acknowledged these committed entries at `noted_micros`, and those of
+    // `known` a whole period earlier.
+    std::map<NodeId, Index> noted;
+    std::map<NodeId, Index> known;
+    int64_t noted_micros = 0;
   };
 
   bool OnEnded(bool has_crashed) final;
   void Watch(const State& now);
+  // Returns the wanted writes that untouched disks contribute to every majority of this node's voters.
+  Writes FindGuarded(const State& now) const;
+  void NoteFollowers(const State& now);
+  // Checks that this node does not follow a leader which knows that the operator has rolled it back.
+  void CheckRefusal(const State& now) const;
 
   Site& site_;
   DiskNote note_;

@@ -12,7 +12,7 @@ StackNode& Atlas::AnyNode() { return *nodes_[world_.choices.Below(nodes_.size())
 
 int64_t Atlas::Duration() {
   const int64_t longest = world_.scenario.fault_duration_max_micros >> world_.choices.Below(4);
-  return world_.choices.Between(1, std::max<int64_t>(1, longest));
+  return world_.FaultMicros(world_.choices.Between(1, std::max<int64_t>(1, longest)));
 }
 
 void Atlas::Strike() {

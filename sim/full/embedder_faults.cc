@@ -27,7 +27,7 @@ StackNode& EmbedderFaults::DrawNode() {
 
 void EmbedderFaults::StallMachine(StackNode& node) {
   if (!node.up()) return;
-  const int64_t duration = world_.choices.Between(1, 16 * world_.scenario.election_timeout_micros);
+  const int64_t duration = world_.FaultMicros(world_.choices.Between(1, 16 * world_.scenario.election_timeout_micros));
   world_.Inject(Fault::kApplyStall, FaultPhase::kOnce, node.id(), kNoNode, duration);
   node.StallMachine(world_.now + duration);
 }

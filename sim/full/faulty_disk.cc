@@ -88,7 +88,7 @@ int64_t FaultyDisk::DelayMicros() {
   if (world_.now < slow_until_) delay *= world_.choices.Between(8, 64);
   // One thread may be held up while the others go on, and overtake its work. That is common while caches are cold.
   const uint64_t odds = world_.now == started_micros_ ? 3 : 64;
-  const bool may_hold = can_fail() && world_.faults_on && world_.scenario.fault_ppm[Fault::kSlowDisk] != 0;
+  const bool may_hold = can_fail() && world_.MayStrike(Fault::kSlowDisk);
   if (may_hold && world_.choices.Below(odds) == odds - 1) {
     delay += world_.choices.Between(0, 3 * world_.scenario.pace_micros());
   }

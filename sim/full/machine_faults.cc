@@ -17,7 +17,7 @@ bool MachineFaults::Goes(Operation operation) {
 bool MachineFaults::EndsWithVote() {
   const auto& ppm = world_.scenario.fault_ppm;
   const bool crashes = ppm[Fault::kCrash] > 0 || ppm[Fault::kCrashAtFile] > 0;
-  const bool tears = ppm[Fault::kLoseUnsynced] > 0 && ppm[Fault::kTornWrite] > 0;
+  const bool tears = ppm[Fault::kLoseUnsynced] > 0 && world_.MayStrike(Fault::kTornWrite);
   constexpr uint32_t kChance = 200'000;
   if (!vote_with_entries_ || !world_.faults_on || !crashes || !tears || !world_.choices.Chance(kChance)) return false;
   world_.Inject(Fault::kCrash, FaultPhase::kOnce, id_);

@@ -6,6 +6,7 @@
 #include "runtime/storage/blobs/file_data_store.h"
 #include "sim/full/disk_damage.h"
 #include "sim/full/goals.h"
+#include "sim/full/node_settings.h"
 #include "sim/full/node_wrappers.h"
 
 namespace lockstep::sim {
@@ -88,7 +89,8 @@ void StackNode::MaybeCrashSoon() {
   const auto& rate = world_.scenario.fault_ppm;
   const bool crashes =
       rate[Fault::kCrash] + rate[Fault::kCrashLeader] + rate[Fault::kCrashAll] + rate[Fault::kCrashAtFile] != 0;
-  if (life_ == 1 || !crashes || !world_.faults_on || world_.choices.Below(3) != 0) return;
+  if (life_ == 1 || !crashes || world_.scenario.has_disturbances() || !world_.faults_on || world_.choices.Below(3) != 0)
+    return;
   const int64_t within = world_.scenario.election_timeout_micros >> world_.choices.Below(8);
   lanes_[static_cast<size_t>(Lane::kTimers)].RunAfter(world_.choices.Between(1, within), [this] {
     if (!world_.faults_on) return;
@@ -138,6 +140,7 @@ runtime::GroupOptions StackNode::MakeOptions() const {
   options.driver.apply_commands_max = scenario.apply_commands_max;
   options.driver.inputs_per_turn_max = scenario.inputs_per_turn_max;
   AddEmbedderOptions(options);
+  DrawSettings(world_, options);
   return options;
 }
 

@@ -28,6 +28,7 @@
 #include "sim/full/divergence_check.h"
 #include "sim/full/durable_monitor.h"
 #include "sim/full/log_time_check.h"
+#include "sim/full/former_promise_check.h"
 #include "sim/full/machine_faults.h"
 #include "sim/full/member_operator.h"
 #include "sim/full/outcome_check.h"
@@ -82,6 +83,9 @@ class StackNode final : public Server, private runtime::NodeObserver {
   const Log& durable_log() const override;
   Index applied() const override { return state().applied_index; }
   uint64_t machine_hash() const override;
+  Estimates estimates() const override {
+    return has_driver() ? Estimates{group_->headway().latency_micros, group_->headway().timeout_micros} : Estimates{};
+  }
   bool is_outdated() const override {
     return checks_.versions.IsOutdated(number_) || (replica_ != nullptr && replica_->is_outdated());
   }
@@ -277,6 +281,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   DiskStall machine_stall_;       // It holds back the lane of the machine's thread.
   bool is_machine_held_ = false;  // It has held back a task.
   LogAudit audit_;
+  FormerPromiseCheck former_promise_;
 
   // Of one life, in the order in which they are made.
   std::vector<std::unique_ptr<BackupDisk>> backups_;

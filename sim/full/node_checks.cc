@@ -128,13 +128,18 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
 
 // Who sets a timer anew has heard a leader, or promised a vote: nothing that it was set to before may end that sooner.
 // Only a node without lease reads may ask for pre-votes earlier, if since the last heartbeat a port has refused it, or
-// its leader has taken part in the next election.
+// its leader has taken part in the next election. A node that has just started, and can have promised no lease, waits
+// for `first_election_micros`.
 void StackNode::CheckTimers(const Input& input, const State& state) {
   const bool may_hurry = world_.scenario.options.lease_micros == 0 && state.options.pre_vote &&
                          (host_->refusals() != refusals_at_contact_ || has_leader_resigned_);
+  const Term term_before = state.current_term - (state.role == Role::kCandidate ? 1 : 0);
+  const int64_t first_micros = group_->options().driver.first_election_micros;
+  const bool is_first =
+      first_micros != 0 && !has_known_leader_ && (state.options.lease_micros == 0 || term_before == 0);
   const auto check = [&](effect::Timer timer) {
     const int64_t waited = world_.now - timers_set_at_[static_cast<size_t>(timer)];
-    if (waited >= clock_.TrueDuration(world_.scenario.election_timeout_micros)) return;
+    if (waited >= clock_.TrueDuration(is_first ? first_micros : world_.scenario.election_timeout_micros)) return;
     world_.Fail("TimersNotEarlyProp", id_,
                 std::string("timer ") + lockstep::ToString(timer) + " ends " + std::to_string(waited) +
                     " us after it was last set, before an election timeout");
@@ -201,7 +206,7 @@ void StackNode::MaybeTakeSnapshot(const EffectSink& effects) {
   for (const Effect& effect : effects) {
     const bool receives = std::holds_alternative<effect::StoreSnapshotChunk>(effect) ||
                           std::holds_alternative<effect::InstallSnapshot>(effect);
-    const bool takes = world_.faults_on && world_.scenario.fault_ppm[Fault::kSnapshot] != 0;
+    const bool takes = world_.MayStrike(Fault::kSnapshot);
     if (!receives || !takes || world_.choices.Below(2) != 0) continue;
     const int64_t delay = world_.choices.Between(0, 2 * world_.scenario.disk_delay_max_micros);
     lanes_[static_cast<size_t>(Lane::kTimers)].RunAfter(delay, [this] {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "sim/full/goals.h"
 #include "sim/full/node.h"
+#include "sim/settings.h"
 
 namespace lockstep::sim {
 
@@ -27,6 +28,11 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   if (wires_.has_firewalls() && scenario.stack() == Stack::kFull && !scenario.suspends_lease_holders) {
     options.derives_lease = true;
   }
+  // Leases must stay safe while an operator raises and lowers the timeout, one restart at a time.
+  const bool has_lease = options.derives_lease || scenario.options.lease_micros != 0;
+  const bool mixes_timeouts = VariesSettings(scenario) && has_lease && scenario.stack() == Stack::kFull &&
+                              !scenario.by_members && scenario.seed % 2 == 0;
+  if (mixes_timeouts && (number_ + life_) % 2 == 0) options.driver.election_timeout_micros *= 3;
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {
     options.state_check_micros = scenario.seed % 3 == 0 ? 0 : 4 * scenario.pace_micros();
     options.stops_if_diverged = scenario.seed % 2 == 0;

@@ -85,6 +85,10 @@ void StackNode::Answered(uint64_t number, const runtime::Answer& answer) {
     return Reply(request, Answer::kOk, application_.codec()->DecodeLookup(found, answer.reply), kNoNode, false);
   }
   if (!found) return Reply(request, AnswerOf(answer.status), 0, answer.leader, false);
+  // The codec takes a reply that it cannot read for an unknown outcome, which no later check would question.
+  if (answer.index == 0 || answer.index > state().commit_index || answer.reply.empty()) {
+    return world_.Fail("SuccessAppliedProp", id_, "a proposal has succeeded without a committed entry and its reply");
+  }
   const OperationCodec::Meaning meaning = request.opens_session
                                               ? application_.codec()->DecodeOpenSession(answer.reply)
                                               : application_.codec()->DecodeReply(request.payload, answer.reply);
@@ -132,7 +136,7 @@ void StackNode::Operate(input::TransferLeadership transfer) {
                [](const runtime::Answer&) {});
   }
   // Some operators leave the choice of the successor to the node.
-  if (world_.faults_on && world_.choices.Below(4) == 0) {
+  if (transfer.target == kNoNode || (world_.faults_on && world_.choices.Below(4) == 0)) {
     return group_->HandOver([this, led = leads()](const runtime::Answer& answer) {
       if (!led || muted() || !answer.status.ok()) return;
       if (state().role == Role::kLeader)

@@ -147,6 +147,7 @@ void StackNode::Sender::Send(runtime::Envelope envelope) {
   }
   if (!world.Check(world.monitor.Sent(world.step, message))) return;
   if (world.observer != nullptr) world.observer->OnMessage({world.now, MessageFate::kSent, 0, message});
+  node_.former_promise_.OnSent(world, node_.clock_, node_.group_->options().driver.election_timeout_micros, message);
   node_.wires_.Note(message);
   inner_.Send(std::move(envelope));
 }

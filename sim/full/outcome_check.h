@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "sim/promises.h"
 #include "sim/world.h"
 
 namespace lockstep::sim {
@@ -22,6 +23,7 @@ class OutcomeCheck {
     if (refused_.contains(operation)) Fail(operation);
   }
   void OnRefused(uint64_t operation) {
+    Exercise(world_, "refused command");
     refused_.insert(operation);
     if (applied_.contains(operation)) Fail(operation);
   }

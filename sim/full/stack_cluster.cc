@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/excuses.h"
 #include "sim/full/atlas.h"
 #include "sim/full/calling_clients.h"
 #include "sim/full/convergence.h"
@@ -77,8 +78,8 @@ class StackCluster final : public Cluster {
   void Suspend() {
     Choices& choices = world_.choices;
     const Scenario& scenario = world_.scenario;
-    const int64_t duration =
-        choices.Between(1, std::max<int64_t>(1, scenario.fault_duration_max_micros >> choices.Below(4)));
+    const int64_t duration = world_.FaultMicros(
+        choices.Between(1, std::max<int64_t>(1, scenario.fault_duration_max_micros >> choices.Below(4))));
     if (callers_ != nullptr && choices.Below(3) == 0) return callers_->SuspendAny(duration);
     const auto leader = std::find_if(nodes_.begin(), nodes_.end(), [](const StackNode* node) { return node->leads(); });
     StackNode& node =
@@ -86,7 +87,8 @@ class StackCluster final : public Cluster {
     if (!node.running()) return;
     // Lease reads assume that the leader's clock counts the time of a suspend, as CLOCK_BOOTTIME does (README.md).
     const bool holds_lease = node.state().options.lease_micros != 0 && node.leads();
-    holds_lease && !scenario.suspends_lease_holders ? node.Pause() : node.Suspend();
+    Take(world_, Excuse::kRunningClock, holds_lease && !scenario.suspends_lease_holders) ? node.Pause()
+                                                                                         : node.Suspend();
     world_.Inject(Fault::kSuspend, FaultPhase::kOnce, node.id(), kNoNode, duration);
     QueuedEvent event;
     event.kind = EventKind::kResume;
@@ -123,7 +125,7 @@ class StackCluster final : public Cluster {
   const std::unique_ptr<Application> application_;
   Servers servers_;
   ClusterChecks checks_;
-  std::unique_ptr<Clients> clients_;  // Unless the application has some.
+  std::unique_ptr<Clients> clients_;   // Unless the application has some.
   CallingClients* callers_ = nullptr;  // It is `clients_`, if they use the shipped client.
   Workload* workload_ = nullptr;
   std::vector<StackNode*> nodes_;

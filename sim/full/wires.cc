@@ -62,7 +62,12 @@ std::optional<int64_t> StackWires::DelayMicros(const std::string& from, const st
     return std::nullopt;
   }
   int64_t delay = world_.NetworkDelay() + world_.LinkMicros(a, b);
-  if (world_.Strikes(Fault::kDelay)) {
+  if (world_.disturbance.kind == Fault::kDelay) {
+    // The links lose nothing, but deliver in bursts.
+    const int64_t period = world_.disturbance.burst_micros;
+    if (a != 0 && b != 0) delay += period - (world_.now - world_.disturbance.begin_micros) % period;
+    world_.Inject(Fault::kDelay, FaultPhase::kOnce, Named(from), Named(to), delay);
+  } else if (world_.Strikes(Fault::kDelay)) {
     // A heavy tail: each further doubling is half as likely, up to some election timeouts.
     int64_t longest = 4 * world_.scenario.network_delay_max_micros;
     const int64_t limit = 4 * world_.scenario.election_timeout_micros;

@@ -1,16 +1,38 @@
 #include "sim/member/command_line.h"
 
 #include "absl/strings/str_cat.h"
+#include "sim/settings.h"
 
 namespace lockstep::sim::member {
 namespace {
 
 std::string NameOf(uint32_t server) { return absl::StrCat("m", server); }
 
+void DrawSettings(const World& world, runtime::Settings& options) {
+  using Of = runtime::Settings;
+  Settings<Of> draws(world, "Settings", options);
+  draws.Declare("heartbeat_micros", &Of::heartbeat_micros);
+  draws.Declare("election_timeout_micros", &Of::election_timeout_micros);
+  draws.Declare("snapshot_entries", &Of::snapshot_entries);
+  draws.Declare("recording_bytes", &Of::recording_bytes);
+  draws.Declare("backups_are_images", &Of::backups_are_images);
+  draws.Declare("client_buffer_bytes_max", &Of::client_buffer_bytes_max);
+  draws.Declare("checks_state_at_start", &Of::checks_state_at_start);
+  draws.Declare("state_check_interval_micros", &Of::state_check_interval_micros);
+  draws.Declare("threshold_divisor", &Of::threshold_divisor);
+  draws.Declare("segment_bytes", &Of::segment_bytes);
+  draws.Declare("learners_max", &Of::learners_max);
+  draws.Draw("calls_max", &Of::calls_max, {16});
+  draws.Draw("progress_notify_micros", &Of::progress_notify_micros, {300'000});
+  draws.Draw("memory_bytes", &Of::memory_bytes, {8 << 20, 32 << 20});
+  // The engine's cache counts as data.
+  if (options.memory_bytes != 0) options.cache_bytes = options.memory_bytes / 8;
+}
+
 // Returns true while the members are short of memory, which is a third of the time in a run whose clients stall.
 bool IsMemoryShort(const Context& context) {
   const World& world = context.world;
-  return world.faults_on && context.has_fault(Fault::kStalledClient) && world.now / context.pace_micros() % 6 >= 4;
+  return world.MayStrike(Fault::kStalledClient) && world.now / context.pace_micros() % 6 >= 4;
 }
 
 }  // namespace
@@ -60,8 +82,11 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   }
 
   settings.bcrypt_cost = 4;
-  settings.heartbeat_micros = scenario.heartbeat_micros;
-  settings.election_timeout_micros = scenario.election_timeout_micros;
+  // A run with the manual's default timeout passes no flag, and so checks that default too.
+  if (scenario.election_timeout_micros != 1'000'000) {
+    settings.heartbeat_micros = scenario.heartbeat_micros;
+    settings.election_timeout_micros = scenario.election_timeout_micros;
+  }
   settings.snapshot_entries = scenario.options.snapshot_interval_entries;
   settings.recording_bytes = context.tuning.recording_bytes;
   settings.records_answers = settings.recording_bytes != 0;
@@ -86,6 +111,9 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.checks_state_at_start = context.tuning.checks_state_at_start;
   settings.threshold_divisor = context.tuning.threshold_divisor;
   settings.segment_bytes = scenario.segment_bytes;
+  if (scenario.has_disturbances()) settings.progress_notify_micros = ProgressNotifyMicros(scenario);
+  DrawSettings(context.world, settings);
+  if (context.change_settings != nullptr) context.change_settings(settings);
   return settings;
 }
 

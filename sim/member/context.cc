@@ -14,7 +14,9 @@ bool IsAtHighestRate(const Scenario& scenario, Fault fault) {
   return scenario.fault_ppm[fault] == RowOf(fault).rate_max;
 }
 
-Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
+Tuning DrawTuning(const World& world) {
+  Choices& choices = world.choices;
+  const Scenario& scenario = world.scenario;
   constexpr uint32_t kDiskEnginePpm[] = {0, 0, 500'000, 1'000'000};
   Tuning tuning;
   tuning.disk_engine_ppm = kDiskEnginePpm[choices.Below(std::size(kDiskEnginePpm))];
@@ -22,7 +24,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.links_checkpoints = choices.Below(2) != 0;
   tuning.backups_are_images = choices.Below(2) != 0;
   tuning.checks_state_at_start = choices.Below(4) != 3;
-  tuning.threshold_divisor = choices.Below(2) != 0 && !scenario.steady_load ? 1000 : 1;
+  tuning.threshold_divisor = choices.Below(2) != 0 && !scenario.steady_load && !scenario.has_disturbances() ? 1000 : 1;
   tuning.calls_per_client = choices.Below(4) == 3 ? 4 : 1;
   constexpr const char* kJwtMethods[] = {nullptr, nullptr, nullptr, nullptr, "HS256", "HS256", "HS256", "EdDSA"};
   tuning.jwt_method = kJwtMethods[choices.Below(std::size(kJwtMethods))];
@@ -45,6 +47,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   const auto all_servers = static_cast<ServerSet>(((1 << kServersMax) - 1) << 1);
   tuning.zookeeper_servers = choices.Below(3) == 2 ? some_servers : all_servers;
   tuning.zookeeper = zk::DrawOptions(choices, scenario);
+  zk::DrawSettings(world, tuning.zookeeper);
   constexpr uint64_t kSliceUnits[] = {0, 0, 10, 40};
   tuning.slice_units = kSliceUnits[choices.Below(std::size(kSliceUnits))];
   return tuning;
@@ -52,7 +55,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
 
 }  // namespace
 
-Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run.choices, run.scenario)), clusters(1) {
+Context::Context(World& run) : StackContext(run), tuning(DrawTuning(run)), clusters(1) {
   world.counters.service.resize(kGoalNames.size());
 }
 

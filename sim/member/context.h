@@ -18,6 +18,7 @@
 
 namespace lockstep::runtime {
 struct Command;
+struct Settings;
 }  // namespace lockstep::runtime
 
 namespace lockstep::znodes::model {
@@ -97,6 +98,8 @@ struct Context : StackContext {
   // A failure of progress reports the last call that has failed, if that was recently.
   std::string last_failed_call;
   int64_t last_failed_micros = 0;
+  // If this is set, it changes the settings of each member that starts.
+  std::function<void(runtime::Settings&)> change_settings;
   // If this is set, it is called when a member begins a clean shutdown.
   std::function<void()> before_shutdown;
   // If this is set, it is called when a member slows down in the middle of a command.

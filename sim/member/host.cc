@@ -10,6 +10,7 @@
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "server/member/zookeeper_port.h"
+#include "sim/excuses.h"
 #include "sim/member/process.h"
 #include "sim/process/directories.h"
 #include "sim/server_disk.h"
@@ -102,7 +103,8 @@ void Host::Shutdown() {
   if (state() == nullptr) return Crash();
   if (std::exchange(is_stopping_, true)) return;
   if (context_.before_shutdown != nullptr) context_.before_shutdown();
-  if (world_.faults_on && !process_->tasks().is_paused() && world_.choices.Below(2) != 0) {
+  if (world_.faults_on && !world_.scenario.has_disturbances() && !process_->tasks().is_paused() &&
+      world_.choices.Below(2) != 0) {
     process_->tasks().StarveUntil(world_.now + context_.pace_micros() / 2, world_.NetworkDelay());
   }
   process_->tasks().RunAfter(0, [this] {
@@ -243,7 +245,7 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
-  } else if (!mistakes_.Explain(why) && !process_->IsInjectedIoError(why)) {
+  } else if (!mistakes_.Explain(why) && !Take(world_, Excuse::kInjectedError, process_->IsInjectedIoError(why))) {
     Fail("UnexpectedExit", why.ToString());
   }
 }
@@ -274,6 +276,7 @@ void Host::MaybeLinger() {
 void Host::Observe() {
   if (is_forgetful()) return;
   const State& now = *state();
+  process()->entries().Observe(world_.now, now);
   if (now.incoming.has_value() && receiving_callback_ != nullptr) {
     context_.tasks.RunAfter(0, std::exchange(receiving_callback_, nullptr));
   }

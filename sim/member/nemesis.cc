@@ -113,7 +113,7 @@ void Nemesis::InjectDirectoryFaults() {
     return Damage::CopyFrom(context_, Fault::kForeignCopy, kDataDirectory, disk, peer->disk());
   };
   damage(Fault::kForeignCopy, clone_peer, /*must_be_refused=*/true);
-  if (!world_.faults_on || !context_.has_fault(Fault::kOlderCopy)) return;
+  if (!world_.MayStrike(Fault::kOlderCopy)) return;
   // Few runs have a copy for long, so the fault's usual rate would seldom use one.
   constexpr uint32_t kUseOfCopyPpm = 300'000;
   if (world_.Strikes(Fault::kOlderCopy, kUseOfCopyPpm)) operator_.RollBackPart();

@@ -78,7 +78,7 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   Choices& choices = world_.choices;
   // An ordinary process start has only a few file operations. A start that switches the storage engine or restores a
   // backup has hundreds, so it is given a higher probability of crashing.
-  const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
+  const bool may_die = world_.MayStrike(Fault::kCrashAtStartup);
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
   // A starting member records each completed stage of its work on the data directory by atomically replacing a small
   // file. A third of the crashes happen just before such a replacement, because that leaves the most for the next

@@ -11,6 +11,7 @@
 
 #include "runtime/memory/memory_files.h"
 #include "server/member/environment.h"
+#include "sim/entry_timer.h"
 #include "sim/member/context.h"
 #include "sim/process/simulated_process.h"
 
@@ -28,6 +29,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   // The last two can happen only until EndStartup is called. A crash is more likely if `rewrites_directory` is true,
   // because a startup that rewrites the data directory is rare.
   void DrawStartupFaults(bool rewrites_directory);
+  EntryTimer& entries() { return entries_; }
   bool has_failed_stat() const { return has_failed_stat_; }
   void SetInstallingSnapshot(bool is_installing) { is_installing_snapshot_ = is_installing; }
   void SetLeading(bool is_leading) { is_leading_ = is_leading; }
@@ -78,6 +80,7 @@ class Process final : public SimulatedProcess, public runtime::MemberEnvironment
   const kvsm::DiskOptions& engine_options();
 
   Context& context_;
+  EntryTimer entries_;
   bool is_leading_ = false;
   bool is_intact_ = true;
   bool rewrites_directory_ = false;

@@ -11,8 +11,8 @@
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
-#include "kvsm/image.h"
 #include "kvsm/machine.h"
+#include "sim/member/checks/calm_run.h"
 #include "sim/member/checks/floods.h"
 #include "sim/member/checks/idle_checks.h"
 #include "sim/member/checks/steady_load.h"
@@ -26,25 +26,12 @@
 #include "sim/member/operator/outages.h"
 #include "sim/member/operator/site.h"
 #include "sim/process/run_result.h"
-#include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
 namespace {
 
 // A delayed message arrives within this many election timeouts, and the election that it may cause is over.
 constexpr int64_t kSettlingTimeouts = 12;
-
-// Returns nothing if the member finds damage in its files, and exits.
-std::optional<std::string> ImageOf(const Host& host) {
-  try {
-    kvsm::Image image(host.store());
-    std::string bytes;
-    for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
-    return bytes;
-  } catch (const ProcessExit&) {
-    return std::nullopt;
-  }
-}
 
 class Simulation {
  public:
@@ -78,14 +65,18 @@ class Simulation {
       steady_load_.emplace(context_, fleet_, zookeeper_).MeasureBefore();
     }
     workload_.Start();
-    visitors_.Start();
-    careless_.Start();
+    // These clients disturb the cluster themselves.
+    if (!world_.scenario.has_disturbances()) {
+      visitors_.Start();
+      careless_.Start();
+    }
     locks_.Start();
     typed_.Start();
     zookeeper_.Start();
     nemesis_.MaybeAimAtMoments();
     nemesis_.Start();
-    context_.RunFaultPhase();
+    world_.scenario.has_disturbances() ? calm_.emplace(context_, fleet_).Disturb(nemesis_, operator_)
+                                       : context_.RunFaultPhase();
     if (!world_.failed() && world_.checks.heals) Recover();
     return world_.failed() || !world_.checks.history ? HistoryVerdict::kNotChecked : workload_.Finish();
   }
@@ -98,6 +89,7 @@ class Simulation {
     locks_.Finish();
     typed_.Stop();
     if (world_.choices.Below(2) == 0) zookeeper_.Stop();
+    if (world_.scenario.revision != 0 && !calm_.has_value() && world_.choices.Below(3) == 2) dense_load_.Start();
     int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {
@@ -123,7 +115,7 @@ class Simulation {
     // Only members that all use the disk engine send each other checkpoints.
     const uint32_t outage_ppm = context_.tuning.disk_engine_ppm == 1'000'000 ? 800'000 : 200'000;
     for (const auto plan : {PlanLaggard, PlanOutages}) {
-      if (world_.choices.Chance(outage_ppm)) plan(context_, fleet_, recovery_, plan_write);
+      if (!calm_.has_value() && world_.choices.Chance(outage_ppm)) plan(context_, fleet_, recovery_, plan_write);
       if (!finish(recovery_)) return;
     }
     PlanUpgrade();
@@ -131,6 +123,13 @@ class Simulation {
     zookeeper_.PlanRecovery(recovery_);
     recovery_.Await("every waiter gets the lock", [this] { return locks_.is_finished(); });
     if (!finish(recovery_)) return;
+    if (calm_.has_value()) {
+      PlanRevocation();
+      PlanDeparture();
+      PlanComparison();
+      if (finish(recovery_) && world_.checks.liveness) calm_->RunTrials();
+      return;
+    }
     if (steady_load_.has_value()) {
       AwaitCalm();
       if (finish(recovery_)) steady_load_->MeasureAfter();
@@ -218,6 +217,7 @@ class Simulation {
   void PlanService() {
     recovery_.Do([this] {
       workload_.Stop();
+      dense_load_.Stop();
       auth_.Stop();
     });
     const std::vector<Host*> members = fleet_.Serving();
@@ -315,7 +315,7 @@ class Simulation {
 
   // Appends steps in which all clients leave, after which the members must hold nothing for them.
   void PlanDeparture() {
-    if (world_.choices.Below(2) == 0) return;
+    if (!calm_.has_value() && world_.choices.Below(2) == 0) return;
     for (const Host* host : fleet_.Members()) {
       recovery_.Await(absl::StrCat("server ", host->number(), " frees all that clients have used"), [this, host] {
         api_.Reconnect();
@@ -386,6 +386,8 @@ class Simulation {
   Procedure recovery_;
   std::optional<SteadyLoad> steady_load_;
   std::optional<Floods> floods_;
+  std::optional<CalmRun> calm_;
+  DenseLoad dense_load_{context_, fleet_, api_};
 };
 
 }  // namespace

@@ -28,6 +28,7 @@ runtime::GroupSetOptions Context::OptionsOf(uint32_t server) const {
   runtime::GroupSetOptions options = tuning.process;
   options.id = processes[server - 1];
   options.listen_address = StackWires::Address(server);
+  if (replicas_max != 0) options.replicas_max = replicas_max;
   for (const NodeId other : processes) {
     if (other != options.id) options.addresses[other] = StackWires::Address(other.number);
   }

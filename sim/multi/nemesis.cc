@@ -143,7 +143,7 @@ void Nemesis::InjectReplicaFaults() {
   const GroupId id = group->id;
   const auto ignore = [](const absl::Status&) {};
   if (Host* host = Victim(Fault::kApplyStall)) {
-    host->process()->StallReplicaUntil(id, world_.now + 2 * context_.DrawDuration());
+    host->process()->StallReplicaUntil(id, world_.now + world_.FaultMicros(2 * context_.DrawDuration()));
   }
   if (Host* host = Victim(Fault::kSnapshot)) {
     host->Call(
@@ -152,13 +152,15 @@ void Nemesis::InjectReplicaFaults() {
         },
         ignore);
   }
-  if (Host* host = Victim(Fault::kTransfer)) {
-    host->Call(
-        [host, id](runtime::Completion done) {
-          if (runtime::Group* const replica = host->FindWorking(id)) replica->HandOver(StatusOfAnswer(std::move(done)));
-        },
-        ignore);
-  }
+  if (Host* host = Victim(Fault::kTransfer)) HandOver(*host, id);
+}
+
+void Nemesis::HandOver(Host& host, GroupId id) {
+  host.Call(
+      [&host, id](runtime::Completion done) {
+        if (runtime::Group* const replica = host.FindWorking(id)) replica->HandOver(StatusOfAnswer(std::move(done)));
+      },
+      [](const absl::Status&) {});
 }
 
 void Nemesis::StartProcedures() {

@@ -32,6 +32,8 @@ class Nemesis final : public ProcessNemesis {
   // Sets the disks of another store with the same ids, by server. The fault foreign-copy needs them.
   void SetTwins(std::vector<runtime::MemoryDisk> disks) { twins_ = std::move(disks); }
   const std::optional<OlderCopy>& older_copy() const { return older_copy_; }
+  // Asks the replica of `id` on `host` to pass its leadership on.
+  static void HandOver(Host& host, GroupId id);
   // Declares that a disaster or a rollback has struck. The operator goes on with its work only if `has_operator`.
   void BeginRepair(bool has_operator) {
     is_repairing_ = true;

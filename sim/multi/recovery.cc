@@ -57,7 +57,14 @@ Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& w
       steps_(context, context.pace_micros() / 2, [&context](const std::string& line) { context.Log(0, line); }) {}
 
 void Recovery::Run() {
+  if (world_.scenario.has_disturbances()) {
+    workload_.Stop();
+    if (!Settle() || !Serve() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
+    if (world_.choices.Below(2) == 0 ? TryObjectLimit() : TryReplicaLimit()) context_.Reach(Goal::kRecovered);
+    return;
+  }
   if (world_.choices.Below(3) == 2 && !ServeWithoutServer()) return;
+  if (world_.scenario.revision != 0 && !KeepLoadUntilLevel()) return;
   workload_.Stop();
   if (!Settle() || !RefuseNamesake() || !Serve()) return;
   if (world_.scenario.steady_load && !CompareLoad()) return;

@@ -25,6 +25,8 @@ class Recovery {
 
   // Runs the checks that must pass once fault injection has ended, one after the other. Stops at the first violation.
   void Run();
+  // Plays the fault phase of a calm run, and checks each of its quiet periods.
+  void RunDisturbances();
   LoadComparison& load() { return load_; }
 
  private:
@@ -45,6 +47,8 @@ class Recovery {
   bool ServeWithoutServer();
   bool ServeUnderLoad();
   bool CompareLoad();
+  // Waits until every voter has what was committed at the time of the call, while the clients go on.
+  bool KeepLoadUntilLevel();
   bool CatchUpUnderLoad();
   // Slows the disk of `host` down, and returns the mean time from a write's start until its replica has stored it.
   int64_t MeasureSlowReplica(Host& host, GroupRecord& group);
@@ -58,6 +62,11 @@ class Recovery {
   bool ReturnSpace();
   bool TransferOverSlowLinks();
   bool ServeBesideStalledGroup();
+
+  // The following methods are defined in limit_trials.cc. They require a calm run whose objects have been deleted.
+  bool TryObjectLimit();
+  bool TryReplicaLimit();
+  void Expect(const std::string& call, absl::StatusCode expected, std::function<void(runtime::Completion)> attempt);
 
   // The following methods are defined in rollback.cc.
   bool RefuseOlderCopy(const OlderCopy& copy);

@@ -36,7 +36,7 @@ class Simulation {
     workload_.Start();
     nemesis_.MaybeAimAtMoments();
     nemesis_.Start();
-    context_.RunFaultPhase();
+    world_.scenario.has_disturbances() ? recovery_.RunDisturbances() : context_.RunFaultPhase();
     if (!world_.failed() && world_.checks.heals) {
       nemesis_.Heal();
       recovery_.Run();
@@ -50,6 +50,7 @@ class Simulation {
     Scenario scenario = world_.scenario;
     scenario.fault_ppm = {};
     scenario.rare_process = 0;
+    scenario.disturbances = {};
     scenario.steady_load = false;
     scenario.safety_micros = kTwinTimeouts * scenario.pace_micros();
     Choices choices = Choices::Seeded(~world_.choices.Bits());
@@ -79,7 +80,7 @@ class Simulation {
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
   World world(scenario, choices, observer, checks);
   if (scenario.fault_ppm[Fault::kCarelessOperator] != 0) return SimulateCarelessOperator(world);
-  Simulation simulation(world, DrawTuning(choices, scenario));
+  Simulation simulation(world, DrawTuning(world));
   return RunToResult(world, [&simulation] { return simulation.Run(); });
 }
 

@@ -145,6 +145,13 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   if (scenario.fault_ppm[Fault::kCrashAtCleanup] != 0 && choices.Below(2) != 0) AimAtPacks(tuning, election);
   if (choices.Below(8) == 7) DrawSlowLinks(choices, tuning);
   if (scenario.steady_sync_micros != 0) UseLargeFiles(tuning);
+  if (scenario.has_disturbances()) {
+    tuning.burst_ppm = 0;
+    // As with the defaults, a peer finds a crashed process's port closed before even a quick restart.
+    tuning.process.reconnect_min_micros = election / 50;
+    tuning.objects.objects_max = scenario.keys;
+    tuning.placement.balances_leaders = choices.Below(3) == 2;
+  }
   return tuning;
 }
 

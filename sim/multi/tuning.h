@@ -13,6 +13,7 @@
 #include "sim/choices.h"
 #include "sim/process/directories.h"
 #include "sim/scenario.h"
+#include "sim/world.h"
 
 namespace lockstep::sim::multi {
 
@@ -42,6 +43,8 @@ struct Tuning {
 };
 
 Tuning DrawTuning(Choices& choices, const Scenario& scenario);
+// Does the same, and then draws the settings of sim/settings.h.
+Tuning DrawTuning(const World& world);
 
 }  // namespace lockstep::sim::multi
 

@@ -70,7 +70,8 @@ void Workload::Think(uint32_t client) {
 
 // Returns a random group that clients may use, or null. During the faults, sometimes destroyed groups are included too.
 GroupRecord* Workload::DrawGroup() {
-  const bool includes_destroyed = world_.faults_on && world_.choices.Below(16) == 15;
+  const bool includes_destroyed =
+      world_.faults_on && !world_.scenario.has_disturbances() && world_.choices.Below(16) == 15;
   std::vector<GroupRecord*> groups;
   for (auto& [id, group] : context_.groups) {
     if (group.is_awaited && world_.choices.Below(4) != 3) return &group;
@@ -170,17 +171,19 @@ void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Ope
   }
   const bool by_lease = reads && world_.choices.Chance(world_.scenario.lease_read_ppm);
   const CallKind kind = !reads ? CallKind::kPropose : by_lease ? CallKind::kReadLease : CallKind::kReadLinearizable;
-  process.caller().Call(group.id, kind, std::move(request), [this, operation, reads](const lockstep::Answer& answer) {
-    if (!answer.done()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
-    // The reply to every command is the register's previous value.
-    const Command& asked = operation->command();
-    const std::optional<uint64_t> value = DecodeRegisterValue(answer.reply);
-    if (!value.has_value() || register_values_[*value] != answer.reply) {
-      return context_.Fail("Linearizability", operation->group(), kNoNode, "no client has written " + answer.reply);
-    }
-    if (reads) seen_[{operation->group().id, asked.key}] = *value;
-    operation->End(Answer::kOk, reads ? *value : uint64_t{*value == asked.expected}, answer.why);
-  });
+  process.caller().Call(
+      group.id, kind, std::move(request), [this, operation, reads, begun = world_.now](const lockstep::Answer& answer) {
+        CheckCall(world_, 0, begun, reads ? "a read" : "a write", answer.done() ? "" : answer.why.ToString());
+        if (!answer.done()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
+        // The reply to every command is the register's previous value.
+        const Command& asked = operation->command();
+        const std::optional<uint64_t> value = DecodeRegisterValue(answer.reply);
+        if (!value.has_value() || register_values_[*value] != answer.reply) {
+          return context_.Fail("Linearizability", operation->group(), kNoNode, "no client has written " + answer.reply);
+        }
+        if (reads) seen_[{operation->group().id, asked.key}] = *value;
+        operation->End(Answer::kOk, reads ? *value : uint64_t{*value == asked.expected}, answer.why);
+      });
 }
 
 HistoryVerdict Workload::Finish() {

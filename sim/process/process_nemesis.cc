@@ -4,6 +4,8 @@
 #include <iterator>
 #include <vector>
 
+#include "sim/excuses.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -33,7 +35,7 @@ void ProcessNemesis::Tick() {
 }
 
 void ProcessNemesis::MaybeAimAtMoments() {
-  if (world_.choices.Below(2) == 0) return;
+  if (world_.scenario.has_disturbances() || world_.choices.Below(2) == 0) return;
   stack_.tears_writes = true;
   stack_.at_moment = [this](uint32_t server, Moment moment) { OnMoment(server, moment); };
 }
@@ -78,6 +80,16 @@ void ProcessNemesis::InjectFaults() {
 void ProcessNemesis::Heal() {
   world_.faults_on = false;
   relapse_timer_.Stop();
+  Repair();
+  if (world_.observer != nullptr) world_.observer->OnHealed(world_.now);
+}
+
+Disturbances::Stack ProcessNemesis::MakeStack() {
+  return {
+      .step = [this] { stack_.RunNextTask(); }, .strike = [this] { InjectFaults(); }, .repair = [this] { Repair(); }};
+}
+
+void ProcessNemesis::Repair() {
   ExtendUnrest();
   stack_.wires.Cut({}, 0, 0);
   for (const Supervisor* host : stack_.supervisors) {
@@ -85,7 +97,6 @@ void ProcessNemesis::Heal() {
     host->process()->SlowDiskUntil(0);
     host->process()->FillDiskUntil(0);
   }
-  if (world_.observer != nullptr) world_.observer->OnHealed(world_.now);
 }
 
 void ProcessNemesis::Relapse(int64_t micros) {
@@ -99,6 +110,10 @@ Supervisor* ProcessNemesis::Victim(Fault fault, const std::function<bool(Supervi
   std::vector<Supervisor*> hosts = stack_.supervisors;
   std::erase_if(hosts, [&](Supervisor* host) { return !IsTarget(*host) || (is_wanted && !is_wanted(*host)); });
   if (hosts.empty()) return nullptr;
+  // Most of the rules for a single disturbance are about the leader.
+  if (world_.scenario.has_disturbances() && std::ranges::any_of(hosts, &Supervisor::Leads) &&
+      world_.choices.Below(2) == 0)
+    std::erase_if(hosts, [](Supervisor* host) { return !host->Leads(); });
   const auto aimed = aim_.has_value() ? std::ranges::find(hosts, aim_->server, &Supervisor::number) : hosts.end();
   Supervisor* const host = aimed != hosts.end() ? *aimed : stack_.Pick(hosts);
   // FaultyDisk counts the syncs that do fail.
@@ -108,19 +123,20 @@ Supervisor* ProcessNemesis::Victim(Fault fault, const std::function<bool(Supervi
 
 // Returns the end of a fault that lasts up to `durations` times as long as usual, and that Heal cannot cut short.
 int64_t ProcessNemesis::DrawEnd(int64_t durations) {
-  const int64_t end = world_.now + durations * stack_.DrawDuration();
+  const int64_t end = world_.now + world_.FaultMicros(durations * stack_.DrawDuration());
   calm_micros_ = std::max(calm_micros_, end);
   return end;
 }
 
 void ProcessNemesis::Pause(TaskList& tasks) {
   const int64_t end = DrawEnd(2);
-  world_.choices.Below(2) == 0 ? tasks.PauseUntil(end) : tasks.StarveUntil(end, world_.NetworkDelay());
+  world_.scenario.has_disturbances() || world_.choices.Below(2) == 0 ? tasks.PauseUntil(end)
+                                                                     : tasks.StarveUntil(end, world_.NetworkDelay());
 }
 
 void ProcessNemesis::Cut(LinkSet links) {
   const int64_t end = DrawEnd(1);
-  stack_.wires.Cut(links, world_.choices.Below(2) == 0 ? 0 : 1'000'000, end);
+  stack_.wires.Cut(links, !world_.scenario.has_disturbances() && world_.choices.Below(2) == 0 ? 0 : 1'000'000, end);
   cut_timer_.Set(end - world_.now, [this] { stack_.wires.Cut({}, 0, 0); });
 }
 
@@ -143,9 +159,11 @@ void ProcessNemesis::InjectNetworkFaults() {
 
 void ProcessNemesis::InjectDiskFaults() {
   const int64_t now = world_.now;
-  if (auto* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(now + stack_.DrawDuration());
+  if (auto* host = Victim(Fault::kSlowDisk))
+    host->process()->SlowDiskUntil(now + world_.FaultMicros(stack_.DrawDuration()));
   if (auto* host = Victim(Fault::kDiskStall)) host->process()->StallDiskUntil(DrawEnd(1));
-  if (auto* host = Victim(Fault::kDiskFull)) host->process()->FillDiskUntil(now + 4 * stack_.DrawDuration());
+  if (auto* host = Victim(Fault::kDiskFull))
+    host->process()->FillDiskUntil(now + world_.FaultMicros(4 * stack_.DrawDuration()));
   if (auto* host = Victim(Fault::kSyncFailure)) host->process()->FailSyncsUntil(now + stack_.DrawDuration() / 4);
 }
 
@@ -158,13 +176,14 @@ void ProcessNemesis::InjectClockFaults() {
   }
   const auto runs = [](Supervisor& host) { return !host.process()->tasks().is_paused(); };
   if (const Supervisor* host = Victim(Fault::kPause, runs)) Pause(host->process()->tasks());
-  if (!stack_.client_tasks.empty() && Strikes(Fault::kPause)) {
+  if (!stack_.client_tasks.empty() && !world_.scenario.has_disturbances() && Strikes(Fault::kPause)) {
     world_.Inject(Fault::kPause, FaultPhase::kOnce, kNoNode);
     Pause(*stack_.Pick(stack_.client_tasks));
   }
   if (const Supervisor* host = Victim(Fault::kSuspend, runs)) {
     TaskList& tasks = host->process()->tasks();
-    host->needs_steady_clock() ? tasks.PauseUntil(DrawEnd(2)) : tasks.SuspendUntil(DrawEnd(2));
+    Take(world_, Excuse::kRunningClock, host->needs_steady_clock()) ? tasks.PauseUntil(DrawEnd(2))
+                                                                    : tasks.SuspendUntil(DrawEnd(2));
   }
 }
 

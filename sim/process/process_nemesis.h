@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "runtime/clock.h"
+#include "sim/disturbances.h"
 #include "sim/process/moments.h"
 #include "sim/process/stack_context.h"
 #include "sim/process/supervisor.h"
@@ -30,6 +31,10 @@ class ProcessNemesis {
   void MaybeAimAtMoments();
   // Injects no further fault, and repairs the network and the disks.
   void Heal();
+  // Gives each fault one opportunity.
+  void InjectFaults();
+  // Returns the parts of Disturbances::Stack that all stacks of processes share.
+  Disturbances::Stack MakeStack();
   // After Heal, injects faults for another `micros`, and then heals again.
   void Relapse(int64_t micros);
   // Declares that an operator has disturbed the processes until now.
@@ -54,11 +59,12 @@ class ProcessNemesis {
     uint32_t server;
   };
 
+  void Repair();
   void Tick();
   void OnMoment(uint32_t server, Moment moment);
   void Ambush(uint32_t server);
   bool Strikes(Fault fault) { return aim_.has_value() ? aim_->fault == fault : world_.Strikes(fault); }
-  void InjectFaults();
+
   int64_t DrawEnd(int64_t durations);
   void Pause(TaskList& tasks);
   void Cut(LinkSet links);

@@ -48,15 +48,16 @@ void Supervisor::EndProcess() {
   process_.reset();
   is_exiting_ = false;
   if (!restarts || world_.over) return;
-  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
-  StartSoon(is_prompt ? stack_.pace_micros() / 10 : stack_.DrawDuration());
+  const bool is_prompt =
+      (!world_.faults_on && !world_.disturbance.kind.has_value()) || !has_started || world_.choices.Below(2) == 0;
+  StartSoon(is_prompt ? stack_.pace_micros() / 10 : world_.FaultMicros(stack_.DrawDuration()));
 }
 
 void Supervisor::MaybeLosePower() {
   stack_.Log(number_, "the process has crashed");
   if (!process_->loses_power() && !world_.Strikes(Fault::kLoseUnsynced)) return;
   // The power may instead fail after the next process has built on what this one has left unsynced.
-  is_power_loss_due_ = !process_->loses_power() && world_.choices.Below(3) == 2;
+  is_power_loss_due_ = !process_->loses_power() && !world_.scenario.has_disturbances() && world_.choices.Below(3) == 2;
   if (is_power_loss_due_) return;
   LoseUnsynced(world_, {number_, 0}, *disk_, world_.Strikes(Fault::kTornWrite));
 }

@@ -27,7 +27,8 @@ bool Fits(int64_t value) {
 
 // An earlier release refuses a field that it does not know, so a trace has these only where they are not 0.
 bool IsOptional(std::string_view name) {
-  return name.starts_with("rare_") || name.starts_with("steady_") || name == "adapter_stack";
+  return name.starts_with("rare_") || name.starts_with("steady_") || name == "adapter_stack" || name == "revision" ||
+         name.starts_with("disturbance_");
 }
 
 // Fields that traces of the first release do not have. Nothing, or no, means: as it was then.
@@ -58,6 +59,10 @@ absl::Status CheckRanges(const Scenario& s) {
       {"safety_micros", s.safety_micros, 0, kHourMicros},
       {"liveness_bound_micros", s.liveness_bound_micros, 0, kHourMicros},
       {"rare_fault", s.rare_fault, 0, kRareFaults - 1},
+      {"revision", s.revision, 0, kScenarioRevision},
+      {"disturbance_1", s.disturbances[0], 0, kFaultCount},
+      {"disturbance_2", s.disturbances[1], 0, kFaultCount},
+      {"disturbance_3", s.disturbances[2], 0, kFaultCount},
       {"calm_timeouts", s.calm_timeouts, 0, 1000},
       {"steps_max", static_cast<int64_t>(s.steps_max), 0, kMany},
       {"election_timeout_micros", s.election_timeout_micros, 1, kHourMicros},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::sim {
@@ -162,9 +163,15 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
   const uint32_t client = is_guest ? kGuestsFrom + number : number;
   const uint64_t id = ++last_calling_;
   judge_.Reached(servers_[server - 1].leads() ? ServiceGoal::kAskedLeader : ServiceGoal::kAskedFollower);
-  const auto end = [this, id, method](const runtime::RpcStatus& status) {
+  const auto end = [this, id, method, server, begun = world_.now](const runtime::RpcStatus& status) {
     auto calling = calling_.extract(id);
     if (calling.empty()) return;
+    // Other calls may wait for other clients, and any other error is the store's answer.
+    if (absl::StartsWith(method, "/etcdserverpb.KV/") || absl::StartsWith(method, "/etcdserverpb.Lease/")) {
+      const bool is_lost =
+          status.code == runtime::RpcCode::kUnavailable || status.code == runtime::RpcCode::kDeadlineExceeded;
+      CheckCall(world_, server, begun, method, is_lost ? status.text : "");
+    }
     judge_.CheckResponseSize(method, status.text, calling.mapped().response.size());
     calling.mapped().done(OutcomeOf(status, std::move(calling.mapped().response)));
   };

@@ -186,6 +186,8 @@ void MemberClients::SendChange(uint32_t number, const char* method, const Reques
               absl::StrCat(ChangeMember::Action_Name(plan.action), " member ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, name, !name.empty());
+  if (plan.action == ChangeMember::REMOVE || plan.action == ChangeMember::PROMOTE)
+    world_.change_asked_micros.try_emplace(kvsm::NumberOf(plan.member.id()), world_.now);
   // The configuration follows in steps.
   calls_.Call(number, server, method, request.SerializeAsString(), 4 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
@@ -233,6 +235,8 @@ void MemberClients::AddMember(uint32_t number) {
   plan.member.set_islearner(world_.choices.Below(3) != 0);
   plan.member.add_peerurls(absl::StrCat("http://another", ++last_url_, ":2380"));
   if (next > servers_.size()) return ListMembers(number);
+  for (uint32_t added = LastNumber(judge_.ledger()) + 1; added <= servers_.size(); ++added)
+    world_.change_asked_micros.try_emplace(added, world_.now);
   plans_.push_back(plan);
   etcdserverpb::MemberAddRequest request;
   *request.mutable_peerurls() = plan.member.peerurls();

@@ -1,6 +1,7 @@
 #include "sim/service/clients.h"
 
 #include "absl/strings/str_cat.h"
+#include "sim/excuses.h"
 
 namespace lockstep::sim {
 
@@ -114,7 +115,10 @@ void ServiceClients::Invoke(uint32_t number) {
   if (calls_.is_open(number) || calls_.is_stopped()) return;
   if (calls_.wants_room() && (calls_.is_healed() || world_.choices.Below(6) == 0)) return space_.MakeRoom(number);
   // Once healed, a write must succeed: so it is writes that are tried.
-  if (calls_.is_healed()) return keys_.Put(number, false);
+  if (calls_.is_healed()) {
+    const bool reads = world_.scenario.revision != 0 && calls_.first_write_at().has_value() && number % 2 == 1;
+    return reads ? keys_.Get(number, calls_.ChooseServer(), false) : keys_.Put(number, false);
+  }
   if (habits_.has_users && !users_.is_set_up() && world_.choices.Below(2) != 0) return users_.ChangeUsers(number);
   uint32_t sum = 0;
   for (const uint32_t weight : weights_) sum += weight;
@@ -160,7 +164,8 @@ std::string ServiceClients::Waits() const {
   if (std::string watch = watches_.Waits(); !watch.empty()) return watch;
   if (judge_.is_run_extended()) return "a member owes a response";
   const int64_t lease = judge_.Lingering();
-  if (lease != 0 && members_.LeadersLast()) return absl::StrCat("lease ", lease, " has not ended");
+  if (lease != 0 && !Take(world_, Excuse::kLeaseOutlivesLeaders, !members_.LeadersLast()))
+    return absl::StrCat("lease ", lease, " has not ended");
   return members_.Waits();
 }
 

@@ -11,7 +11,7 @@ using runtime::RpcCode;
 
 int64_t Connections::Delay() {
   int64_t delay = world_.NetworkDelay();
-  if (!world_.Strikes(Fault::kDelay)) return delay;
+  if (world_.scenario.has_disturbances() || !world_.Strikes(Fault::kDelay)) return delay;
   int64_t longest = 4 * world_.scenario.network_delay_max_micros;
   const int64_t limit = 4 * world_.scenario.election_timeout_micros;
   while (longest < limit && world_.choices.Below(2) != 0) longest *= 2;

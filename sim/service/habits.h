@@ -54,6 +54,12 @@ inline Habits DrawHabits(const Scenario& scenario, Choices& choices) {
   habits.old_version = kOldVersions[choices.Below(6)];
   habits.state_check_elections = 5 * static_cast<int64_t>(choices.Below(2));
   habits.starves = choices.Below(2) == 1;
+  // Only the disturbances may change the members, or make anybody wait.
+  if (scenario.has_disturbances()) {
+    habits.changes_members = habits.starves = false;
+    habits.old_version = 0;
+    habits.response_bytes_max = 0;
+  }
   habits.is_crowded = scenario.think_time_max_micros == scenario.network_delay_max_micros;
   if (!habits.is_crowded) return habits;
   // A crowd would fill the quota at once. Its calls interleave only if they take several turns.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "sim/service/evidence.h"
 
 namespace lockstep::sim {
 
@@ -108,7 +109,7 @@ void Judge::WriteFailed(const Asked& asked, CommandKind kind, Error error) {
   });
   if (entry != nullptr) return;
   Fail("LogOrderProp",
-       absl::StrCat("a write was answered '", std::string(kvsm::InfoOf(error).text),
+       absl::StrCat(DescribeCall(kind, asked.request), " was answered '", std::string(kvsm::InfoOf(error).text),
                     "', and no such command with that reply lies in the log behind position ", asked.told));
 }
 
@@ -121,8 +122,9 @@ void Judge::NoRoom(const Asked& asked, CommandKind kind) {
   // No state holds more than what was ever put.
   const int64_t most = ledger_.bytes_put() + static_cast<int64_t>(asked.request.size()) + OverheadOf(kind, asked);
   if (quota_bytes_ == 0 || most <= quota_bytes_) {
-    Fail("LimitProp", absl::StrCat("a write was refused for want of space; with it all that was ever put is at most ",
-                                   most, " bytes, the quota is ", quota_bytes_));
+    Fail("LimitProp", absl::StrCat(DescribeCall(kind, asked.request),
+                                   " was refused for want of space; with it all that was ever put is at most ", most,
+                                   " bytes, the quota is ", quota_bytes_));
   }
   Refused(asked);
 }
@@ -181,8 +183,8 @@ void Judge::Read(const Asked& asked, const RangeRequest& request, RangeResponse 
   const Error error = ledger_.RangeAt(revision, request, expected);
   if (error == Error::kNone && expected.SerializeAsString() == response.SerializeAsString()) return;
   Fail(request.serializable() ? "SerializableProp" : "LogOrderProp",
-       absl::StrCat("a read at revision ", revision, " of ", request.ShortDebugString(), " gave {",
-                    response.ShortDebugString(), "}, by the log it is {", expected.ShortDebugString(), "}"));
+       absl::StrCat("at revision ", revision, ", the log contradicts Range {", request.ShortDebugString(), "}",
+                    DescribeDifference(expected, response)));
 }
 
 void Judge::ReadByTxn(const Asked& asked, const TxnRequest& request, TxnResponse response, bool serializable) {

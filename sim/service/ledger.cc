@@ -5,22 +5,16 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/command.pb.h"
 #include "kvsm/deferred_ranges.h"
 #include "server/common/command_tag.h"
+#include "sim/service/evidence.h"
 #include "sim/service/habits.h"
 
 namespace lockstep::sim {
 namespace {
-
-std::string Excerpt(std::string_view bytes) {
-  constexpr size_t kBytesMax = 120;
-  return absl::StrCat("\"", absl::CHexEscape(std::string(bytes.substr(0, kBytesMax))),
-                      bytes.size() > kBytesMax ? "...\"" : "\"");
-}
 
 using kvsm::CommandKind;
 using kvsm::Error;
@@ -65,19 +59,14 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
   if (known != entries_.end()) {
     if (known->index != index) return absl::StrCat("a command at index ", index, " where others applied none");
     if (Agrees(known->reply, reply)) return "";
-    return absl::StrCat("the command at index ", index, " has another reply than on the node that applied it first");
+    return absl::StrCat("at index ", index, ", this node and the first disagree about ",
+                        DescribeWrongReply(command, known->reply, reply));
   }
   const std::string expected = model_.Apply(command);
   const auto decoded = kvsm::DecodeCommand(command);
   if (!Agrees(expected, reply)) {
-    const auto ours = kvsm::DecodeReply(expected), theirs = kvsm::DecodeReply(reply);
-    return absl::StrCat(
-        "the command at index ", index, " of kind ", decoded ? static_cast<int>(decoded->kind) : 0,
-        ": by the model error ", static_cast<int>(ours->error), " at revision ", ours->revision, ", by the machine ",
-        theirs.has_value() ? absl::StrCat("error ", static_cast<int>(theirs->error), " at revision ", theirs->revision)
-                           : std::string("no reply"),
-        "; the command is ", Excerpt(command), ", the model's reply ", Excerpt(expected), ", the machine's ",
-        Excerpt(reply));
+    return absl::StrCat("at index ", index, ", the store and the model disagree about ",
+                        DescribeWrongReply(command, expected, reply));
   }
   Entry entry;
   entry.index = index;

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/escaping.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
@@ -16,6 +16,7 @@
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "sim/server_disk.h"
+#include "sim/service/evidence.h"
 #include "sim/service/habits.h"
 
 namespace lockstep::sim {
@@ -38,13 +39,13 @@ class ReloadCheck {
       Apply(command);
     }
     for (const std::string& command : generated != 0 ? DrawBulkCommands() : std::vector<std::string>()) {
-      Expect("the reply, by the model,", Apply(command), model.Apply(command));
+      ExpectReply("the model", Apply(command), model.Apply(command));
     }
     for (; generated > 0 && !world_.failed(); --generated) {
       kvsm::model::Tape tape = DrawTape(256);
       const std::string command = tape.Command(model.revision(), model.log_millis());
-      Expect("the reply, by the model,", Apply(command), model.Apply(command));
-      ExpectRange("", tape.Range(model.revision()), model);
+      ExpectReply("the model", Apply(command), model.Apply(command));
+      ExpectRange("after ", tape.Range(model.revision()), model);
     }
   }
 
@@ -59,19 +60,30 @@ class ReloadCheck {
     if (!status.ok()) throw ProcessExit{status};
   }
 
+  void Fail(const std::string& what) {
+    world_.Fail("ReloadProp", kNoNode,
+                absl::StrCat("at command ", applied_, ", a separate store that is often reloaded ", what));
+  }
+
+  void ExpectReply(const char* reference, std::string_view found, std::string_view expected) {
+    if (found != expected)
+      Fail(absl::StrCat("disagrees with ", reference, " about ", DescribeWrongReply(command_, expected, found)));
+  }
+
+  // Shows the text around the first difference, which in an image has the names of the keys there.
   void Expect(const std::string& what, std::string_view found, std::string_view expected) {
     if (found == expected) return;
     constexpr size_t kShownBytes = 120;
     const auto same = static_cast<size_t>(std::ranges::mismatch(found, expected).in1 - found.begin());
-    const size_t from = same - std::min(same, kShownBytes / 2);
-    const auto show = [](std::string_view bytes) {
-      return absl::CHexEscape(std::string(bytes.substr(0, kShownBytes)));
+    const auto show = [from = same - std::min(same, kShownBytes / 2)](std::string_view bytes) {
+      std::string text;
+      for (const char byte : bytes.substr(from, kShownBytes))
+        text += absl::ascii_isprint(byte) ? std::string(1, byte)
+                                          : absl::StrCat("<", uint32_t{static_cast<uint8_t>(byte)}, ">");
+      return text;
     };
-    world_.Fail(
-        "ReloadProp", kNoNode,
-        absl::StrCat("at command ", applied_, " ('", show(command_), "') of a separate store that is often reloaded, ",
-                     what, " should be '", show(expected.substr(from)), "' from byte ", from, ", but is '",
-                     show(found.substr(from)), "'"));
+    Fail(absl::StrCat("is wrong at byte ", same, " of ", what, ", after ", DescribeCommand(command_),
+                      "\nexpected: ", show(expected), "\nactual:   ", show(found)));
   }
 
   template <typename Reference>
@@ -79,12 +91,12 @@ class ReloadCheck {
     etcdserverpb::RangeResponse expected, found;
     const kvsm::Error error = reference.Range(range, expected), found_error = store_->Range(range, found);
     if (found_error == error && found.SerializeAsString() == expected.SerializeAsString()) return;
-    const auto describe = [](kvsm::Error failure, const etcdserverpb::RangeResponse& response) {
-      return failure == kvsm::Error::kNone ? response.ShortDebugString()
-                                           : absl::StrCat("error ", static_cast<int>(failure));
+    const auto text = [](kvsm::Error any) {
+      return std::string(any == kvsm::Error::kNone ? "OK" : kvsm::InfoOf(any).text);
     };
-    Expect(absl::StrCat(when, "the range {", range.ShortDebugString(), "}"), describe(found_error, found),
-           describe(error, expected));
+    Fail(absl::StrCat("is wrong ", when, DescribeCommand(command_), " about Range {", range.ShortDebugString(), "}",
+                      error == found_error ? DescribeDifference(expected, found)
+                                           : "\nexpected: " + text(error) + "\nactual:   " + text(found_error)));
   }
 
   // Returns commands that put many adjacent keys, most of them with one lease, and then revoke that lease.
@@ -123,7 +135,7 @@ class ReloadCheck {
     }
     reference_->Apply(command, expected);
     Require(reference_->EndTurn());
-    Expect("the reply", reply, expected);
+    ExpectReply("one that never is", reply, expected);
     if (choices_.Below(3) == 0) store_->Collect(choices_.Below(20));
     if (choices_.Below(2) == 0) Commit();
     ReadSlowly();
@@ -149,7 +161,7 @@ class ReloadCheck {
   void ReadBetweenSlices() {
     if (store_->revision() != reference_->revision() || store_->compact_revision() != reference_->compact_revision())
       return;
-    ExpectRange("between its slices, ", DrawTape(32).Range(reference_->revision()), *reference_);
+    ExpectRange("between the slices of ", DrawTape(32).Range(reference_->revision()), *reference_);
   }
 
   // Reads an image in many steps, while later commands and the garbage collection change the store.

@@ -1,6 +1,7 @@
 // Checks that a ServiceReplica reports an outcome as unknown only if it cannot know it.
 #include "absl/strings/str_cat.h"
 #include "server/etcd/service/errors.h"
+#include "sim/promises.h"
 #include "sim/service/service_replica.h"
 
 namespace lockstep::sim {
@@ -17,6 +18,7 @@ void ServiceReplica::NoteApplied(const runtime::Command& command) {
 
 void ServiceReplica::CheckOutcomeKnown(const Open& open, const runtime::RpcStatus& status) {
   using kvsm::Error;
+  if (status.text.ends_with("use another member")) Exercise(world_, "call sent away");
   if (status.ok() || host_.ended() || open.doubts != CountDoubts()) return;
   const auto is = [&status](Error error) { return status == runtime::StatusOf(error); };
   const bool blames_leader = is(Error::kLeaderChanged) || is(Error::kTimeoutDueToLeaderFail);

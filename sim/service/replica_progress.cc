@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/progress.h"
 #include "runtime/limits/memory_budget.h"
+#include "sim/excuses.h"
 #include "sim/service/service_replica.h"
 
 namespace lockstep::sim {
@@ -12,6 +13,8 @@ namespace {
 // A call may wait for four of the server's timeouts in a row, each of which is as long as four of a client's, and
 // as four entries take to be applied.
 constexpr int64_t kClientTimeoutsMax = 17;
+// A slow client leaves a response unread for at most this many election timeouts.
+constexpr int64_t kSlowReadTimeouts = 10;
 
 // This many checks may find the same work undone although nothing hinders it.
 constexpr int64_t kUnhinderedChecksMax = 3;
@@ -95,22 +98,26 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
   const std::string debt = may_wait ? "" : open.audit->Debt(machine_.state()->revision());
   if (debt != open.debt.text || debt.empty()) {
     open.debt = {debt};
+    open.debt.readers_micros = std::ssize(calls_) * kSlowReadTimeouts * world_.scenario.election_timeout_micros;
     return;
   }
   // Changes of members and of users also wait for the other members' versions and progress.
   awaits_cluster |= open.method.starts_with("/etcdserverpb.Cluster/") || open.method.starts_with("/etcdserverpb.Auth/");
   const Scenario& scenario = world_.scenario;
   const bool awaits_clients = AwaitsOtherClients(*services_.memory(), open.method);
-  // A call that waits for memory does not time out while the other clients free it.
+  // The clock stops while other clients free memory, but only for as long as those ahead of this call can need.
   const size_t unread = services_.memory()->held(runtime::Account::kResponses);
   const bool is_draining = std::exchange(open.debt.unread_bytes, unread) > unread;
-  open.debt.micros = awaits_clients && is_draining ? 0 : open.debt.micros + scenario.election_timeout_micros;
-  if ((open.audit->is_local() || !awaits_cluster) && !awaits_clients) ++open.debt.unhindered_checks;
-  open.debt.latency_micros = std::max(open.debt.latency_micros, headway().latency_micros);
-  // After delays, a call also waits for an election, which takes two of the lengthened timeouts.
-  if (const int64_t timeout = headway().timeout_micros; timeout > scenario.election_timeout_micros) {
-    open.debt.latency_micros = std::max(open.debt.latency_micros, timeout / 2);
+  if (Take(world_, Excuse::kWaitForMemory, awaits_clients && is_draining && open.debt.readers_micros > 0)) {
+    const int64_t excused = std::min(open.debt.readers_micros, open.debt.micros);
+    open.debt.readers_micros -= excused;
+    open.debt.micros -= excused;
   }
+  open.debt.micros += scenario.election_timeout_micros;
+  if ((open.audit->is_local() || !awaits_cluster) && !awaits_clients) ++open.debt.unhindered_checks;
+  // After delays, a call also waits for an election, which takes two of the lengthened timeouts.
+  open.debt.latency_micros =
+      std::max({open.debt.latency_micros, entries_.entry_micros(), entries_.leaderless_micros() / 2});
   if (open.debt.unhindered_checks > kUnhinderedChecksMax ||
       open.debt.micros > kClientTimeoutsMax * (scenario.request_timeout_micros + open.debt.latency_micros)) {
     world_.Fail(
@@ -124,22 +131,17 @@ void ServiceReplica::CheckCall(Open& open, bool awaits_cluster) {
 // renewal.
 void ServiceReplica::CheckLeasesExpire() {
   const int64_t interval = world_.scenario.election_timeout_micros;
-  // The driver's latency is a sample, which can miss the slow write that has stretched its timers.
-  if (std::exchange(commit_index_, state().commit_index) != state().commit_index)
-    last_commit_micros_ = std::exchange(uncommitted_micros_, 0);
-  if (state().role == Role::kLeader && state().commit_index < state().log.last_index()) uncommitted_micros_ += interval;
   if (state().role != Role::kLeader || state().applied_index != state().log.last_index()) return;
-  // A leader that has been replaced without knowing it confirms no reads, so they can take all places for requests.
-  const bool is_replaced = world_.monitor.committed_index() > state().log.last_index();
-  if (is_replaced && driver_->open_requests() >= world_.scenario.requests_max) return;
+  // A TTL stops while no majority answers, so a leader that has been replaced without knowing it counts no time.
+  if (std::exchange(confirmed_round_, state().leading.confirmed_round) == state().leading.confirmed_round) return;
   if (const auto& transfer = state().transfer; transfer.has_value()) {
     if (std::exchange(transfer_id_, transfer->request_id) != transfer->request_id) transfer_micros_ = 0;
     transfer_micros_ += interval;
     const Peer* const target = FindPeer(state().leading.peers, transfer->target);
     const bool has_declined =
         transfer->timeout_now_sent && target != nullptr && target->progress.acked_round + 1 >= state().leading.round;
-    const int64_t write_micros = std::max(headway().latency_micros, last_commit_micros_);
-    if (!has_declined && transfer_micros_ <= kWritesPerTransferMax * write_micros) return;
+    const bool is_in_time = transfer_micros_ <= kWritesPerTransferMax * entries_.entry_micros();
+    if (Take(world_, Excuse::kLeaseDuringTransfer, !has_declined && is_in_time)) return;
   }
   const kvsm::Machine& keys = *machine_.state();
   for (const auto& [id, lease] : keys.leases().all()) {

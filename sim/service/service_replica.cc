@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "server/common/command_tag.h"
+#include "sim/service/evidence.h"
 
 namespace lockstep::sim {
 namespace {
@@ -110,8 +111,8 @@ void ServiceReplica::CheckVersion(const runtime::Command& command) {
   if (kvsm::RequiredVersion(decoded->kind) <= version_ || !state().configuration().Members().contains(host_.node))
     return;
   world_.Fail("ClusterVersionProp", host_.node,
-              absl::StrCat("a member of version ", version_, " got a command of kind ", static_cast<int>(decoded->kind),
-                           " at index ", command.index));
+              absl::StrCat("a member of version ", version_, " got ", DescribeCommand(command.bytes), " at index ",
+                           command.index));
 }
 
 void ServiceReplica::CheckProposedVersion(std::string_view command) {
@@ -333,6 +334,7 @@ uint64_t ServiceReplica::Hash() {
 void ServiceReplica::Flush() {
   CheckTurn();
   if (driver_ != nullptr) patience_.Observe(world_.now, state(), machine_.state()->is_applying());
+  if (driver_ != nullptr) entries_.Observe(world_.now, state());
   history_.auth = std::max(history_.auth, AuthPosition());
   const runtime::ServiceFigures figures = services_.figures();
   if (std::exchange(proposals_failed_, figures.proposals_failed) != figures.proposals_failed) judge_.OnProposalFailed();

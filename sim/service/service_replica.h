@@ -25,6 +25,7 @@
 #include "server/rpc/memory_rpc.h"
 #include "server/rpc/rpc.h"
 #include "server/store/kv_machine.h"
+#include "sim/entry_timer.h"
 #include "sim/full/application.h"
 #include "sim/service/call_audit.h"
 #include "sim/service/connections.h"
@@ -72,6 +73,8 @@ class ServiceReplica final : public Replica,
     std::string text;
     int64_t micros = 0;
     int64_t unhindered_checks = 0;
+    // The calls that were open before this one may keep its memory for this much longer.
+    int64_t readers_micros = 0;
     size_t unread_bytes = 0;     // At the last check, clients had yet to receive this much.
     int64_t latency_micros = 0;  // This is the longest that entries have taken meanwhile.
   };
@@ -155,6 +158,7 @@ class ServiceReplica final : public Replica,
   runtime::Timer check_timer_{host_.scheduler};
   bool awaits_command_ = false;
   PatienceCheck patience_{world_.scenario};
+  EntryTimer entries_;
   std::map<CallName, Open> calls_;
   struct {
     std::string text;
@@ -170,10 +174,7 @@ class ServiceReplica final : public Replica,
   // These name the last leadership transfer, and say how long it has lasted while this member had no backlog.
   RequestId transfer_id_ = 0;
   int64_t transfer_micros_ = 0;
-  // These say how long this leader waited for `commit_index_`, and how long it has waited for the next entry.
-  Index commit_index_ = 0;
-  int64_t last_commit_micros_ = 0;
-  int64_t uncommitted_micros_ = 0;
+  uint64_t confirmed_round_ = 0;  // A majority had answered this round of heartbeats at the last check of the leases.
 };
 
 }  // namespace lockstep::sim

@@ -89,13 +89,14 @@ class DrawShrinker {
   FailingRun Shrink() {
     Drop();
     before_ = best_.events;
+    needs_calm_ = NeedsCalmWorld();
     // What fails before the healing needs none, and a try that does not fail is over sooner. Where this run fails only
     // after it, another one may fail before.
     checks_.heals = false;
-    if (violation_.property != spec::Name(spec::Property::kLiveness)) FindOther();
+    if (!needs_calm_ && violation_.property != spec::Name(spec::Property::kLiveness)) FindOther();
     if (!Try(best_.scenario, Choices::Replay(best_.draws)).has_value()) checks_.heals = true;
     ShrinkAllParts();
-    for (uint64_t before = UINT64_MAX; !checks_.heals && best_.events < before && !Over();) {
+    for (uint64_t before = UINT64_MAX; !needs_calm_ && !checks_.heals && best_.events < before && !Over();) {
       before = best_.events;
       Vary();
       ShrinkAllParts();
@@ -136,6 +137,16 @@ class DrawShrinker {
     if (!found.has_value()) return false;
     best_ = *std::move(found);
     return true;
+  }
+
+  // Returns true if the run breaks a promise of time or progress that holds only in its calm world (disturbances.h).
+  // With other timeouts or limits, correct code would break that promise too.
+  bool NeedsCalmWorld() {
+    if (!best_.scenario.has_disturbances()) return false;
+    checks_.liveness = false;
+    const bool still_fails = Try(best_.scenario, Choices::Replay(best_.draws)).has_value();
+    checks_.liveness = true;
+    return !still_fails;
   }
 
   // What the run drew is all that it needs.
@@ -298,6 +309,7 @@ class DrawShrinker {
     ShrinkServers();
     Lower<uint32_t>(&Scenario::clients, 1);
     Lower<uint32_t>(&Scenario::keys, 1);
+    if (needs_calm_) return;
     Lower<uint32_t>(&Scenario::attempts_max, 1);
     Scenario scenario = best_.scenario;
     scenario.safety_micros = std::min(scenario.safety_micros, best_.violation.time_micros + 1);
@@ -382,6 +394,7 @@ class DrawShrinker {
   const ShrinkOptions& options_;
   const Violation violation_;
   Checks checks_;
+  bool needs_calm_ = false;
   const std::vector<Fault> faults_;  // Of the run to shrink.
   FailingRun best_;
   uint64_t before_ = 0;  // Its events at first.

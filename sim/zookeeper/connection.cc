@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/process/field_count.h"
+#include "sim/zookeeper/evidence.h"
 
 namespace lockstep::sim::zk {
 namespace {
@@ -113,7 +114,8 @@ void Connection::OnSocketChanged() {
 void Connection::OnFrame(std::string_view frame) {
   World& world = context_.world;
   const auto malformed = [&] {
-    judge_.Fail("WellFormedResponses", "a malformed frame of " + Describe(znodes::Error::kOk, frame));
+    judge_.Fail("WellFormedResponses",
+                absl::StrCat("a frame of ", frame.size(), " bytes is neither a handshake, a response nor an event"));
   };
   if (!has_session_) {
     const std::optional<Handshake> response = ParseConnectResponse(frame);
@@ -139,8 +141,7 @@ void Connection::OnFrame(std::string_view frame) {
     return;
   }
   if (context_.is_observed()) {
-    Log(absl::StrCat("gets xid ", response->xid, ": zxid ", response->zxid, ", error ",
-                     static_cast<int>(response->error)));
+    Log(absl::StrCat("gets xid ", response->xid, ": zxid ", response->zxid, ", error ", Describe(response->error)));
   }
   judge_.OnResponse(*response);
   if (world.failed()) return;

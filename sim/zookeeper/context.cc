@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "server/zookeeper/hashes.h"
+#include "sim/settings.h"
 #include "sim/zookeeper/kerberos.h"
 
 namespace lockstep::sim::zk {
@@ -47,6 +48,24 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   options.skips_acls = choices.Below(12) == 11;
   options.allows_read_only = choices.Below(8) != 7;
   return options;
+}
+
+void DrawSettings(const World& world, zookeeper::Options& options) {
+  using Of = zookeeper::Options;
+  Settings<Of> draws(world, "zookeeper::Options", options);
+  draws.Declare("session_timeout_millis_min", &Of::session_timeout_millis_min);
+  draws.Declare("session_timeout_millis_max", &Of::session_timeout_millis_max);
+  draws.Declare("lease_millis", &Of::lease_millis);
+  draws.Declare("cut_off_millis", &Of::cut_off_millis);
+  draws.Declare("request_bytes_max", &Of::request_bytes_max);
+  draws.Declare("requests_in_flight_max", &Of::requests_in_flight_max);
+  draws.Declare("buffer_bytes_max", &Of::buffer_bytes_max);
+  draws.Declare("skips_acls", &Of::skips_acls);
+  draws.Declare("allows_read_only", &Of::allows_read_only);
+  draws.Declare("allows_failed_sasl", &Of::allows_failed_sasl);
+  draws.Draw("connection_watch_bytes_max", &Of::connection_watch_bytes_max, {2000});
+  draws.Draw("watch_bytes_max", &Of::watch_bytes_max, {3000});
+  draws.Draw("connections_max", &Of::connections_max, {8});
 }
 
 void Context::Log(uint32_t server, std::string_view text) const {

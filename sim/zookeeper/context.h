@@ -38,6 +38,9 @@ inline constexpr std::string_view kSaslPassword = "c";
 // Draws the options of all servers of a run. The timeouts and limits are small, so that a short run reaches them.
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
 
+// Completes those options (sim/settings.h).
+void DrawSettings(const World& world, zookeeper::Options& options);
+
 // A Target is the ZooKeeper port of one member.
 struct Target {
   uint32_t server = 0;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/znodes/jute.h"
+#include "sim/zookeeper/evidence.h"
 
 namespace lockstep::sim::zk {
 namespace {
@@ -370,11 +371,9 @@ Outcome Judge::ExecuteMultiRead(const znodes::Request& request, const Model& tre
 
 void Judge::Compare(const Pending& request, const Response& response, Error error, std::string_view body) {
   if (response.error == error && response.body == body) return;
-  const auto same = std::ranges::mismatch(response.body, body).in2 - body.begin();
-  Fail("ResponsesMatchModel",
-       absl::StrCat("at zxid ", response.zxid, ", ", Describe(request.op, request.body), " returns ",
-                    Describe(response.error, response.body), ", but the model returns ", Describe(error, body),
-                    response.error == error ? absl::StrCat("; they first differ at byte ", same) : ""));
+  Fail("ResponsesMatchModel", absl::StrCat("at zxid ", response.zxid, ", the server and the model disagree about ",
+                                           Describe(request.op, request.body),
+                                           DescribeDifference(request.op, {.error = error, .body = body}, response)));
 }
 
 }  // namespace lockstep::sim::zk

@@ -13,6 +13,7 @@
 #include "kvsm/memory/memory_engine.h"
 #include "kvsm/znodes/jute.h"
 #include "kvsm/znodes/state.h"
+#include "sim/zookeeper/evidence.h"
 #include "sim/zookeeper/tree_comparison.h"
 #include "sim/zookeeper/wire.h"
 

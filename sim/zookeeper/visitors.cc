@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/znodes/jute.h"
 #include "server/zookeeper/four_letter_words.h"
+#include "sim/zookeeper/evidence.h"
 #include "sim/zookeeper/kerberos.h"
 #include "sim/zookeeper/request_generator.h"
 
@@ -115,8 +116,10 @@ void Visitors::SendToken(Connection& connection, std::string_view token, std::op
                          std::function<void()> done) {
   auto check = [this, expected = std::move(expected), done = std::move(done)](const Response& response) {
     if (znodes::JuteReader(response.body).Buffer() == expected) return done();
+    std::string body;
+    znodes::JuteWriter(body).Buffer(expected);
     context_.world.Fail("WellFormedResponses", kNoNode,
-                        "the server sends a wrong SASL token of " + Describe(response.error, response.body));
+                        "sasl returns a wrong token" + DescribeDifference(OpCode::kSasl, {.body = body}, response));
   };
   connection.Send({{.op = OpCode::kSasl, .data = token}}, std::move(check));
 }

@@ -20,12 +20,6 @@ std::string Framed(std::string_view content) {
   return frame;
 }
 
-std::string DescribeOperation(const znodes::Operation& operation) {
-  return absl::StrCat("op ", static_cast<int>(operation.op), " ", absl::CEscape(std::string(operation.path)),
-                      operation.watch ? " watch" : "",
-                      operation.mode != 0 ? absl::StrCat(" mode ", operation.mode) : "");
-}
-
 }  // namespace
 
 std::string ConnectFrame(const Handshake& request) {
@@ -94,26 +88,6 @@ std::optional<Event> ParseEvent(const Response& response) {
     return std::nullopt;
   }
   return Event{type, std::string(path), response.zxid};
-}
-
-std::string Describe(znodes::OpCode op, std::string_view body) {
-  znodes::Request request;
-  if (znodes::DecodeRequest(op, body, request) != znodes::Error::kOk) {
-    return absl::StrCat("malformed op ", static_cast<int>(op));
-  }
-  std::string text = DescribeOperation(request);
-  for (const znodes::Operation& step : request.steps) absl::StrAppend(&text, " [", DescribeOperation(step), "]");
-  return text;
-}
-
-std::string Describe(znodes::Error error, std::string_view body) {
-  constexpr size_t kShownBytes = 160;
-  if (error != znodes::Error::kOk) return absl::StrCat("error ", static_cast<int>(error));
-  return absl::StrCat(body.size(), " bytes ", absl::BytesToHexString(std::string(body.substr(0, kShownBytes))));
-}
-
-std::string Describe(const Event& event) {
-  return absl::StrCat("event ", static_cast<int>(event.type), " of ", event.path, " at zxid ", event.zxid);
 }
 
 }  // namespace lockstep::sim::zk

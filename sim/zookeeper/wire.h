@@ -52,11 +52,6 @@ std::optional<Handshake> ParseConnectResponse(std::string_view frame);
 std::optional<Response> ParseResponse(std::string_view frame);
 std::optional<Event> ParseEvent(const Response& response);
 
-// These functions format a message as text for traces and violation reports.
-std::string Describe(znodes::OpCode op, std::string_view body);
-std::string Describe(znodes::Error error, std::string_view body);
-std::string Describe(const Event& event);
-
 }  // namespace lockstep::sim::zk
 
 #endif  // LOCKSTEP_SIM_ZOOKEEPER_WIRE_H_

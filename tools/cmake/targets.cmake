@@ -604,10 +604,11 @@ lockstep_library(lockstep.spec.refinement.refinement
   LINKS lockstep.core.core lockstep.spec.model.model)
 lockstep_library(lockstep.sim.sim
   DIRECTORY sim
-  SOURCES choices.cc client.cc cuts.cc event_queue.cc faults.cc history.cc invariant.cc liveness.cc load_comparison.cc
-    membership.cc nemesis.cc operators.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc
+  SOURCES calm_scenario.cc choices.cc client.cc cuts.cc disturbance.cc disturbances.cc event_queue.cc faults.cc
+    forecast.cc history.cc invariant.cc liveness.cc load_comparison.cc lost_voters.cc membership.cc nemesis.cc
+    operators.cc promises.cc quiet_periods.cc rare_moments.cc registers.cc run_names.cc simulation.cc stream_replay.cc
     swarm.cc world.cc
-  PARTS 1
+  PARTS 2
   LINKS absl::status lockstep.core.core lockstep.runtime.limits.limits lockstep.runtime.machine.machine
     lockstep.runtime.memory.memory lockstep.spec.linearizability.linearizability lockstep.spec.properties.properties
     lockstep.spec.refinement.refinement)
@@ -631,8 +632,9 @@ lockstep_library(lockstep.sim.full.full
   SOURCES atlas.cc calling_clients.cc convergence.cc crash_point_check.cc disk_audit.cc disk_damage.cc
     divergence_check.cc embedder_faults.cc goals.cc log_time_check.cc machine_faults.cc map_application.cc
     member_operator.cc node.cc node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc
-    node_wrappers.cc older_copy.cc recovery_checks.cc removal_check.cc resend_check.cc seams.cc session_codec.cc
-    solo_node.cc stack_cluster.cc stall_check.cc stored_state.cc strangers.cc survivor.cc version_check.cc
+    node_settings.cc node_wrappers.cc older_copy.cc recovery_checks.cc removal_check.cc resend_check.cc seams.cc
+    session_codec.cc solo_node.cc stack_cluster.cc stall_check.cc stored_state.cc strangers.cc survivor.cc
+    version_check.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::strings lockstep.client.caller lockstep.core.core
     lockstep.runtime.crc32c lockstep.runtime.driver.driver lockstep.runtime.group.bootstrap.bootstrap
@@ -985,17 +987,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/zookeeper/files/transaction.cc server/zookeeper/files/transaction.h
     server/zookeeper/files/testing/ensemble.cc server/zookeeper/files/testing/ensemble.h
     server/zookeeper/files/testing/file_writer.cc server/zookeeper/files/testing/file_writer.h
-    server/zookeeper/files/testing/memory_file_system.h sim/application_run.h sim/campaign.cc sim/campaign.h
-    sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h sim/conversation.h sim/cuts.cc
-    sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/draw.h sim/event_queue.cc sim/event_queue.h
-    sim/faults.cc sim/faults.h sim/first_difference.cc sim/first_difference.h sim/history.cc sim/history.h
-    sim/invariant.cc sim/invariant.h sim/links.h sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h
+    server/zookeeper/files/testing/memory_file_system.h sim/application_run.h sim/calm_scenario.cc sim/calm_scenario.h
+    sim/campaign.cc sim/campaign.h sim/choices.cc sim/choices.h sim/client.cc sim/client.h sim/clock.h sim/command.h
+    sim/conversation.h sim/cuts.cc sim/disk_runner.cc sim/disk_runner.h sim/disk_stall.h sim/disturbance.cc
+    sim/disturbance.h sim/disturbances.cc sim/disturbances.h sim/draw.h sim/entry_timer.h sim/event_queue.cc
+    sim/event_queue.h sim/excuses.h sim/faults.cc sim/faults.h sim/first_difference.cc sim/first_difference.h
+    sim/forecast.cc sim/forecast.h sim/history.cc sim/history.h sim/invariant.cc sim/invariant.h sim/links.h
+    sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h sim/lost_voters.cc sim/lost_voters.h
     sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h
-    sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/rare_moments.cc sim/rare_moments.h
-    sim/registers.cc sim/registers.h sim/run.cc sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h
-    sim/server_disk.h sim/simulation.cc sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc
-    sim/swarm.h sim/table_runner.cc sim/table_runner.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc
-    sim/adapter/adapter.h sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
+    sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/promises.cc sim/promises.h
+    sim/quiet_periods.cc sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h
+    sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/settings.h sim/simulation.cc
+    sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc
+    sim/table_runner.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h
+    sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
     sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
     sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
     sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h
@@ -1008,10 +1013,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/crash_point_check.cc sim/full/crash_point_check.h sim/full/disk_audit.cc sim/full/disk_audit.h
     sim/full/disk_damage.cc sim/full/disk_damage.h sim/full/divergence_check.cc sim/full/divergence_check.h
     sim/full/durable_monitor.h sim/full/embedder_faults.cc sim/full/embedder_faults.h sim/full/faulty_disk.cc
-    sim/full/faulty_disk.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
-    sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
-    sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
-    sim/full/node_disk.cc sim/full/node_embedder.cc sim/full/node_events.cc sim/full/node_requests.cc
+    sim/full/faulty_disk.h sim/full/former_promise_check.h sim/full/goals.cc sim/full/goals.h
+    sim/full/log_time_check.cc sim/full/log_time_check.h sim/full/machine_faults.cc sim/full/machine_faults.h
+    sim/full/map_application.cc sim/full/map_application.h sim/full/member_operator.cc sim/full/member_operator.h
+    sim/full/node.cc sim/full/node.h sim/full/node_checks.cc sim/full/node_disk.cc sim/full/node_embedder.cc
+    sim/full/node_events.cc sim/full/node_requests.cc sim/full/node_settings.cc sim/full/node_settings.h
     sim/full/node_wrappers.cc sim/full/node_wrappers.h sim/full/older_copy.cc sim/full/older_copy.h
     sim/full/outcome_check.h sim/full/recovery_checks.cc sim/full/recovery_checks.h sim/full/removal_check.cc
     sim/full/removal_check.h sim/full/resend_check.cc sim/full/resend_check.h sim/full/restore_watch.h
@@ -1019,10 +1025,14 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/solo_node.h sim/full/stack_cluster.cc sim/full/stack_cluster.h sim/full/stall_check.cc
     sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h
     sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc
-    sim/full/wires.h sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
-    sim/member/checks/idle_checks.h sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h
-    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/steady_load.cc
-    sim/member/checks/steady_load.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
+    sim/full/wires.h sim/member/checks/calm_run.cc sim/member/checks/calm_run.h sim/member/checks/dense_load.cc
+    sim/member/checks/dense_load.h sim/member/checks/duty_trials.cc sim/member/checks/floods.cc
+    sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
+    sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h sim/member/checks/limit_trials.cc
+    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/standing_calls.cc
+    sim/member/checks/standing_calls.h sim/member/checks/steady_load.cc sim/member/checks/steady_load.h
+    sim/member/checks/timed_leases.cc sim/member/checks/timed_leases.h sim/member/checks/trial.cc
+    sim/member/checks/trial.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
     sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
     sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
     sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
@@ -1031,84 +1041,85 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
     sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
     sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
-    sim/member/clients/stalled_client.h sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h
-    sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h
-    sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc
-    sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h
-    sim/member/clients/visitors.cc sim/member/clients/visitors.h sim/member/clients/watcher.cc
-    sim/member/clients/watcher.h sim/member/clients/workload.cc sim/member/clients/workload.h
-    sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h sim/member/command_line.cc
-    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h sim/member/goals.h
-    sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc
-    sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h
-    sim/member/operator/older_copies.cc sim/member/operator/operator.cc sim/member/operator/operator.h
-    sim/member/operator/outages.cc sim/member/operator/outages.h sim/member/operator/procedure.cc
-    sim/member/operator/procedure.h sim/member/operator/restore_command.cc sim/member/operator/restore_command.h
-    sim/member/operator/site.cc sim/member/operator/site.h sim/member/operator/site_host.cc
-    sim/member/operator/site_host.h sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h
-    sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
-    sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
-    sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
-    sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h
-    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
-    sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h sim/multi/mishandled_files.cc
-    sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc sim/multi/nemesis.h
-    sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc sim/multi/operator.h
-    sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h sim/multi/process_checker.cc
-    sim/multi/process_checker.h sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc
-    sim/multi/replica_checker.h sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/simulation.cc
-    sim/multi/simulation.h sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h
-    sim/multi/slow_transfers.cc sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc
-    sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
-    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
-    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
-    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
-    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
-    sim/process/client_computer.cc sim/process/client_computer.h sim/process/damage.cc sim/process/damage.h
-    sim/process/directories.cc sim/process/directories.h sim/process/field_count.h sim/process/moments.h
-    sim/process/process_nemesis.cc sim/process/process_nemesis.h sim/process/process_network.cc
-    sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h sim/process/simulated_process.cc
-    sim/process/simulated_process.h sim/process/stack_context.cc sim/process/stack_context.h
-    sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc sim/process/step_queue.h
-    sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h sim/rocks/disk_engine_options.cc
-    sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h
-    sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h
-    sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc
-    sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h
-    sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc sim/service/call_audit.h
-    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
+    sim/member/clients/stalled_client.h sim/member/clients/stream.h sim/member/clients/typed_clients.cc
+    sim/member/clients/typed_clients.h sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc
+    sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h
+    sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc
+    sim/member/clients/typed_registers.h sim/member/clients/visitors.cc sim/member/clients/visitors.h
+    sim/member/clients/watcher.cc sim/member/clients/watcher.h sim/member/clients/workload.cc
+    sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h
+    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h
+    sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h
+    sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc
+    sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc sim/member/operator/operator.cc
+    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
+    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
+    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
+    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
+    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
+    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
+    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
+    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc
+    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/limit_trials.cc sim/multi/machines.cc
+    sim/multi/machines.h sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc
+    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
+    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
+    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/quiet_periods.cc
+    sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h
+    sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/settings.cc sim/multi/simulation.cc sim/multi/simulation.h
+    sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h sim/multi/slow_transfers.cc
+    sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
+    sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/process/client_computer.cc sim/process/client_computer.h
+    sim/process/damage.cc sim/process/damage.h sim/process/directories.cc sim/process/directories.h
+    sim/process/field_count.h sim/process/moments.h sim/process/process_nemesis.cc sim/process/process_nemesis.h
+    sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc sim/process/run_result.h
+    sim/process/simulated_process.cc sim/process/simulated_process.h sim/process/stack_context.cc
+    sim/process/stack_context.h sim/process/step_checker.cc sim/process/step_checker.h sim/process/step_queue.cc
+    sim/process/step_queue.h sim/process/supervisor.cc sim/process/supervisor.h sim/process/task_list.h
+    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
+    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
+    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
+    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
+    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/call_audit.cc
+    sim/service/call_audit.h sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_generated.cc
     sim/service/client_generated.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
     sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
     sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
-    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
-    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
-    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
-    sim/service/ledger.h sim/service/patience_check.cc sim/service/patience_check.h sim/service/plain_history.cc
-    sim/service/plain_history.h sim/service/reload_check.cc sim/service/reload_check.h sim/service/replica_failover.cc
-    sim/service/replica_progress.cc sim/service/request_generator.cc sim/service/request_generator.h
-    sim/service/request_rules.cc sim/service/request_rules.h sim/service/service_application.cc
-    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
-    sim/service/starving_scheduler.h sim/service/watch_audit.cc sim/zookeeper/connection.cc sim/zookeeper/connection.h
-    sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc
-    sim/zookeeper/judge.h sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h sim/zookeeper/ledger.cc
-    sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
-    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
-    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
-    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
-    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
-    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
-    spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
-    spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
-    spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
-    spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc spec/properties/lone_node.cc
-    spec/properties/lone_node.h spec/properties/membership.cc spec/properties/membership.h spec/properties/monitor.cc
-    spec/properties/monitor.h spec/properties/paper.cc spec/properties/paper.h spec/properties/portable.cc
-    spec/properties/portable.h spec/properties/reads.cc spec/properties/reads.h spec/properties/registry.h
-    spec/properties/requests.cc spec/properties/requests.h spec/properties/step_laws.cc spec/properties/step_laws.h
-    spec/properties/term_runs.cc spec/properties/term_runs.h spec/properties/timer_laws.cc
-    spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+    sim/service/disk_application.h sim/service/evidence.cc sim/service/evidence.h sim/service/goals.cc
+    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
+    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
+    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/patience_check.cc
+    sim/service/patience_check.h sim/service/plain_history.cc sim/service/plain_history.h sim/service/reload_check.cc
+    sim/service/reload_check.h sim/service/replica_failover.cc sim/service/replica_progress.cc
+    sim/service/request_generator.cc sim/service/request_generator.h sim/service/request_rules.cc
+    sim/service/request_rules.h sim/service/service_application.cc sim/service/service_application.h
+    sim/service/service_replica.cc sim/service/service_replica.h sim/service/starving_scheduler.h
+    sim/service/watch_audit.cc sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
+    sim/zookeeper/context.h sim/zookeeper/evidence.cc sim/zookeeper/evidence.h sim/zookeeper/goals.h
+    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/kerberos.cc sim/zookeeper/kerberos.h
+    sim/zookeeper/ledger.cc sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h
+    sim/zookeeper/random_client.cc sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc
+    sim/zookeeper/request_generator.h sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h
+    sim/zookeeper/stalled_client.cc sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc
+    sim/zookeeper/tree_comparison.h sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc
+    sim/zookeeper/watch_table.h sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc
+    spec/properties/cluster_facts.h spec/properties/determinism.cc spec/properties/determinism.h
+    spec/properties/disk_model.cc spec/properties/disk_model.h spec/properties/durability.cc
+    spec/properties/durability.h spec/properties/followed_node.cc spec/properties/followed_node.h
+    spec/properties/goals.h spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc
+    spec/properties/lone_node.cc spec/properties/lone_node.h spec/properties/membership.cc
+    spec/properties/membership.h spec/properties/monitor.cc spec/properties/monitor.h spec/properties/paper.cc
+    spec/properties/paper.h spec/properties/portable.cc spec/properties/portable.h spec/properties/reads.cc
+    spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
+    spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
+    spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
 lockstep_library(lockstep.sim.service.goals
   DIRECTORY sim/service
   SOURCES goals.cc)
@@ -1188,7 +1199,7 @@ lockstep_library(lockstep.kvsm.model.model
 lockstep_library(lockstep.sim.service.service
   DIRECTORY sim/service
   SOURCES call_audit.cc client_calls.cc client_generated.cc client_keys.cc client_leases.cc client_lines.cc
-    client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc connections.cc judge.cc
+    client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc connections.cc evidence.cc judge.cc
     judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc judge_users.cc judge_watches.cc ledger.cc
     patience_check.cc plain_history.cc reload_check.cc replica_failover.cc replica_progress.cc request_rules.cc
     service_application.cc service_replica.cc watch_audit.cc
@@ -1297,8 +1308,8 @@ lockstep_library(lockstep.server.zookeeper.kerberos
   LINKS absl::statusor absl::strings lockstep.server.zookeeper.server)
 lockstep_library(lockstep.sim.zookeeper.zookeeper
   DIRECTORY sim/zookeeper
-  SOURCES connection.cc context.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc request_generator.cc
-    session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
+  SOURCES connection.cc context.cc evidence.cc judge.cc kerberos.cc ledger.cc lock_client.cc random_client.cc
+    request_generator.cc session.cc stalled_client.cc tree_comparison.cc visitors.cc watch_table.cc wire.cc
   PARTS 1
   LINKS absl::strings lockstep.core.core lockstep.kvsm.kvsm lockstep.kvsm.memory.memory
     lockstep.kvsm.znodes.model.model lockstep.kvsm.znodes.znodes lockstep.runtime.machine.machine
@@ -1477,10 +1488,10 @@ lockstep_library(lockstep.sim.careless.careless
     lockstep.runtime.runtime lockstep.sim.process.process lockstep.sim.sim)
 lockstep_library(lockstep.sim.multi.multi
   DIRECTORY sim/multi
-  SOURCES admin_command.cc backups.cc catch_up.cc client_process.cc context.cc disasters.cc host.cc machines.cc
-    mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
-    process_checker.cc recovery.cc replica_checker.cc rollback.cc simulation.cc site.cc site_host.cc slow_transfers.cc
-    space_checks.cc tuning.cc workload.cc
+  SOURCES admin_command.cc backups.cc catch_up.cc client_process.cc context.cc disasters.cc host.cc limit_trials.cc
+    machines.cc mishandled_files.cc mistakes.cc nemesis.cc object_requests.cc operator.cc procedure.cc process.cc
+    process_checker.cc quiet_periods.cc recovery.cc replica_checker.cc rollback.cc settings.cc simulation.cc site.cc
+    site_host.cc slow_transfers.cc space_checks.cc tuning.cc workload.cc
   PARTS 2
   LINKS absl::flat_hash_set absl::statusor absl::strings lockstep.client.admin.admin lockstep.client.caller
     lockstep.client.objects.objects lockstep.core.core lockstep.runtime.crc32c lockstep.runtime.group.group
@@ -1492,17 +1503,18 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES checks/floods.cc checks/idle_checks.cc checks/late_sessions.cc checks/older_log.cc checks/steady_load.cc
-    checks/typed_backlog.cc checks/typed_model.cc clients/administrator.cc clients/api.cc clients/auth_clients.cc
-    clients/bad_requests.cc clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc
-    clients/http_exchange.cc clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc
-    clients/stalled_client.cc clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc
-    clients/typed_leases.cc clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc
-    clients/zookeeper_clients.cc host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc
-    operator/older_copies.cc operator/operator.cc operator/outages.cc operator/procedure.cc
-    operator/restore_command.cc operator/site.cc operator/site_host.cc operator/wrong_files.cc
+  SOURCES checks/calm_run.cc checks/dense_load.cc checks/duty_trials.cc checks/floods.cc checks/idle_checks.cc
+    checks/late_sessions.cc checks/limit_trials.cc checks/older_log.cc checks/standing_calls.cc checks/steady_load.cc
+    checks/timed_leases.cc checks/trial.cc checks/typed_backlog.cc checks/typed_model.cc clients/administrator.cc
+    clients/api.cc clients/auth_clients.cc clients/bad_requests.cc clients/careless_clients.cc
+    clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc clients/lock_clients.cc
+    clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc clients/typed_clients.cc
+    clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc clients/typed_registers.cc
+    clients/visitors.cc clients/watcher.cc clients/workload.cc clients/zookeeper_clients.cc host.cc nemesis.cc
+    operator/etcd_wal.cc operator/file_mistakes.cc operator/older_copies.cc operator/operator.cc operator/outages.cc
+    operator/procedure.cc operator/restore_command.cc operator/site.cc operator/site_host.cc operator/wrong_files.cc
     operator/zookeeper_import.cc run.cc simulation.cc
-  PARTS 2
+  PARTS 3
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
     lockstep.kvsm.znodes.znodes lockstep.runtime.crc32c lockstep.runtime.group.bootstrap.bootstrap

@@ -1,9 +1,14 @@
 #include "sim/member/checks/floods.h"
 
+#include <algorithm>
+#include <type_traits>
+
 #include "absl/strings/str_cat.h"
 #include "runtime/limits/memory_budget.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
+#include "sim/excuses.h"
+#include "sim/member/checks/dense_load.h"
 #include "sim/member/clients/workload.h"
 #include "sim/member/command_line.h"
 
@@ -17,10 +22,10 @@ constexpr int64_t kPatienceMicros = 60'000'000;
 constexpr int64_t kRoundMicros = 2'000;
 constexpr size_t kLargeBytes = 60'000;
 
-// So many concurrent writes would make a history undecidable, so they go to a key that nobody reads.
+// So many concurrent writes would make a history undecidable, so the reads of their key are checked by revisions.
 etcdserverpb::PutRequest SmallPut() {
   etcdserverpb::PutRequest put;
-  put.set_key(absl::StrCat(kRegistersBegin, "load"));
+  put.set_key(kLoadKey);
   put.set_value("0");
   return put;
 }
@@ -99,12 +104,27 @@ void Floods::SendPatiently(Method method, const google::protobuf::Message& reque
   method.patience_micros = kPatienceMicros;
   ++open_;
   api_.Call<Response>(host_, kWriter, method, request,
-                      [this](const runtime::RpcStatus& status, const auto&) { EndPatientCall(status); });
+                      [this, acknowledged = acknowledged_](const runtime::RpcStatus& status, const auto& responses) {
+                        if constexpr (std::is_same_v<Response, etcdserverpb::RangeResponse>) {
+                          if (status.ok()) CheckFreshRead(context_.world, host_, acknowledged, responses.front());
+                        } else if constexpr (std::is_same_v<Response, etcdserverpb::PutResponse>) {
+                          if (status.ok()) ReadBack(responses.front().header().revision());
+                        }
+                        EndPatientCall(status);
+                      });
+}
+
+void Floods::ReadBack(int64_t revision) {
+  acknowledged_ = std::max(acknowledged_, revision);
+  etcdserverpb::RangeRequest range;
+  range.set_key(kLoadKey);
+  if (context_.world.scenario.revision != 0) SendPatiently<etcdserverpb::RangeResponse>(kRange, range);
 }
 
 void Floods::EndPatientCall(const runtime::RpcStatus& status) {
   --open_;
-  if (context_.processes_started != processes_ || !host_.is_listening()) return;
+  if (Take(context_.world, Excuse::kRestartInFlood, context_.processes_started != processes_ || !host_.is_listening()))
+    return;
   CheckMemory();
   // A token lasts for only a few seconds, and a flood on a slow link may cost the leader its place.
   const bool is_lost = status.text.starts_with(kvsm::InfoOf(kvsm::Error::kTooManyRequests).text) ||

@@ -30,6 +30,8 @@ class Floods {
   void SendLastingFlood(int64_t rounds);
   template <typename Response>
   void SendPatiently(Method method, const google::protobuf::Message& request);
+  // Reads the key in the midst of the flood, now that its write of `revision` has been acknowledged.
+  void ReadBack(int64_t revision);
   void EndPatientCall(const runtime::RpcStatus& status);
   void CheckMemory();
 
@@ -40,6 +42,7 @@ class Floods {
   std::list<runtime::Http2Client> connections_;
   uint64_t processes_ = 0;  // This many processes had started when the flood began.
   int64_t open_ = 0;
+  int64_t acknowledged_ = 0;
   runtime::Timer timer_;
 };
 

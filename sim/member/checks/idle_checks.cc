@@ -4,10 +4,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/image.h"
 #include "runtime/limits/memory_budget.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/clients/monitor.h"
+#include "sim/server_disk.h"
 
 namespace lockstep::sim::member {
 
@@ -39,6 +41,17 @@ bool LacksSnapshots(const Host& host) {
   const State& state = *host.state();
   const uint64_t interval = state.options.snapshot_interval_entries;
   return interval != 0 && state.applied_index > state.snapshot.last_included.index + 2 * interval;
+}
+
+std::optional<std::string> ImageOf(const Host& host) {
+  try {
+    kvsm::Image image(host.store());
+    std::string bytes;
+    for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
+    return bytes;
+  } catch (const ProcessExit&) {
+    return std::nullopt;
+  }
 }
 
 }  // namespace lockstep::sim::member

@@ -1,7 +1,9 @@
-// These checks find what a member leaks. A leak does no visible harm within a run, but stops a real member in the end.
+// These functions inspect a member from outside its process. Two of them find leaks, which do no visible harm within a
+// run, but stop a real member in the end.
 #ifndef LOCKSTEP_SIM_MEMBER_CHECKS_IDLE_CHECKS_H_
 #define LOCKSTEP_SIM_MEMBER_CHECKS_IDLE_CHECKS_H_
 
+#include <optional>
 #include <string>
 
 #include "sim/member/host.h"
@@ -14,6 +16,9 @@ std::string FindClientResource(const Host& host);
 
 // Returns true if the member is several snapshots behind. Requires: host.is_listening().
 bool LacksSnapshots(const Host& host);
+
+// Returns the member's whole state, or nothing if the member finds damage in its files, and exits.
+std::optional<std::string> ImageOf(const Host& host);
 
 }  // namespace lockstep::sim::member
 

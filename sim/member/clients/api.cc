@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "kvsm/api/auth.pb.h"
 #include "server/http/http2_client.h"
+#include "sim/excuses.h"
 #include "sim/member/clients/rpc_response.h"
 
 namespace lockstep::sim::member {
@@ -43,6 +44,11 @@ void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
 }  // namespace
 
 bool Is(const RpcStatus& status, kvsm::Error error) { return status.text == kvsm::InfoOf(error).text; }
+
+bool NeedsLogin(const RpcStatus& status) {
+  return Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||
+         Is(status, kvsm::Error::kAuthOldRevision);
+}
 
 bool HadNoEffect(const RpcStatus& status) {
   // A refused connection has no effect either. It is recognized by its error text, which MemoryNetwork ends with
@@ -110,12 +116,11 @@ void Api::Start(const Host& host, const std::string& user, const Method& method,
     const bool is_refusal =
         may_be_invalid && (status.code == RpcCode::kUnknown || status.code == RpcCode::kUnimplemented);
     const bool is_alarm = context_.clients_raise_alarms && Is(status, kvsm::Error::kCorrupt);
-    if (IsInternal(status.code) && !is_refusal && !is_alarm && !context_.IsInjectedIoError(status.text)) {
+    if (IsInternal(status.code) && !is_refusal && !is_alarm &&
+        !Take(context_.world, Excuse::kInjectedError, context_.IsInjectedIoError(status.text))) {
       context_.world.Fail("WellFormedResponses", {host.number(), 0}, absl::StrCat(name, " fails with: ", status.text));
     }
-    const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||
-                             Is(status, kvsm::Error::kAuthOldRevision);
-    if (needs_login && !user.empty() && host.generation() == generation) LogIn(host, user);
+    if (NeedsLogin(status) && !user.empty() && host.generation() == generation) LogIn(host, user);
     done(status);
   };
   if (method.kind == Method::Kind::kUnary && context_.world.choices.Below(4) != 3) {
@@ -150,7 +155,7 @@ void Api::CallOnOwnConnection(const Host& host, const std::string& user, const M
                               AddResponse add_response, Finish finish) {
   Choices& choices = context_.world.choices;
   const bool streams = method.kind != Method::Kind::kUnary;
-  const bool is_grpc = method.json_path == nullptr || requests.size() > 1 || choices.Below(4) == 3;
+  const bool is_grpc = !uses_json_ || method.json_path == nullptr || requests.size() > 1 || choices.Below(4) == 3;
   HttpCall call{.protocol = is_grpc ? Protocol::kHttp2 : static_cast<Protocol>(choices.Below(3)),
                 .address = ClientAddress(host.number(), *host.cluster()),
                 .target = is_grpc ? method.grpc_name : method.json_path};

@@ -57,6 +57,8 @@ inline constexpr const char* kGuest = "guest";
 bool Is(const runtime::RpcStatus& status, kvsm::Error error);
 // Returns true if a call with this status has certainly had no effect.
 bool HadNoEffect(const runtime::RpcStatus& status);
+// Returns true if the call has lacked a valid token. Api then logs in for later calls.
+bool NeedsLogin(const runtime::RpcStatus& status);
 
 class Api {
  public:
@@ -91,6 +93,8 @@ class Api {
   void Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
              std::function<bool(const HttpResult&)> is_enough = nullptr);
 
+  // Makes later calls avoid the JSON gateway.
+  void UseOnlyGrpc() { uses_json_ = false; }
   // Makes later calls open new connections.
   void Reconnect() { channels_.clear(); }
 
@@ -114,6 +118,7 @@ class Api {
   std::map<Login, std::string> tokens_;
   std::set<Login> logging_in_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Channel>> channels_;  // The key is address and user.
+  bool uses_json_ = true;
   uint64_t next_id_ = 1;
   std::map<uint64_t, std::shared_ptr<Channel>> channel_calls_;  // Each call keeps its channel alive.
   std::map<uint64_t, std::unique_ptr<OpenFetch>> fetches_;

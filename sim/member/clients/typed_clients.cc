@@ -64,7 +64,8 @@ class TypedClients::Client final : public Host::Guest {
     if (kind < 11) return UseLock(client_);
     if (kind == 11) return ObserveElection(client_);
     if (kind == 12) return UseLease(client_);
-    RunTypedErrand(client_, owner_.fleet_);
+    // An errand may move the leadership, which only a disturbance may do in a calm run.
+    if (!client_.context.world.scenario.has_disturbances()) RunTypedErrand(client_, owner_.fleet_);
   }
 
   TypedClients& owner_;

@@ -19,6 +19,7 @@
 #include "sim/member/process.h"
 #include "sim/process/client_computer.h"
 #include "sim/process/step_queue.h"
+#include "sim/promises.h"
 #include "sim/service/disk_application.h"
 #include "sim/service/reload_check.h"
 #include "sim/zookeeper/ledger.h"
@@ -260,12 +261,14 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
       if (client == nullptr || (stream != nullptr && stream->timeout_millis < client->timeout_millis)) client = stream;
     }
     CheckStall(*host, client != nullptr, progress);
-    const runtime::Headway headway = host->server()->daemon()->group().headway();
+    const EntryTimer& entries = host->process()->entries();
+    // An election timeout grows to 3/2 of a silence, which a member notices after up to two timeouts.
+    const int64_t silence_micros = entries.leaderless_micros() + 2 * world_.scenario.election_timeout_micros;
     const int64_t timeout_millis = client == nullptr ? options.session_timeout_millis_max : client->timeout_millis;
-    const int64_t grace_millis = std::max<int64_t>(options.cut_off_millis, 2 * headway.timeout_micros / 1000);
+    const int64_t grace_millis = std::max<int64_t>(options.cut_off_millis, 3 * silence_micros / 1000);
     const int64_t millis =
         std::max(options.lease_millis + std::min(grace_millis, timeout_millis / 2), timeout_millis * 2 / 3);
-    const int64_t latency_micros = headway.latency_micros;
+    const int64_t latency_micros = entries.entry_micros();
     const auto with_drift = [this](int64_t micros) { return micros * 1'000'000 / (1'000'000 - zk_.drift_ppm_max); };
     const int64_t tick_micros = with_drift(options.lease_millis / 4 * 1000);
     const int64_t cut_off_micros = with_drift(millis * 1000 + 3 * latency_micros) + tick_micros;
@@ -290,12 +293,13 @@ void ZooKeeperClients::Parts::CheckStall(const Host& host, bool has_clients, Pro
   const bool is_stalled = has_clients && state.commit_index > state.applied_index && !host.store()->is_applying() &&
                           voters.size() > (voters.contains(state.id) ? 1U : 0U) &&
                           host.process()->tasks().paused_until() < world_.now - kCheckMicros;
-  const int64_t latency_micros = host.server()->daemon()->group().headway().latency_micros;
+  const int64_t latency_micros = host.process()->entries().entry_micros();
   const bool is_same = std::exchange(progress.position, {state.applied_index, latency_micros}) ==
                        std::pair(state.applied_index, latency_micros);
   progress.stalled_micros =
       is_stalled && is_same ? progress.stalled_micros + kCheckMicros * (1'000'000 - zk_.drift_ppm_max) / 1'000'000 : 0;
   const int64_t tick_micros = int64_t{zk_.options.lease_millis} * 1000 / 8;
+  if (progress.stalled_micros > 2 * world_.scenario.election_timeout_micros) Exercise(world_, "stalled with sessions");
   if (progress.stalled_micros <= 4 * (world_.scenario.election_timeout_micros + latency_micros) + tick_micros) return;
   world_.Fail("StalledMemberDrops", {host.number(), 0},
               absl::StrCat("the member has not applied entry ", state.applied_index + 1, " for ",

@@ -1,0 +1,69 @@
+// EntryTimer measures with the simulator's clock how slow a node's world has been lately. Bounds that allow for slow
+// disks and links use it, so that a wrong estimate of the product cannot loosen its own check.
+#ifndef LOCKSTEP_SIM_ENTRY_TIMER_H_
+#define LOCKSTEP_SIM_ENTRY_TIMER_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+
+#include "core/state.h"
+
+namespace lockstep::sim {
+
+class EntryTimer {
+ public:
+  // Call this after each task of the node.
+  void Observe(int64_t now_micros, const State& state) {
+    const Index last = state.log.last_index();
+    if (std::exchange(last_index_, last) < last) arrivals_.push_back({last, now_micros});
+    while (!arrivals_.empty() && arrivals_.back().index > last) arrivals_.pop_back();
+    for (; !arrivals_.empty() && arrivals_.front().index <= state.applied_index; arrivals_.pop_front())
+      Count(now_micros - arrivals_.front().micros);
+    const bool writes = state.storage.pending_vote_write != 0 || !state.storage.pending_log_writes.empty();
+    // An entry takes the leader's write and a follower's.
+    if (const auto micros = EndPeriod(now_micros, writes, writing_since_)) Count(2 * *micros);
+    if (const auto micros = EndPeriod(now_micros, state.leader == kNoNode, leaderless_since_))
+      leaderless_micros_ = std::max(leaderless_micros_, *micros);
+  }
+
+  // Returns the longest time that a recent entry has taken from its arrival in the log until it was applied.
+  int64_t entry_micros() const { return std::max(slowest_micros_, earlier_slowest_micros_); }
+  // Returns the longest time after which the node has found a leader.
+  int64_t leaderless_micros() const { return leaderless_micros_; }
+
+ private:
+  static constexpr uint64_t kSamplesPerPeriod = 32;
+
+  struct Arrival {
+    Index index;
+    int64_t micros;
+  };
+
+  // Returns the length of a period that has just ended.
+  static std::optional<int64_t> EndPeriod(int64_t now_micros, bool lasts, std::optional<int64_t>& since) {
+    const std::optional<int64_t> begin =
+        std::exchange(since, lasts ? std::optional(since.value_or(now_micros)) : std::nullopt);
+    return begin.has_value() && !lasts ? std::optional(now_micros - *begin) : std::nullopt;
+  }
+
+  void Count(int64_t micros) {
+    if (++samples_ % kSamplesPerPeriod == 0) earlier_slowest_micros_ = std::exchange(slowest_micros_, 0);
+    slowest_micros_ = std::max(slowest_micros_, micros);
+  }
+
+  Index last_index_ = 0;
+  std::deque<Arrival> arrivals_;
+  std::optional<int64_t> writing_since_;
+  std::optional<int64_t> leaderless_since_;
+  uint64_t samples_ = 0;
+  int64_t slowest_micros_ = 0;
+  int64_t earlier_slowest_micros_ = 0;
+  int64_t leaderless_micros_ = 0;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_ENTRY_TIMER_H_

@@ -1,0 +1,56 @@
+// Stream is a streaming call on a connection of its own, which lasts until the member or its owner ends it.
+#ifndef LOCKSTEP_SIM_MEMBER_CLIENTS_STREAM_H_
+#define LOCKSTEP_SIM_MEMBER_CLIENTS_STREAM_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kvsm/api/watch.pb.h"
+#include "server/http/http2_client.h"
+#include "sim/member/clients/api.h"
+
+namespace lockstep::sim::member {
+
+inline constexpr const char* kWatchMethod = "/etcdserverpb.Watch/Watch";
+inline constexpr const char* kKeepAliveMethod = "/etcdserverpb.Lease/LeaseKeepAlive";
+
+class Stream final : private runtime::RpcHandler {
+ public:
+  // `computer` outlives this object. `request` need not have its message.
+  Stream(ClientComputer& computer, const Host& host, runtime::RpcRequest request,
+         const google::protobuf::Message& first)
+      : client_(computer.tasks(), computer.tasks(), computer.network(), ClientAddress(host.number(), *host.cluster())) {
+    const std::string message = first.SerializeAsString();
+    request.message = message;
+    request.is_last = request.method != kWatchMethod && request.method != kKeepAliveMethod;
+    call_ = client_.Open(request, *this);
+  }
+
+  void Send(const google::protobuf::Message& message) { call_->Send(message.SerializeAsString()); }
+  // Returns the messages that have arrived since the last call.
+  template <typename Response>
+  std::vector<Response> Take() {
+    std::vector<Response> responses;
+    for (const std::string& message : std::exchange(messages_, {})) responses.emplace_back().ParseFromString(message);
+    return responses;
+  }
+  // Returns nothing while the call lasts.
+  const std::optional<runtime::RpcStatus>& status() const { return status_; }
+
+ private:
+  void OnMessage(std::string_view message) override { messages_.emplace_back(message); }
+  void OnEnded(const runtime::RpcStatus& status) override { status_ = status; }
+
+  runtime::Http2Client client_;
+  std::unique_ptr<runtime::OpenRpc> call_;
+  std::vector<std::string> messages_;
+  std::optional<runtime::RpcStatus> status_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_CLIENTS_STREAM_H_

@@ -1,0 +1,20 @@
+// These functions put ZooKeeper's messages into words, for traces and for reports of violations.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_EVIDENCE_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_EVIDENCE_H_
+
+#include <string>
+#include <string_view>
+
+#include "sim/zookeeper/wire.h"
+
+namespace lockstep::sim::zk {
+
+std::string Describe(znodes::OpCode op, std::string_view request);
+std::string Describe(znodes::Error error);
+std::string Describe(const Event& event);
+// Returns two responses to a request of `op`, and the first field in which they differ.
+std::string DescribeDifference(znodes::OpCode op, const Response& expected, const Response& actual);
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_EVIDENCE_H_

@@ -1,0 +1,35 @@
+#include "sim/zookeeper/evidence.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "kvsm/znodes/jute.h"
+
+namespace lockstep::sim::zk {
+namespace {
+
+std::string DataOfVersion(int32_t version) {
+  znodes::Stat stat;
+  stat.version = version;
+  std::string body;
+  znodes::JuteWriter(body).Buffer("x").NodeStat(stat);
+  return body;
+}
+
+TEST(ZooKeeperEvidenceTest, NamesTheFieldThatDiffers) {
+  const std::string expected = DataOfVersion(3);
+  const std::string actual = DataOfVersion(4);
+  const std::string text = DescribeDifference(znodes::OpCode::kGetData, {.body = expected}, {.body = actual});
+  EXPECT_TRUE(text.starts_with("\nexpected: result: Ok, data: \"x\", czxid: 0, ")) << text;
+  EXPECT_TRUE(text.ends_with("\nmodified: version: 3 -> version: 4")) << text;
+}
+
+TEST(ZooKeeperEvidenceTest, NamesAnError) {
+  EXPECT_EQ(DescribeDifference(znodes::OpCode::kDelete, {.error = znodes::Error::kNoNode}, {}),
+            "\nexpected: result: NoNode\nactual:   result: Ok\nmodified: result: NoNode -> result: Ok");
+}
+
+}  // namespace
+}  // namespace lockstep::sim::zk
