@@ -59,7 +59,9 @@ void HealthPages::TryRead(const std::shared_ptr<std::function<void(bool)>>& wait
   const auto answered = [this, waiting, end, term = node_.state().current_term,
                          leader = node_.state().leader](const Answer& answer) {
     const State& state = node_.state();
-    const bool is_electing = state.leader == kNoNode || state.leader != leader || state.current_term != term;
+    // A leader that has restarted or stepped down refuses the read before this member has given up on it.
+    const bool is_electing = state.leader == kNoNode || state.leader != leader || state.current_term != term ||
+                             answer.reason == effect::Reason::kNotLeader;
     if (answer.status.ok() || !is_electing || services_.figures().is_cut_off) return end(answer.status.ok());
     scheduler_.RunAfter(kReadAgainMicros, lifetime_.Guard([this, waiting, end] { TryRead(waiting, end); }));
   };
