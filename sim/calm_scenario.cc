@@ -46,6 +46,8 @@ void DrawCalmTiming(Choices& choices, Scenario& scenario) {
   const bool tries_others = scenario.stack() <= Stack::kFull && !scenario.by_client;
   scenario.request_timeout_micros = timeout * (tries_others || scenario.adapter_stack ? 2 : 24);
   scenario.attempts_max = 1000;
+  // The last phase awaits the end of sessions, whose timeouts are multiples of this one.
+  if (scenario.member_stack) scenario.liveness_bound_micros = 240 * timeout;
   // The last phase awaits every call, and a client waits for a lock for six of its timeouts.
   if (scenario.services) scenario.liveness_bound_micros += 6 * scenario.request_timeout_micros;
 }

@@ -241,17 +241,24 @@ void Disturbances::HandOverBesideStall() {
     const bool hangs = member.state != nullptr && member.state->applied_index < group.commit_index;
     const bool has_choice =
         group.lineup.quorum != 0 && std::popcount(group.lineup.voters) > std::max(2, group.lineup.quorum);
-    if (!hangs || !has_choice || member.server == group.lineup.leader || Survey()[member.group].term != group.term)
-      continue;
-    stack_.hand_over(member.group, group.lineup.leader);
-    Wait(timeout_micros_ / 2);
-    Exercise(world_, "handover beside a stall");
-    const uint32_t leader = Survey()[member.group].lineup.leader;
-    if (is_over() || (leader != 0 && leader != member.server && leader != group.lineup.leader)) return;
-    return FailPromise(
-        world_, "SuccessorServes", group.lineup.leader,
-        absl::StrCat(InGroup(member.group), "HandOver should choose a voter other than server ", member.server,
-                     ", whose state machine hangs, but the leader is now server ", leader));
+    if (!hangs || !has_choice) continue;
+    // A leader that hangs hands over by itself. Its successor would rather not hand back, so each of two handovers
+    // has another reason to choose the member that hangs.
+    for (int left = 2; left > 0 && !is_over(); --left) {
+      const uint32_t before = Survey()[member.group].lineup.leader;
+      if (before == 0 || before == member.server) return;
+      Wait(timeout_micros_ / 2);
+      if (is_over() || Survey()[member.group].lineup.leader != before) return;
+      stack_.hand_over(member.group, before);
+      Wait(timeout_micros_ / 2);
+      Exercise(world_, "handover beside a stall");
+      const uint32_t leader = Survey()[member.group].lineup.leader;
+      if (is_over() || (leader != 0 && leader != member.server && leader != before)) continue;
+      FailPromise(world_, "SuccessorServes", before,
+                  absl::StrCat(InGroup(member.group), "HandOver should choose a voter other than server ",
+                               member.server, ", whose state machine hangs, but the leader is now server ", leader));
+    }
+    return;
   }
 }
 
@@ -261,6 +268,14 @@ void Disturbances::AwaitAdaptation() {
   Wait(disturbance_.begin_micros + disturbance_.micros - world_.now);
   if (is_over() || stack_.moves_leaders || has_lasting_fault_) return;
   Exercise(world_, "long bursts");
+  for (const Member& member : stack_.members()) {
+    if (member.state == nullptr || member.estimates.timeout_micros > disturbance_.burst_micros) continue;
+    if (member.state->configuration().voters.size() == 1) continue;
+    FailPromise(
+        world_, "TimeoutsAdapt", member.server,
+        absl::StrCat(InGroup(member.group), "its election timeout should outlast the bursts of ",
+                     disturbance_.burst_micros / 1000, " ms, but is ", member.estimates.timeout_micros / 1000, " ms"));
+  }
   Groups groups = Survey();
   for (const auto& [id, before] : adapted) {
     if (groups[id].serves && groups[id].term == before.term) continue;
@@ -300,11 +315,14 @@ void Disturbances::AwaitRecovery() {
   const int64_t bound =
       is_predicted_ ? kPredictedRecovery * disturbance_.timeout_micros_max : world_.scenario.liveness_bound_micros;
   if (has_struck) Wait((is_predicted_ ? 1 : kAftermath) * timeout_micros_);
-  const uint64_t served = world_.counters.operations_ok;
+  const Counters& calls = world_.counters;
+  const uint64_t served = calls.operations_ok;
+  const uint64_t ended = served + calls.operations_failed + calls.operations_unknown;
   while (!is_over()) {
     std::string lag = FindLag();
-    const bool has_clients = world_.scenario.clients != 0 && !world_.scenario.application_stack;
-    if (lag.empty() && has_clients && world_.counters.operations_ok == served) lag = "no call succeeds";
+    // Clients make no calls if an operator has left them only idle groups.
+    const bool has_calls = calls.operations_invoked != ended && !world_.scenario.application_stack;
+    if (lag.empty() && has_calls && calls.operations_ok == served) lag = "no call succeeds";
     if (lag.empty()) break;
     has_given_up_ = world_.now > start + bound;
     if (has_given_up_)

@@ -136,6 +136,7 @@ constexpr Promise kAll[] = {
      "zk: expired by its member"},
     {"A silent session expires in time, even if its member has crashed", kMember, "SessionNotLate",
      "zk: expired by the log"},
+    {"Hiccups do not restart the timeout of a silent session", kMember, "PromiseKept", "dead session"},
     {"Ephemeral znodes disappear with their session", kMember, "ZnodesMatchModel", "zk: ephemeral expired"},
     {"Emptied containers and expired TTL nodes are removed", kMember, "Liveness", "zk: container or TTL gone"},
     {"Watches fire, and one-shot ones report what they missed while disconnected", kMember, "WatchesExact",

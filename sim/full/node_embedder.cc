@@ -19,7 +19,7 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   const Scenario& scenario = world_.scenario;
   if (stalls_machines()) {
     options.driver.apply_timeout_micros = scenario.election_timeout_micros;
-    options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
+    if (!scenario.has_disturbances()) options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
     // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. It is set here
     // because the scenarios that inject state machine stalls contain no clock faults of that size.
     options.derives_lease = true;
@@ -32,7 +32,7 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   const bool has_lease = options.derives_lease || scenario.options.lease_micros != 0;
   const bool mixes_timeouts = VariesSettings(scenario) && has_lease && scenario.stack() == Stack::kFull &&
                               !scenario.by_members && scenario.seed % 2 == 0;
-  if (mixes_timeouts && (number_ + life_) % 2 == 0) options.driver.election_timeout_micros *= 3;
+  if (mixes_timeouts && (number_ + life_ / 2) % 2 == 0) options.driver.election_timeout_micros *= 3;
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {
     options.state_check_micros = scenario.seed % 3 == 0 ? 0 : 4 * scenario.pace_micros();
     options.stops_if_diverged = scenario.seed % 2 == 0;

@@ -265,8 +265,8 @@ void Host::RunNextTask() {
 // The slices of a command follow each other at once, so no request would arrive between them.
 void Host::MaybeLinger() {
   TaskList& tasks = process_->tasks();
-  if (!world_.faults_on || context_.while_applying == nullptr || tasks.is_paused() || world_.choices.Below(8) != 7)
-    return;
+  if (!world_.faults_on || world_.scenario.has_disturbances()) return;
+  if (context_.while_applying == nullptr || tasks.is_paused() || world_.choices.Below(8) != 7) return;
   const int64_t delay = world_.scenario.network_delay_max_micros;
   tasks.StarveUntil(world_.now + 6 * delay, delay);
   tasks.PauseUntil(world_.now + delay);

@@ -127,7 +127,7 @@ class Simulation {
       PlanRevocation();
       PlanDeparture();
       PlanComparison();
-      if (finish(recovery_) && world_.checks.liveness) calm_->RunTrials();
+      if (finish(recovery_) && world_.checks.liveness) calm_->RunTrials(zookeeper_);
       return;
     }
     if (steady_load_.has_value()) {

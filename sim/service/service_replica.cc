@@ -234,7 +234,8 @@ void ServiceReplica::Send(NodeId peer, std::string bytes) {
 void ServiceReplica::Receive(uint64_t argument) {
   for (Packet& packet : connections_.TakeAtServer(argument, host_.life)) {
     if (held_.empty()) {
-      awaits_command_ = world_.faults_on && packet.kind == Packet::Kind::kMessage && world_.choices.Below(4) == 3;
+      awaits_command_ = world_.faults_on && !world_.scenario.has_disturbances() &&
+                        packet.kind == Packet::Kind::kMessage && world_.choices.Below(4) == 3;
       if (!awaits_command_) {
         Deliver(packet);
         continue;

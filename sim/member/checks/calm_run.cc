@@ -50,7 +50,7 @@ void CalmRun::Disturb(Nemesis& nemesis, Operator& person) {
   api_.Reconnect();
 }
 
-void CalmRun::RunTrials() {
+void CalmRun::RunTrials(ZooKeeperClients& zookeeper) {
   // A trial costs far less than the run before it.
   constexpr int kTrialsMax = 4;
   std::vector<TrialKind> kinds = LimitTrials();
@@ -59,7 +59,7 @@ void CalmRun::RunTrials() {
     const TrialKind kind = context_.Pick(kinds);
     std::erase_if(kinds, [&kind](const TrialKind& other) { return other.run == kind.run; });
     context_.Log(0, std::string("a trial begins: ") + kind.witness);
-    Trial trial(context_, fleet_, computer_, api_);
+    Trial trial(context_, fleet_, computer_, api_, zookeeper);
     trial.name = kind.witness;
     trial.Reset();
     kind.run(trial);

@@ -17,7 +17,7 @@ class CalmRun {
   // Runs the simulation through all disturbances, and until the last timed lease has ended.
   void Disturb(Nemesis& nemesis, Operator& person);
   // Runs a few trials (trial.h), after which the cluster may be unusable. Requires: all other clients have left.
-  void RunTrials();
+  void RunTrials(ZooKeeperClients& zookeeper);
 
  private:
   Context& context_;

@@ -14,6 +14,8 @@
 #include "sim/member/clients/stream.h"
 #include "sim/member/clients/workload.h"
 #include "sim/member/process.h"
+#include "sim/zookeeper/ledger.h"
+#include "sim/zookeeper/session.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -95,6 +97,26 @@ void TryIdleLease(Trial& trial) {
   trial.Require(response.count() == 1, "a lease should keep the second half of its TTL through an outage");
   trial.Await("the lease should expire after the second half of its TTL", kHalfTtlMicros + kExtensionMicros,
               [&] { return read() && response.count() == 0; });
+}
+
+// Each hiccup may extend a session by its own length, so hiccups that fill a quarter of the time cannot double it.
+void TryDeadSession(Trial& trial) {
+  zk::Session* const session = trial.zookeeper.StartIdleClient();
+  if (session == nullptr) return trial.Skip();
+  World& world = trial.context.world;
+  trial.Await("a ZooKeeper session should open", world.scenario.liveness_bound_micros,
+              [session] { return session->is_connected(); });
+  session->Stop();
+  const int64_t timeout = world.scenario.election_timeout_micros;
+  const int64_t micros_max = 2 * session->timeout_micros() + 12 * timeout;
+  const int64_t end = world.now + micros_max;
+  const zk::Ledger* const ledger = session->ledger();
+  for (const znodes::SessionId id = session->id(); !world.failed() && ledger->tree().sessions().contains(id);) {
+    trial.Require(world.now <= end, absl::StrCat("a silent session of ", session->timeout_micros() / 1000,
+                                                 " ms should expire within ", micros_max / 1000, " ms of hiccups"));
+    for (const Host* host : trial.fleet.Members()) host->process()->tasks().PauseUntil(world.now + timeout * 7 / 10);
+    trial.Sleep(timeout * 28 / 10);
+  }
 }
 
 void EnableAuth(Trial& trial) {
@@ -205,6 +227,7 @@ std::vector<TrialKind> DutyTrials() {
   return {{"automatic compaction", TryAutoCompaction},
           {"compaction near the quota", TryCompactionNearQuota},
           {"idle lease", TryIdleLease},
+          {"dead session", TryDeadSession},
           {"token expiry", TryTokenExpiry},
           {"silent client", TrySilentClient},
           {"diverged member", TryDivergence, /*is_last=*/true},

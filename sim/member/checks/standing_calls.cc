@@ -12,6 +12,7 @@ namespace lockstep::sim::member {
 namespace {
 
 constexpr const char* kObserveMethod = "/v3electionpb.Election/Observe";
+constexpr const char* kReadCheck = "/readyz/linearizable_read";
 constexpr int64_t kIdleWatch = 2;
 // A member notices its trouble within three timeouts, is patient for three more, and looks once in each.
 constexpr int64_t kTimeoutsUntilDismissal = 7;
@@ -42,7 +43,7 @@ void StandingCalls::Tick() {
     const uint32_t server = host->number();
     const Disturbance::Duty& duty = world_.disturbance.duties[server];
     const auto post = posts_.find(server);
-    if (world_.choices.Below(16) == 15) CheckHealth(*host);
+    if (world_.choices.Below(world_.disturbance.is_outage ? 2 : 16) == 1) CheckHealth(*host);
     if (post == posts_.end()) {
       if (duty.prompt_since <= world_.now) Open(*host);
       continue;
@@ -143,10 +144,14 @@ void StandingCalls::CheckDismissal(uint32_t server, const Post& post) {
 
 void StandingCalls::CheckHealth(const Host& host) {
   const uint32_t server = host.number();
-  const auto target = context_.Pick<std::string>({"/health", "/readyz", "/livez"});
+  const auto target = context_.Pick<std::string>({"/health", "/readyz", "/livez", kReadCheck});
   const bool is_cut_off = TimeoutsOfSuffering(server, Fault::kPartition) > 0 && target != "/livez";
   const auto check = [=, this, asked = world_.now](const HttpResult& result) {
-    const bool must_pass = world_.disturbance.duties[server].prompt_since + context_.pace_micros() <= asked;
+    const Disturbance::Duty& duty = world_.disturbance.duties[server];
+    // The read waits for an election as other calls do, but not for as long as a failover may take.
+    const bool is_patient =
+        target == kReadCheck && duty.succeeds_since <= asked && world_.now - asked < 2 * context_.pace_micros();
+    const bool must_pass = is_patient || duty.prompt_since + context_.pace_micros() <= asked;
     const bool must_fail = is_cut_off && TimeoutsOfSuffering(server, Fault::kPartition) > 0;
     if (must_pass) Exercise(world_, "healthy member");
     if ((!must_pass || result.status == 200) && (!must_fail || result.status == 503)) return;

@@ -11,6 +11,7 @@
 
 #include "kvsm/api/kv.pb.h"
 #include "sim/member/clients/api.h"
+#include "sim/member/clients/zookeeper_clients.h"
 #include "sim/member/fleet.h"
 
 namespace lockstep::sim::member {
@@ -18,8 +19,8 @@ namespace lockstep::sim::member {
 class Trial {
  public:
   // The arguments outlive this object.
-  Trial(Context& run, Fleet& hosts, ClientComputer& own, Api& calls)
-      : context(run), fleet(hosts), computer(own), api(calls) {}
+  Trial(Context& run, Fleet& hosts, ClientComputer& own, Api& calls, ZooKeeperClients& sessions)
+      : context(run), fleet(hosts), computer(own), api(calls), zookeeper(sessions) {}
 
   // Restarts all members with the settings that `change` makes.
   void Configure(std::function<void(runtime::Settings&)> change);
@@ -56,6 +57,7 @@ class Trial {
   Fleet& fleet;
   ClientComputer& computer;
   Api& api;
+  ZooKeeperClients& zookeeper;
   const char* name = "";  // Reports name the trial that is under way.
   bool is_skipped = false;
 

@@ -56,6 +56,11 @@ class ZooKeeperClients::Parts {
   void Start();
   void Stop();
   void StartStalledClient(const Host& host);
+  zk::Session* StartIdleClient() {
+    constexpr uint32_t kIdleClient = 199;
+    if (std::ranges::none_of(fleet_.Members(), [](const Host* host) { return HasPort(*host); })) return nullptr;
+    return &survivors_.emplace_back(zk_, kIdleClient, /*follows_clusters=*/true, zk::Session::Callbacks());
+  }
   void PlanRecovery(Procedure& recovery);
   void PlanLoad(Procedure& recovery);
   void CheckFinalState();
@@ -400,6 +405,8 @@ void ZooKeeperClients::Stop() { parts_->Stop(); }
 bool ZooKeeperClients::HasPort(const Host& host) const { return Parts::HasPort(host); }
 
 void ZooKeeperClients::StartStalledClient(const Host& host) { parts_->StartStalledClient(host); }
+
+zk::Session* ZooKeeperClients::StartIdleClient() { return parts_->StartIdleClient(); }
 
 void ZooKeeperClients::PlanRecovery(Procedure& recovery) {
   if (parts_->is_enabled()) parts_->PlanRecovery(recovery);

@@ -9,6 +9,10 @@
 #include "sim/member/fleet.h"
 #include "sim/member/operator/procedure.h"
 
+namespace lockstep::sim::zk {
+class Session;
+}  // namespace lockstep::sim::zk
+
 namespace lockstep::sim::member {
 
 class ZooKeeperClients {
@@ -29,6 +33,8 @@ class ZooKeeperClients {
   bool HasPort(const Host& host) const;
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
+  // Starts a client that only keeps a session, or returns null if the run has no ZooKeeper port. Call it at most once.
+  zk::Session* StartIdleClient();
 
   // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
   // emptied container nodes and TTL nodes are eventually removed.
