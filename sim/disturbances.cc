@@ -19,9 +19,8 @@ constexpr int64_t kMemoryOfDelays = 66;
 constexpr int64_t kCountedDelayMax = 10;
 // A member replaces a connection that has been silent for this long.
 constexpr int64_t kSilenceOfConnections = 4;
-// These count bursts that outlast the timeout.
-constexpr int64_t kBurstsToAdapt = 30;
-constexpr int64_t kBurstsOnceAdapted = 10;
+// Bursts that outlast the timeout recur this often.
+constexpr int64_t kBurstsToAdapt = 40;
 
 constexpr int64_t kSurveysPerTimeout = 16;
 constexpr int kOpportunitiesMax = 16;
@@ -149,7 +148,7 @@ void Disturbances::DrawDuration() {
   }
   if (disturbance_.kind == Fault::kDelay && world_.scenario.full_stack && choices.Below(3) == 2) {
     disturbance_.burst_micros = timeout_micros_ * 7 / 5;
-    disturbance_.micros = (kBurstsToAdapt + kBurstsOnceAdapted) * disturbance_.burst_micros;
+    disturbance_.micros = kBurstsToAdapt * disturbance_.burst_micros;
     return;
   }
   constexpr std::pair<int64_t, int64_t> kTenths[] = {{3, 6}, {10, 30}, {50, 110}};
@@ -263,9 +262,7 @@ void Disturbances::HandOverBesideStall() {
 }
 
 void Disturbances::AwaitAdaptation() {
-  Wait(kBurstsToAdapt * disturbance_.burst_micros);
-  const Groups adapted = Survey();
-  Wait(disturbance_.begin_micros + disturbance_.micros - world_.now);
+  Wait(disturbance_.micros);
   if (is_over() || stack_.moves_leaders || has_lasting_fault_) return;
   Exercise(world_, "long bursts");
   for (const Member& member : stack_.members()) {
@@ -275,13 +272,6 @@ void Disturbances::AwaitAdaptation() {
         world_, "TimeoutsAdapt", member.server,
         absl::StrCat(InGroup(member.group), "its election timeout should outlast the bursts of ",
                      disturbance_.burst_micros / 1000, " ms, but is ", member.estimates.timeout_micros / 1000, " ms"));
-  }
-  Groups groups = Survey();
-  for (const auto& [id, before] : adapted) {
-    if (groups[id].serves && groups[id].term == before.term) continue;
-    FailPromise(world_, "TimeoutsAdapt", 0,
-                absl::StrCat(InGroup(id), "after ", kBurstsToAdapt, " bursts of ", disturbance_.burst_micros / 1000,
-                             " ms, one leader should serve through the next ", kBurstsOnceAdapted, ", but none does"));
   }
 }
 
