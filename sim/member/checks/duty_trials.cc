@@ -14,8 +14,6 @@
 #include "sim/member/clients/stream.h"
 #include "sim/member/clients/workload.h"
 #include "sim/member/process.h"
-#include "sim/zookeeper/ledger.h"
-#include "sim/zookeeper/session.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -101,18 +99,17 @@ void TryIdleLease(Trial& trial) {
 
 // Each hiccup may extend a session by its own length, so hiccups that fill a quarter of the time cannot double it.
 void TryDeadSession(Trial& trial) {
-  zk::Session* const session = trial.zookeeper.StartIdleClient();
-  if (session == nullptr) return trial.Skip();
+  if (!trial.zookeeper.StartIdleClient()) return trial.Skip();
   World& world = trial.context.world;
-  trial.Await("a ZooKeeper session should open", world.scenario.liveness_bound_micros,
-              [session] { return session->is_connected(); });
-  session->Stop();
+  int64_t session_micros = 0;
+  trial.Await("a ZooKeeper session should open", world.scenario.liveness_bound_micros, [&] {
+    session_micros = trial.zookeeper.SilenceIdleClient();
+    return session_micros != 0;
+  });
   const int64_t timeout = world.scenario.election_timeout_micros;
-  const int64_t micros_max = 2 * session->timeout_micros() + 12 * timeout;
-  const int64_t end = world.now + micros_max;
-  const zk::Ledger* const ledger = session->ledger();
-  for (const znodes::SessionId id = session->id(); !world.failed() && ledger->tree().sessions().contains(id);) {
-    trial.Require(world.now <= end, absl::StrCat("a silent session of ", session->timeout_micros() / 1000,
+  const int64_t micros_max = 2 * session_micros + 12 * timeout;
+  for (const int64_t end = world.now + micros_max; !world.failed() && trial.zookeeper.HasIdleSession();) {
+    trial.Require(world.now <= end, absl::StrCat("a silent session of ", session_micros / 1000,
                                                  " ms should expire within ", micros_max / 1000, " ms of hiccups"));
     for (const Host* host : trial.fleet.Members()) host->process()->tasks().PauseUntil(world.now + timeout * 7 / 10);
     trial.Sleep(timeout * 28 / 10);

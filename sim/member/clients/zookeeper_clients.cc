@@ -56,10 +56,12 @@ class ZooKeeperClients::Parts {
   void Start();
   void Stop();
   void StartStalledClient(const Host& host);
-  zk::Session* StartIdleClient() {
+  zk::Session& idle_client() { return survivors_.back(); }
+  bool StartIdleClient() {
     constexpr uint32_t kIdleClient = 199;
-    if (std::ranges::none_of(fleet_.Members(), [](const Host* host) { return HasPort(*host); })) return nullptr;
-    return &survivors_.emplace_back(zk_, kIdleClient, /*follows_clusters=*/true, zk::Session::Callbacks());
+    if (std::ranges::none_of(fleet_.Members(), [](const Host* host) { return HasPort(*host); })) return false;
+    survivors_.emplace_back(zk_, kIdleClient, /*follows_clusters=*/true, zk::Session::Callbacks());
+    return true;
   }
   void PlanRecovery(Procedure& recovery);
   void PlanLoad(Procedure& recovery);
@@ -406,7 +408,19 @@ bool ZooKeeperClients::HasPort(const Host& host) const { return Parts::HasPort(h
 
 void ZooKeeperClients::StartStalledClient(const Host& host) { parts_->StartStalledClient(host); }
 
-zk::Session* ZooKeeperClients::StartIdleClient() { return parts_->StartIdleClient(); }
+bool ZooKeeperClients::StartIdleClient() { return parts_->StartIdleClient(); }
+
+int64_t ZooKeeperClients::SilenceIdleClient() {
+  zk::Session& client = parts_->idle_client();
+  if (!client.is_connected()) return 0;
+  client.Stop();
+  return client.timeout_micros();
+}
+
+bool ZooKeeperClients::HasIdleSession() const {
+  const zk::Session& client = parts_->idle_client();
+  return client.ledger() != nullptr && client.ledger()->tree().sessions().contains(client.id());
+}
 
 void ZooKeeperClients::PlanRecovery(Procedure& recovery) {
   if (parts_->is_enabled()) parts_->PlanRecovery(recovery);

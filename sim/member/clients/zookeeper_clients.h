@@ -9,10 +9,6 @@
 #include "sim/member/fleet.h"
 #include "sim/member/operator/procedure.h"
 
-namespace lockstep::sim::zk {
-class Session;
-}  // namespace lockstep::sim::zk
-
 namespace lockstep::sim::member {
 
 class ZooKeeperClients {
@@ -33,8 +29,12 @@ class ZooKeeperClients {
   bool HasPort(const Host& host) const;
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
-  // Starts a client that only keeps a session, or returns null if the run has no ZooKeeper port. Call it at most once.
-  zk::Session* StartIdleClient();
+  // Starts a client that only keeps a session. Returns false if the run has no ZooKeeper port. Call it at most once.
+  bool StartIdleClient();
+  // Silences that client for good and returns its session's timeout, or returns 0 if it is not connected yet.
+  int64_t SilenceIdleClient();
+  // Returns true until the session of the silenced client has expired.
+  bool HasIdleSession() const;
 
   // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
   // emptied container nodes and TTL nodes are eventually removed.
