@@ -20,7 +20,6 @@ void DrawSettings(const World& world, runtime::Settings& options) {
   draws.Declare("checks_state_at_start", &Of::checks_state_at_start);
   draws.Declare("state_check_interval_micros", &Of::state_check_interval_micros);
   draws.Declare("threshold_divisor", &Of::threshold_divisor);
-  draws.Declare("segment_bytes", &Of::segment_bytes);
   draws.Declare("learners_max", &Of::learners_max);
   draws.Draw("calls_max", &Of::calls_max, {16});
   draws.Draw("progress_notify_micros", &Of::progress_notify_micros, {300'000});

@@ -87,7 +87,7 @@ std::vector<uint64_t> SeedsAfter(std::vector<uint64_t> hints) {
   return hints;
 }
 
-// `hints` only shorten the search. They are the seeds in which this test has found the rarest settings to bind.
+// `hints` only shorten the search. They are the seeds in which this test has found settings to bind.
 void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, std::vector<uint64_t> hints) {
   const auto run = [&stack_of](uint64_t seed, Observer& observer, bool only_starts) {
     Scenario scenario = DrawScenario(seed, {.stack = stack_of(seed), .revision = kScenarioRevision});
@@ -101,7 +101,8 @@ void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, st
 
 // The stacks `full` and `service` draw the same structures.
 TEST(SettingsTest, EachOfANodeBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t seed) { return seed % 7 < 3 ? Stack::kService : Stack::kFull; }, {});
+  ExpectThatEachBinds([](uint64_t seed) { return seed % 7 < 3 ? Stack::kService : Stack::kFull; },
+                      {1, 2, 3, 4, 5, 519, 90, 47});
 }
 
 TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
@@ -109,7 +110,7 @@ TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
 }
 
 TEST(SettingsTest, EachOfAProcessWithManyGroupsBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {101, 78, 46, 39, 37, 35});
+  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {1, 2, 3, 4, 5, 101, 78, 46, 39, 37, 35});
 }
 
 TEST(SettingsTest, FindsALimitThatIsNeverMetAndOneThatIsNeverDrawn) {
