@@ -20,9 +20,10 @@ void LinkProgress::OnConnecting() {
   pinged_bytes_ = confirmed_bytes_ = sent_bytes_;
 }
 
-void LinkProgress::OnHandshakeSent() {
+void LinkProgress::OnHandshakeSent(int64_t earlier_micros) {
   stage_ = Stage::kHandshaking;
-  unanswered_ticks_ = 0;
+  round_trip_ticks_ = std::exchange(unanswered_ticks_, 0);
+  if (earlier_micros != 0) round_trip_ticks_ += earlier_micros / options_.ping_micros;
 }
 
 void LinkProgress::OnUp() {
@@ -48,11 +49,13 @@ bool LinkProgress::OnEcho() {
 absl::Status LinkProgress::Tick(size_t unsent_bytes) {
   ++silent_ticks_;
   ++unanswered_ticks_;
+  const int64_t travel_micros = 2 * round_trip_ticks_ * options_.ping_micros;
   if (stage_ != Stage::kUp) {
-    if (unanswered_ticks_ * options_.ping_micros < options_.connect_micros) return absl::OkStatus();
+    const int64_t handshake_micros = std::max(options_.connect_micros, options_.silence_micros) + travel_micros;
+    const int64_t micros_max = stage_ == Stage::kConnecting ? options_.connect_micros : handshake_micros;
+    if (unanswered_ticks_ * options_.ping_micros < micros_max) return absl::OkStatus();
     return absl::DeadlineExceededError("no connection within the time allowed");
   }
-  const int64_t travel_micros = 2 * round_trip_ticks_ * options_.ping_micros;
   if (silent_micros() > options_.silence_micros * (is_ping_behind_data() ? patience_ : 1) + travel_micros) {
     if (is_ping_behind_data()) patience_ = std::min(2 * patience_, kPatienceMax);
     return absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros() / 1000, " ms"));

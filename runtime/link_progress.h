@@ -19,13 +19,15 @@ class LinkProgress {
   struct Options {
     int64_t ping_micros = 0;
     int64_t silence_micros = 0;
-    int64_t connect_micros = 0;  // Connecting may take this long, and then the handshake may take as long again.
+    // Connecting may take this long. The handshake then gets as long or `silence_micros`, and twice what connecting
+    // took.
+    int64_t connect_micros = 0;
   };
   explicit LinkProgress(const Options& options) : options_(options) {}
 
-  // These report the stages of each connection, in this order.
+  // These report the stages of each connection, in this order. The attempt began `earlier_micros` before OnConnecting.
   void OnConnecting();
-  void OnHandshakeSent();
+  void OnHandshakeSent(int64_t earlier_micros = 0);
   void OnUp();
 
   void OnSent(uint64_t bytes) { sent_bytes_ += bytes; }

@@ -50,6 +50,15 @@ TEST_F(LinkProgressTest, ALongLinkGetsTwoRoundTripsUntilItIsShortAgain) {
   EXPECT_EQ(CountSilentTicks(), 4);
 }
 
+TEST_F(LinkProgressTest, AHandshakeGetsTwiceTheTimeOfConnectingMore) {
+  progress_.OnConnecting();
+  for (int tick = 0; tick < 5; ++tick) ASSERT_TRUE(Tick());
+  progress_.OnHandshakeSent(/*earlier_micros=*/300);
+  EXPECT_EQ(CountSilentTicks(), 19 + 2 * (5 + 30));
+  progress_.OnConnecting();
+  EXPECT_EQ(CountSilentTicks(), 19);
+}
+
 TEST_F(LinkProgressTest, ThePatienceForAnEarlierReleaseEndsWhileTheLinkIsIdle) {
   const auto count_ticks_behind_data = [this] {
     progress_.OnSent(LinkProgress::kLoadBytes);

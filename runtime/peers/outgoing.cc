@@ -23,6 +23,8 @@ Outgoing::Outgoing(Scheduler& scheduler, Entropy& entropy, Network& network, std
       address_(std::move(address)),
       options_(std::move(options)),
       callbacks_(std::move(callbacks)),
+      slow_attempt_(scheduler, options_.hello_timeout_micros,
+                    [this](std::unique_ptr<Connection> late, int64_t micros) { Adopt(std::move(late), micros); }),
       reader_(options_.frames),
       reconnect_micros_(options_.reconnect_min_micros),
       timer_(scheduler),
@@ -69,14 +71,22 @@ bool Outgoing::lags() const { return unconfirmed_bytes() >= (progress_.is_backlo
 
 bool Outgoing::is_loaded() const { return unconfirmed_bytes() >= LinkProgress::kLoadBytes; }
 
-void Outgoing::Connect() {
+void Outgoing::Begin(std::unique_ptr<Connection> connection) {
   // A token that outlived its connection would keep its message from being sent again.
   LOCKSTEP_CHECK(stage_ != Stage::kUp && unpinged_tokens_.empty() && pinged_tokens_.empty());
   stage_ = Stage::kConnecting;
   reader_ = FrameReader(options_.frames);
   progress_.OnConnecting();
-  connection_ = network_.Connect(address_, *this);
+  connection_ = std::move(connection);
   timer_.Set(options_.ping_micros, [this] { Test(); });
+}
+
+// An attempt that had run out of time has succeeded, and replaces any later one.
+void Outgoing::Adopt(std::unique_ptr<Connection> connection, int64_t micros) {
+  LOCKSTEP_CHECK(stage_ == Stage::kIdle || stage_ == Stage::kConnecting);
+  connection->SetHandler(*this);
+  Begin(std::move(connection));
+  Greet(micros);
 }
 
 void Outgoing::PeerIsThere() {
@@ -97,15 +107,16 @@ void Outgoing::CheckVersion() {
   if (const absl::Status status = callbacks_.check_version(peer_version_); !status.ok()) End(status);
 }
 
-void Outgoing::OnConnected() {
+void Outgoing::Greet(int64_t earlier_micros) {
   if (connection_ == nullptr) return;
+  slow_attempt_.Drop();
   const std::string name = connection_->peer_name();
   if (!options_.certificate_name.empty() && !name.empty() && name != options_.certificate_name) {
     return End(absl::PermissionDeniedError(
         absl::StrCat(address_, " shows the certificate of ", name, ", not of ", options_.certificate_name)));
   }
   stage_ = Stage::kGreeting;
-  progress_.OnHandshakeSent();
+  progress_.OnHandshakeSent(earlier_micros);
   connection_->Write({EncodeHello(options_.hello)});
 }
 
@@ -137,7 +148,8 @@ void Outgoing::OnProgress() {
 // While a connection is being made, and while it is up.
 void Outgoing::Test() {
   LOCKSTEP_CHECK(stage_ != Stage::kIdle && connection_ != nullptr);
-  if (const absl::Status status = progress_.Tick(connection_->unsent_bytes()); !status.ok()) return End(status);
+  if (const absl::Status status = progress_.Tick(connection_->unsent_bytes()); !status.ok())
+    return End(status, /*may_be_slow=*/stage_ == Stage::kConnecting);
   if (progress_.is_backlogged()) ++backlog_steps_;
   if (progress_.TakePing()) {
     LOCKSTEP_CHECK(pinged_tokens_.empty());
@@ -212,12 +224,13 @@ void Outgoing::DropQueues() {
   }
 }
 
-void Outgoing::End(const absl::Status& why) {
+void Outgoing::End(const absl::Status& why, bool may_be_slow) {
   if (connection_ == nullptr) return;
   const bool was_up = stage_ == Stage::kUp;
   stage_ = Stage::kIdle;
   // This may be a call of the connection itself.
   ended_ = std::move(connection_);
+  if (may_be_slow) slow_attempt_.Offer(ended_);
   unpinged_tokens_.clear();
   pinged_tokens_.clear();
   // What waits is old by the time of the next connection.

@@ -22,6 +22,7 @@
 #include "runtime/link_progress.h"
 #include "runtime/network.h"
 #include "runtime/payload.h"
+#include "runtime/peers/slow_attempt.h"
 
 namespace lockstep::runtime {
 
@@ -94,7 +95,7 @@ class Outgoing final : private ConnectionHandler {
     uint64_t end_offset = 0;  // This was sent_bytes() once the connection had taken the frame.
   };
 
-  void OnConnected() override;
+  void OnConnected() override { Greet(/*earlier_micros=*/0); }
   std::span<char> SpaceForBytes() override { return reader_.Space(); }
   void OnBytes(size_t count) override;
   void OnProgress() override;
@@ -110,12 +111,15 @@ class Outgoing final : private ConnectionHandler {
   void ForgetOldest();
   // Drops the queued frames, but keeps the repeatable ones.
   void DropQueues();
-  void Connect();
+  void Connect() { Begin(network_.Connect(address_, *this)); }
+  void Begin(std::unique_ptr<Connection> connection);
+  void Adopt(std::unique_ptr<Connection> connection, int64_t micros);
+  void Greet(int64_t earlier_micros);
   void TakeReply(const Frame& frame);
   void Test();
   void Pump();
   void Refill();
-  void End(const absl::Status& why);
+  void End(const absl::Status& why, bool may_be_slow = false);
 
   Entropy& entropy_;
   Network& network_;
@@ -126,6 +130,7 @@ class Outgoing final : private ConnectionHandler {
   Stage stage_ = Stage::kIdle;
   std::unique_ptr<Connection> connection_;
   std::unique_ptr<Connection> ended_;  // Ended within one of its own calls: let go later.
+  SlowAttempt slow_attempt_;
   FrameReader reader_;
   std::deque<Queued> urgent_;
   std::deque<Queued> others_;

@@ -1,4 +1,5 @@
 // This file implements the connections that other nodes make to Peers: their handshake, and the frames that they bring.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,7 +25,7 @@ Peers::Incoming::Incoming(Peers& peers, uint64_t number, std::unique_ptr<Connect
       reader_(kHelloFrameLimits),
       timer_(peers.scheduler_) {
   connection_->SetHandler(*this);
-  timer_.Set(peers_.options_.hello_timeout_micros,
+  timer_.Set(std::max(peers_.options_.hello_timeout_micros, peers_.options_.silence_micros),
              [this] { peers_.Drop(this, absl::DeadlineExceededError("no hello within the time allowed")); });
 }
 

@@ -138,6 +138,25 @@ TEST_F(PeersTest, AConnectionOutlastsASuddenDelayOfThreeElectionTimeouts) {
   EXPECT_TRUE(one.lost.empty()) << one.trouble;
 }
 
+TEST_F(PeersTest, AConnectionOpensAlthoughARoundTripOutlastsAnAttempt) {
+  one.options.FitToElectionTimeout(1'000'000);
+  one.peers = std::make_unique<Peers>(clock, one.entropy, one.host, one.options, &one);
+  one.peers->SetReceiver(7, &one);
+  two->options.FitToElectionTimeout(1'000'000);
+  two->peers.reset();
+  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
+  ASSERT_TRUE(two->peers->Listen().ok());
+  two->peers->SetReceiver(7, two.get());
+  lines.delay_micros = 1'500'000;
+  Meet();
+  for (uint64_t round = 1; round <= 80; ++round) {
+    one.peers->Send(Beat(round));
+    clock.Advance(100'000);
+  }
+  EXPECT_EQ(one.connected, 1) << one.trouble;
+  EXPECT_FALSE(two->received.empty());
+}
+
 TEST_F(PeersTest, OnlyAPeerWhoseConnectionsCloseAndWhosePortRefusesIsGone) {
   const auto talk = [this] {
     one.peers->Send(Beat(1));

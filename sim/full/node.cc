@@ -130,7 +130,7 @@ runtime::GroupOptions StackNode::MakeOptions() const {
   options.segment_bytes = scenario.segment_bytes;
   options.reconnect_min_micros = std::max<int64_t>(1, election / 25);
   options.reconnect_max_micros = election;
-  options.hello_timeout_micros = (scenario.steady_load ? 8 : 2) * election;  // The default is eight.
+  options.hello_timeout_micros = (scenario.steady_load ? 8 : 2) * election;
   options.member_poll_micros = election;
   options.driver.core = scenario.options;
   options.driver.election_timeout_micros = election;

@@ -821,7 +821,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/objects/stored_objects.cc runtime/objects/stored_objects.h runtime/peers/group_transport.h
     runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
     runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/peers_incoming.cc runtime/peers/peers_notes.cc
-    runtime/peers/peers_parts.h runtime/peers/topic.h runtime/rocks/background_work.h
+    runtime/peers/peers_parts.h runtime/peers/slow_attempt.h runtime/peers/topic.h runtime/rocks/background_work.h
     runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc
     runtime/rocks/disk_tables.h runtime/rocks/manifest_tail.cc runtime/rocks/manifest_tail.h
     runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h runtime/rocks/rocksdb_options.cc
@@ -1026,49 +1026,50 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/stall_check.h sim/full/stored_state.cc sim/full/stored_state.h sim/full/strangers.cc sim/full/strangers.h
     sim/full/survivor.cc sim/full/survivor.h sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc
     sim/full/wires.h sim/member/checks/calm_run.cc sim/member/checks/calm_run.h sim/member/checks/dense_load.cc
-    sim/member/checks/dense_load.h sim/member/checks/duty_trials.cc sim/member/checks/floods.cc
-    sim/member/checks/floods.h sim/member/checks/idle_checks.cc sim/member/checks/idle_checks.h
-    sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h sim/member/checks/limit_trials.cc
-    sim/member/checks/older_log.cc sim/member/checks/older_log.h sim/member/checks/standing_calls.cc
-    sim/member/checks/standing_calls.h sim/member/checks/steady_load.cc sim/member/checks/steady_load.h
-    sim/member/checks/timed_leases.cc sim/member/checks/timed_leases.h sim/member/checks/trial.cc
-    sim/member/checks/trial.h sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h
-    sim/member/checks/typed_model.cc sim/member/checks/typed_model.h sim/member/clients/administrator.cc
-    sim/member/clients/administrator.h sim/member/clients/api.cc sim/member/clients/api.h
-    sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc
-    sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h sim/member/clients/careless_clients.cc
-    sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc
-    sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc
-    sim/member/clients/lock_clients.h sim/member/clients/monitor.cc sim/member/clients/monitor.h
-    sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc
-    sim/member/clients/stalled_client.h sim/member/clients/stream.h sim/member/clients/typed_clients.cc
-    sim/member/clients/typed_clients.h sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc
-    sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h
-    sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc
-    sim/member/clients/typed_registers.h sim/member/clients/visitors.cc sim/member/clients/visitors.h
-    sim/member/clients/watcher.cc sim/member/clients/watcher.h sim/member/clients/workload.cc
-    sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h
-    sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h
-    sim/member/goals.h sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h
-    sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc
-    sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc sim/member/operator/operator.cc
-    sim/member/operator/operator.h sim/member/operator/outages.cc sim/member/operator/outages.h
-    sim/member/operator/procedure.cc sim/member/operator/procedure.h sim/member/operator/restore_command.cc
-    sim/member/operator/restore_command.h sim/member/operator/site.cc sim/member/operator/site.h
-    sim/member/operator/site_host.cc sim/member/operator/site_host.h sim/member/operator/wrong_files.cc
-    sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h
-    sim/member/process.cc sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc
-    sim/multi/admin_command.h sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc
-    sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h
-    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/limit_trials.cc sim/multi/machines.cc
-    sim/multi/machines.h sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc
-    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
-    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
-    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/quiet_periods.cc
-    sim/multi/recovery.cc sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h
-    sim/multi/rollback.cc sim/multi/seeds_main.cc sim/multi/settings.cc sim/multi/simulation.cc sim/multi/simulation.h
-    sim/multi/site.cc sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h sim/multi/slow_transfers.cc
+    sim/member/checks/dense_load.h sim/member/checks/disturbance_trials.cc sim/member/checks/duty_trials.cc
+    sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
+    sim/member/checks/idle_checks.h sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h
+    sim/member/checks/limit_trials.cc sim/member/checks/older_log.cc sim/member/checks/older_log.h
+    sim/member/checks/standing_calls.cc sim/member/checks/standing_calls.h sim/member/checks/steady_load.cc
+    sim/member/checks/steady_load.h sim/member/checks/timed_leases.cc sim/member/checks/timed_leases.h
+    sim/member/checks/trial.cc sim/member/checks/trial.h sim/member/checks/typed_backlog.cc
+    sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
+    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
+    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
+    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h
+    sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc
+    sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h
+    sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h sim/member/clients/monitor.cc
+    sim/member/clients/monitor.h sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h
+    sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h sim/member/clients/stream.h
+    sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h sim/member/clients/typed_context.h
+    sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc
+    sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h
+    sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h sim/member/clients/visitors.cc
+    sim/member/clients/visitors.h sim/member/clients/watcher.cc sim/member/clients/watcher.h
+    sim/member/clients/workload.cc sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc
+    sim/member/clients/zookeeper_clients.h sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc
+    sim/member/context.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
+    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h
+    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc
+    sim/member/operator/operator.cc sim/member/operator/operator.h sim/member/operator/outages.cc
+    sim/member/operator/outages.h sim/member/operator/procedure.cc sim/member/operator/procedure.h
+    sim/member/operator/restore_command.cc sim/member/operator/restore_command.h sim/member/operator/site.cc
+    sim/member/operator/site.h sim/member/operator/site_host.cc sim/member/operator/site_host.h
+    sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc
+    sim/member/operator/zookeeper_import.h sim/member/process.cc sim/member/process.h sim/member/run.cc
+    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
+    sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc
+    sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
+    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
+    sim/multi/host.h sim/multi/limit_trials.cc sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
+    sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
+    sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
+    sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/quiet_periods.cc sim/multi/recovery.cc
+    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/rollback.cc
+    sim/multi/seeds_main.cc sim/multi/settings.cc sim/multi/simulation.cc sim/multi/simulation.h sim/multi/site.cc
+    sim/multi/site.h sim/multi/site_host.cc sim/multi/site_host.h sim/multi/slow_transfers.cc
     sim/multi/space_checks.cc sim/multi/space_checks.h sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc
     sim/multi/workload.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
     sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
@@ -1503,17 +1504,17 @@ lockstep_library(lockstep.sim.multi.multi
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement)
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
-  SOURCES checks/calm_run.cc checks/dense_load.cc checks/duty_trials.cc checks/floods.cc checks/idle_checks.cc
-    checks/late_sessions.cc checks/limit_trials.cc checks/older_log.cc checks/standing_calls.cc checks/steady_load.cc
-    checks/timed_leases.cc checks/trial.cc checks/typed_backlog.cc checks/typed_model.cc clients/administrator.cc
-    clients/api.cc clients/auth_clients.cc clients/bad_requests.cc clients/careless_clients.cc
-    clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc clients/lock_clients.cc
-    clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc clients/typed_clients.cc
-    clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc clients/typed_registers.cc
-    clients/visitors.cc clients/watcher.cc clients/workload.cc clients/zookeeper_clients.cc host.cc nemesis.cc
-    operator/etcd_wal.cc operator/file_mistakes.cc operator/older_copies.cc operator/operator.cc operator/outages.cc
-    operator/procedure.cc operator/restore_command.cc operator/site.cc operator/site_host.cc operator/wrong_files.cc
-    operator/zookeeper_import.cc run.cc simulation.cc
+  SOURCES checks/calm_run.cc checks/dense_load.cc checks/disturbance_trials.cc checks/duty_trials.cc checks/floods.cc
+    checks/idle_checks.cc checks/late_sessions.cc checks/limit_trials.cc checks/older_log.cc checks/standing_calls.cc
+    checks/steady_load.cc checks/timed_leases.cc checks/trial.cc checks/typed_backlog.cc checks/typed_model.cc
+    clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
+    clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc
+    clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc
+    clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc
+    clients/typed_registers.cc clients/visitors.cc clients/watcher.cc clients/workload.cc clients/zookeeper_clients.cc
+    host.cc nemesis.cc operator/etcd_wal.cc operator/file_mistakes.cc operator/older_copies.cc operator/operator.cc
+    operator/outages.cc operator/procedure.cc operator/restore_command.cc operator/site.cc operator/site_host.cc
+    operator/wrong_files.cc operator/zookeeper_import.cc run.cc simulation.cc
   PARTS 3
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm lockstep.kvsm.znodes.model.model
