@@ -19,8 +19,9 @@ constexpr int64_t kMemoryOfDelays = 66;
 constexpr int64_t kCountedDelayMax = 10;
 // A member replaces a connection that has been silent for this long.
 constexpr int64_t kSilenceOfConnections = 4;
-// Bursts that outlast the timeout recur this often.
-constexpr int64_t kBurstsToAdapt = 40;
+// These count bursts that outlast the timeout.
+constexpr int64_t kBurstsToAdapt = 30;
+constexpr int64_t kBurstsOnceAdapted = 10;
 
 constexpr int64_t kSurveysPerTimeout = 16;
 constexpr int kOpportunitiesMax = 16;
@@ -94,6 +95,11 @@ void Disturbances::Wait(int64_t micros) {
 
 void Disturbances::CheckForecasts() {
   Groups groups = Survey();
+  for (auto& [id, before] : watched_) {
+    // Only a write shows that a disk hangs.
+    if (disturbance_.trigger == Fault::kDiskStall && groups[id].last_index == before.last_index)
+      before.unaware_micros = world_.now - disturbance_.begin_micros;
+  }
   bool awaits_leader = false;
   std::erase_if(watched_, [&](const auto& watched) {
     const auto& [id, before] = watched;
@@ -113,7 +119,8 @@ void Disturbances::CheckForecasts() {
                                     (member.state->role == Role::kCandidate && now.term <= before.term ? 1 : 0));
     }
     const int64_t repeated = static_cast<int64_t>(std::min(elections, kElectionsPerFailoverMax) - 1);
-    const int64_t micros_max = before.forecast.failover_micros + repeated * 2 * disturbance_.timeout_micros_max;
+    const int64_t micros_max =
+        before.unaware_micros + before.forecast.failover_micros + repeated * 2 * disturbance_.timeout_micros_max;
     const int64_t micros = world_.now - disturbance_.begin_micros;
     if (micros <= micros_max) {
       awaits_leader = true;
@@ -148,7 +155,7 @@ void Disturbances::DrawDuration() {
   }
   if (disturbance_.kind == Fault::kDelay && world_.scenario.full_stack && choices.Below(3) == 2) {
     disturbance_.burst_micros = timeout_micros_ * 7 / 5;
-    disturbance_.micros = kBurstsToAdapt * disturbance_.burst_micros;
+    disturbance_.micros = (kBurstsToAdapt + kBurstsOnceAdapted) * disturbance_.burst_micros;
     return;
   }
   constexpr std::pair<int64_t, int64_t> kTenths[] = {{3, 6}, {10, 30}, {50, 110}};
@@ -262,7 +269,9 @@ void Disturbances::HandOverBesideStall() {
 }
 
 void Disturbances::AwaitAdaptation() {
-  Wait(disturbance_.micros);
+  Wait(kBurstsToAdapt * disturbance_.burst_micros);
+  const Groups adapted = Survey();
+  Wait(disturbance_.begin_micros + disturbance_.micros - world_.now);
   if (is_over() || stack_.moves_leaders || has_lasting_fault_) return;
   Exercise(world_, "long bursts");
   for (const Member& member : stack_.members()) {
@@ -272,6 +281,13 @@ void Disturbances::AwaitAdaptation() {
         world_, "TimeoutsAdapt", member.server,
         absl::StrCat(InGroup(member.group), "its election timeout should outlast the bursts of ",
                      disturbance_.burst_micros / 1000, " ms, but is ", member.estimates.timeout_micros / 1000, " ms"));
+  }
+  Groups groups = Survey();
+  for (const auto& [id, before] : adapted) {
+    if (groups[id].serves && groups[id].term == before.term) continue;
+    FailPromise(world_, "TimeoutsAdapt", 0,
+                absl::StrCat(InGroup(id), "after ", kBurstsToAdapt, " bursts of ", disturbance_.burst_micros / 1000,
+                             " ms, one leader should serve through the next ", kBurstsOnceAdapted, ", but none does"));
   }
 }
 

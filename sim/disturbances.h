@@ -3,7 +3,7 @@
 //
 // - NoNeedlessElection: the leader stays, unless the disturbance is a reason to replace it.
 // - FailoverInTime: if it is, another leader commits within the time of the forecast (forecast.h).
-// - TimeoutsAdapt: delays that recur lengthen the members' election timeouts.
+// - TimeoutsAdapt: delays that recur soon stop causing elections, even if they outlast the configured timeout.
 // - SuccessorServes: a leader that hands over passes a member by whose state machine hangs.
 // - NoCallFails, CallsPrompt: calls through the surviving servers succeed, and wait only for a leader (disturbance.h).
 // - RecoversUnderLoad, StatesAgree: in every quiet period, all members catch up, stay level and have the same state.
@@ -66,6 +66,7 @@ class Disturbances {
     Index commit_index = 0;
     bool serves = false;  // The leader has committed an entry of its term.
     Forecast forecast;
+    int64_t unaware_micros = 0;  // The leader has had no occasion to notice the disturbance for this long.
   };
   using Groups = std::map<uint64_t, Group>;
 

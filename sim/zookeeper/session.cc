@@ -41,6 +41,12 @@ void Session::Forget() {
   has_restored_watches_ = false;
 }
 
+void Session::AskForLongestTimeout() {
+  handshake_.timeout_millis = context_.options.session_timeout_millis_max;
+  timeout_micros_ = int64_t{1000} * handshake_.timeout_millis;
+  silence_micros_ = timeout_micros_ * 2 / 3;
+}
+
 void Session::Tick() {
   timer_.Set(world_.choices.Between(20'000, 100'000), [this] { Tick(); });
   if (world_.now < silent_until_micros_) return;

@@ -28,6 +28,9 @@ class Session {
   // created it. `context` outlives this object.
   Session(Context& context, uint32_t client, bool follows_clusters, Callbacks callbacks);
 
+  // Makes the first session as long as the server allows, and the client as patient as ZooKeeper's own.
+  void AskForLongestTimeout();
+
   // Send, LogIn and Close require is_connected(). `done` may be null.
   void Send(const znodes::Request& request, Connection::Done done);
   void LogIn(const Login& login);

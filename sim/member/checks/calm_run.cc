@@ -1,6 +1,8 @@
 #include "sim/member/checks/calm_run.h"
 
+#include <algorithm>
 #include <functional>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -52,9 +54,10 @@ void CalmRun::Disturb(Nemesis& nemesis, Operator& person) {
 
 void CalmRun::RunTrials(ZooKeeperClients& zookeeper) {
   // A trial costs far less than the run before it.
-  constexpr int kTrialsMax = 4;
-  std::vector<TrialKind> kinds = LimitTrials();
-  for (const TrialKind& kind : DutyTrials()) kinds.push_back(kind);
+  constexpr int kTrialsMax = 6;
+  std::vector<TrialKind> kinds;
+  for (const auto list : {LimitTrials, DutyTrials, DisturbanceTrials})
+    std::ranges::copy(list(), std::back_inserter(kinds));
   for (int left = kTrialsMax; left > 0 && !context_.world.failed(); --left) {
     const TrialKind kind = context_.Pick(kinds);
     std::erase_if(kinds, [&kind](const TrialKind& other) { return other.run == kind.run; });

@@ -99,16 +99,13 @@ void TryIdleLease(Trial& trial) {
 
 // Each hiccup may extend a session by its own length, so hiccups that fill a quarter of the time cannot double it.
 void TryDeadSession(Trial& trial) {
-  if (!trial.zookeeper.StartIdleClient()) return trial.Skip();
+  const int64_t session_micros = trial.OpenIdleSessions(1);
+  if (session_micros == 0) return trial.Skip();
   World& world = trial.context.world;
-  int64_t session_micros = 0;
-  trial.Await("a ZooKeeper session should open", world.scenario.liveness_bound_micros, [&] {
-    session_micros = trial.zookeeper.SilenceIdleClient();
-    return session_micros != 0;
-  });
+  trial.SilenceIdleSessions();
   const int64_t timeout = world.scenario.election_timeout_micros;
   const int64_t micros_max = 2 * session_micros + 12 * timeout;
-  for (const int64_t end = world.now + micros_max; !world.failed() && trial.zookeeper.HasIdleSession();) {
+  for (const int64_t end = world.now + micros_max; !world.failed() && trial.zookeeper.CountIdleSessions() != 0;) {
     trial.Require(world.now <= end, absl::StrCat("a silent session of ", session_micros / 1000,
                                                  " ms should expire within ", micros_max / 1000, " ms of hiccups"));
     for (const Host* host : trial.fleet.Members()) host->process()->tasks().PauseUntil(world.now + timeout * 7 / 10);
@@ -174,7 +171,7 @@ void TrySilentClient(Trial& trial) {
 }
 
 void TryDivergence(Trial& trial) {
-  if (trial.fleet.Members().size() < 3) return trial.Skip();
+  if (!trial.HasSpareVoter()) return trial.Skip();
   Host& host = trial.AnyMember();
   const uint64_t id = runtime::MemberOf(host.node_id());
   trial.context.clients_raise_alarms = true;
@@ -197,9 +194,8 @@ void TryDivergence(Trial& trial) {
 
 // A member sends a waiter away if its disk hangs.
 void TryDismissedWaiter(Trial& trial) {
-  Host* const host = trial.fleet.Pick(
-      [&](const Host& any) { return trial.fleet.IsMember(any) && any.state()->role != Role::kLeader; });
-  if (trial.fleet.Members().size() < 3) return trial.Skip();
+  if (!trial.HasSpareVoter()) return trial.Skip();
+  Host* const host = &trial.AnyFollower();
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(600);
   v3lockpb::LockRequest lock;

@@ -1,6 +1,7 @@
 #include "sim/member/checks/standing_calls.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -127,8 +128,11 @@ int64_t StandingCalls::TimeoutsOfSuffering(uint32_t server, Fault kind) const {
   const auto is_unheard = [&](const Host* other) {
     return other->number() == server || context_.wires.cut().contains(other->number(), server);
   };
-  const bool suffers = kind == Fault::kPartition ? std::ranges::all_of(members, is_unheard)
-                                                 : disturbance.kind == kind && Has(disturbance.victims, server);
+  // If a majority suffers, nothing is committed that the member could miss.
+  const bool is_in_minority =
+      Has(disturbance.victims, server) && std::cmp_less(2 * std::popcount(disturbance.victims), members.size());
+  const bool suffers =
+      kind == Fault::kPartition ? std::ranges::all_of(members, is_unheard) : disturbance.kind == kind && is_in_minority;
   const bool is_known = members.size() >= 3 && world_.counters.faults[Fault::kHalfOpen] == 0;
   return suffers && is_known ? (world_.now - disturbance.begin_micros) / disturbance.timeout_micros_max : 0;
 }

@@ -43,10 +43,43 @@ void Trial::Restart(const std::vector<Host*>& hosts) {
   const auto is_back = [started](const Host* host) { return host->is_ready() && host->process()->id() > started; };
   Await("the members should be ready again", context.world.scenario.liveness_bound_micros,
         [&] { return std::ranges::all_of(hosts, is_back); });
+  AwaitReady();
+}
+
+void Trial::AwaitReady() {
+  const auto serves = [](const Host* host) { return host->is_ready() && host->is_listening(); };
+  Await("the members should be ready", context.world.scenario.liveness_bound_micros,
+        [&] { return std::ranges::all_of(fleet.Serving(), serves); });
   api.Reconnect();
   etcdserverpb::RangeRequest range;
   range.set_key("trial");
   Expect<etcdserverpb::RangeResponse>(kRange, range);
+}
+
+Host& Trial::AwaitLeader() {
+  const std::vector<Host*> members = fleet.Members();
+  const auto find = [&members] { return std::ranges::find_if(members, &Host::Leads); };
+  Await("a member should lead", context.world.scenario.liveness_bound_micros, [&] { return find() != members.end(); });
+  return context.world.failed() ? *members.front() : **find();
+}
+
+Host& Trial::AnyFollower() {
+  std::vector<Host*> members = fleet.Members();
+  std::erase(members, &AwaitLeader());
+  return *context.Pick(members);
+}
+
+int64_t Trial::OpenIdleSessions(int count) {
+  if (context.world.failed() || !zookeeper.StartIdleClients(count)) return 0;
+  Await("the ZooKeeper sessions should open", context.world.scenario.liveness_bound_micros,
+        [this] { return zookeeper.AreIdleClientsConnected(); });
+  return context.world.failed() ? 0 : int64_t{1000} * context.tuning.zookeeper.session_timeout_millis_max;
+}
+
+void Trial::SilenceIdleSessions() {
+  Await("the ZooKeeper clients should be connected", context.world.scenario.liveness_bound_micros,
+        [this] { return zookeeper.AreIdleClientsConnected(); });
+  if (!context.world.failed()) zookeeper.SilenceIdleClients();
 }
 
 runtime::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Message& request,
@@ -59,7 +92,7 @@ runtime::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Mess
     api.Start(
         AnyMember(), kRoot, method, {&request}, [&response]() -> google::protobuf::Message& { return response; },
         [&status](const runtime::RpcStatus& ended) { status = ended; });
-    while (!status.has_value() && !context.world.failed()) context.RunNextTask();
+    RunUntil([&status] { return status.has_value(); });
     if (!status.has_value() || !NeedsLogin(*status)) break;
     Sleep(context.pace_micros() / 2);
   }
@@ -81,13 +114,16 @@ HttpResult Trial::Fetch(HttpCall call) {
   std::optional<HttpResult> result;
   api.Fetch(std::move(call), context.world.scenario.request_timeout_micros,
             [&result](const HttpResult& ended) { result = ended; });
-  while (!result.has_value() && !context.world.failed()) context.RunNextTask();
+  RunUntil([&result] { return result.has_value(); });
   return result.value_or(HttpResult());
 }
 
 void Trial::Sleep(int64_t micros) {
-  for (const int64_t end = context.world.now + micros; context.world.now < end && !context.world.failed();)
-    context.RunNextTask();
+  RunUntil([this, end = context.world.now + micros] { return context.world.now >= end; });
+}
+
+void Trial::RunUntil(const std::function<bool()>& is_done) {
+  while (!is_done() && !context.world.failed()) context.RunNextTask();
 }
 
 void Trial::Await(std::string_view what, int64_t micros, const std::function<bool()>& holds) {

@@ -28,7 +28,20 @@ class Trial {
   void Reset();
   // Stops one member or all of them, and waits until they serve again.
   void RestartSome();
+  // Waits until all members serve.
+  void AwaitReady();
+
   Host& AnyMember() { return *context.Pick(fleet.Members()); }
+  // Returns true if the cluster can commit without one of its members.
+  bool HasSpareVoter() { return fleet.Members().size() >= 3; }
+  Host& AwaitLeader();
+  // Requires: HasSpareVoter().
+  Host& AnyFollower();
+
+  // Opens `count` ZooKeeper sessions that only ping. Returns their timeout, or 0 if no member has that port.
+  int64_t OpenIdleSessions(int count);
+  // Lets those sessions ping once more, and never again.
+  void SilenceIdleSessions();
 
   // Calls any member as root until the answer is definite. `response` gets the first message.
   runtime::RpcStatus Ask(const Method& method, const google::protobuf::Message& request,
@@ -48,6 +61,8 @@ class Trial {
   // Declares that the cluster does not suit this trial, whose promise then does not count as exercised.
   void Skip() { is_skipped = true; }
   void Sleep(int64_t micros);
+  // Runs the simulation until `is_done` returns true, which something must bring about.
+  void RunUntil(const std::function<bool()>& is_done);
   // Requires that `holds`, which may make calls, returns true within `micros`.
   void Await(std::string_view what, int64_t micros, const std::function<bool()>& holds);
   // Fails the run unless `holds` is true. `what` says what should have happened.
@@ -67,16 +82,17 @@ class Trial {
                    kvsm::Error error);
 };
 
-// A TrialKind drives one limit or one background duty of the server until it shows, and checks it from both sides.
+// A TrialKind drives one limit, duty or disturbance of the server until it shows, and checks it from both sides.
 struct TrialKind {
   const char* witness;  // This names its promise (sim/promises.h).
   void (*run)(Trial&);
   bool is_last = false;  // The cluster is of no use afterwards.
 };
 
-// These are defined in limit_trials.cc and in duty_trials.cc.
+// Each of these is defined in the file of its name.
 std::vector<TrialKind> LimitTrials();
 std::vector<TrialKind> DutyTrials();
+std::vector<TrialKind> DisturbanceTrials();
 
 // Returns a put of `bytes` to a key that begins with "trial/".
 etcdserverpb::PutRequest TrialPut(int key, size_t bytes);

@@ -56,11 +56,15 @@ class ZooKeeperClients::Parts {
   void Start();
   void Stop();
   void StartStalledClient(const Host& host);
-  zk::Session& idle_client() { return survivors_.back(); }
-  bool StartIdleClient() {
-    constexpr uint32_t kIdleClient = 199;
+  std::deque<zk::Session>& idle_clients() { return idle_clients_; }
+  bool StartIdleClients(int count) {
+    constexpr uint32_t kLastIdleClient = 199;
     if (std::ranges::none_of(fleet_.Members(), [](const Host* host) { return HasPort(*host); })) return false;
-    survivors_.emplace_back(zk_, kIdleClient, /*follows_clusters=*/true, zk::Session::Callbacks());
+    idle_clients_.clear();
+    for (uint32_t i = 0; std::cmp_less(i, count); ++i) {
+      idle_clients_.emplace_back(zk_, kLastIdleClient - i, /*follows_clusters=*/true, zk::Session::Callbacks())
+          .AskForLongestTimeout();
+    }
     return true;
   }
   void PlanRecovery(Procedure& recovery);
@@ -112,6 +116,7 @@ class ZooKeeperClients::Parts {
   std::deque<zk::RandomClient> clients_;
   std::deque<zk::LockClient> lock_clients_;
   std::deque<zk::Session> survivors_;  // These sessions go on after the faults, while all others must expire.
+  std::deque<zk::Session> idle_clients_;
   zk::Visitors visitors_;
   std::optional<LateSessions> late_sessions_;
   StepQueue ping_steps_{context_, context_.pace_micros(), [](const std::string&) {}};
@@ -408,18 +413,23 @@ bool ZooKeeperClients::HasPort(const Host& host) const { return Parts::HasPort(h
 
 void ZooKeeperClients::StartStalledClient(const Host& host) { parts_->StartStalledClient(host); }
 
-bool ZooKeeperClients::StartIdleClient() { return parts_->StartIdleClient(); }
+bool ZooKeeperClients::StartIdleClients(int count) { return parts_->StartIdleClients(count); }
 
-int64_t ZooKeeperClients::SilenceIdleClient() {
-  zk::Session& client = parts_->idle_client();
-  if (!client.is_connected()) return 0;
-  client.Stop();
-  return client.timeout_micros();
+bool ZooKeeperClients::AreIdleClientsConnected() const {
+  return std::ranges::all_of(parts_->idle_clients(), &zk::Session::is_connected);
 }
 
-bool ZooKeeperClients::HasIdleSession() const {
-  const zk::Session& client = parts_->idle_client();
-  return client.ledger() != nullptr && client.ledger()->tree().sessions().contains(client.id());
+void ZooKeeperClients::SilenceIdleClients() {
+  for (zk::Session& client : parts_->idle_clients()) {
+    client.Send({{.op = znodes::OpCode::kPing}}, nullptr);
+    client.Stop();
+  }
+}
+
+int ZooKeeperClients::CountIdleSessions() const {
+  return static_cast<int>(std::ranges::count_if(parts_->idle_clients(), [](const zk::Session& client) {
+    return client.ledger() != nullptr && client.ledger()->tree().sessions().contains(client.id());
+  }));
 }
 
 void ZooKeeperClients::PlanRecovery(Procedure& recovery) {

@@ -29,12 +29,14 @@ class ZooKeeperClients {
   bool HasPort(const Host& host) const;
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
-  // Starts a client that only keeps a session. Returns false if the run has no ZooKeeper port. Call it at most once.
-  bool StartIdleClient();
-  // Silences that client for good and returns its session's timeout, or returns 0 if it is not connected yet.
-  int64_t SilenceIdleClient();
-  // Returns true until the session of the silenced client has expired.
-  bool HasIdleSession() const;
+  // Starts `count` clients that only keep sessions with the longest timeout, in place of any earlier ones. Returns
+  // false if the run has no ZooKeeper port.
+  bool StartIdleClients(int count);
+  bool AreIdleClientsConnected() const;
+  // Lets those clients ping for the last time. Requires: AreIdleClientsConnected().
+  void SilenceIdleClients();
+  // Returns how many of their sessions have not expired.
+  int CountIdleSessions() const;
 
   // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
   // emptied container nodes and TTL nodes are eventually removed.
