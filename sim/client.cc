@@ -45,6 +45,8 @@ void Clients::ReadNow(uint32_t server) {
 void Clients::Probe(uint32_t number, uint32_t server, std::function<void(Answer)> done) {
   clients_[number].probed = std::move(done);
   Open(number, number % 2 == 0 ? Conversation::Wish::kWrite : Conversation::Wish::kRead);
+  // The host of a bare core drops a read whose lease runs out before the lookup, and a probe must not fail.
+  if (!world_.scenario.full_stack) clients_[number].asked.lease = false;
   Try(number, server);
 }
 
