@@ -31,6 +31,7 @@ AdmissionQueue::Place::Place(AdmissionQueue& queue, const Request& request, int6
       started_micros_(now),
       cost_(queue.CostOf(request)) {
   queue.in_flight_ += cost_;
+  queue.bytes_in_turn_ += request.bytes;
   ++queue.places_;
 }
 
@@ -70,14 +71,18 @@ AdmissionQueue::Turn AdmissionQueue::TryEnter(const Request& request) {
     wasted_in_a_row_ = 0;
   }
   // Sources without waiting requests may use an eighth of the window out of turn.
-  const bool overtakes =
-      !lines_.empty() && overtaking_ + CostOf(request) <= window_ / 8 && !lines_.contains(request.source);
-  if (!overtakes && (in_flight_ >= window_ || !lines_.empty())) return nullptr;
+  const bool overtakes = !lines_.empty() && overtaking_ + CostOf(request) <= window_ / 8 &&
+                         !lines_.contains(request.source) && request.bytes_ahead_max == SIZE_MAX;
+  const bool is_full = in_flight_ >= window_ || bytes_in_turn_ > request.bytes_ahead_max;
+  if (!overtakes && (is_full || !lines_.empty())) return nullptr;
   const bool is_probe = lines_.empty() && places_ < kRequestsMin;
   Turn turn = std::make_shared<Place>(*this, request, now + request.timeout_micros, now);
   turn->is_probe_ = is_probe;
   turn->overtakes_ = overtakes;
-  if (overtakes) overtaking_ += turn->cost_;
+  if (overtakes) {
+    overtaking_ += turn->cost_;
+    bytes_in_turn_ -= request.bytes;
+  }
   return turn;
 }
 
@@ -129,6 +134,7 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
   in_flight_ -= cost;
   --places_;
   if (place.overtakes_) overtaking_ -= cost;
+  if (!place.overtakes_) bytes_in_turn_ -= place.request_.bytes;
   LOCKSTEP_CHECK(0 <= overtaking_ && overtaking_ <= in_flight_ && (places_ == 0) == (in_flight_ == 0));
   ResumeWaitersSoon();
 }
@@ -171,6 +177,8 @@ void AdmissionQueue::ResumeWaiters() {
     }
     const bool has_expired = HasExpired(next->second, now);
     if (!has_expired) {
+      // The next request that finishes resumes the waiters.
+      if (bytes_in_turn_ > next->second.request.bytes_ahead_max) return;
       auto rank = ranks_.extract(line.rank);
       rank.key() += CostOf(next->second.request);
       line.rank = ranks_.insert(std::move(rank));
@@ -184,6 +192,7 @@ void AdmissionQueue::ResumeWaiters() {
     // A request that has not started says nothing about the window.
     if (turn == nullptr || std::exchange(turn->is_alive_, nullptr) == nullptr) continue;
     in_flight_ -= turn->cost_;
+    bytes_in_turn_ -= waiter.request.bytes;
     --places_;
   }
   ResumeWaitersSoon();
@@ -208,6 +217,7 @@ void AdmissionQueue::Expire() {
     }
   }
   if (!lines_.empty()) expiry_timer_.Set(target_micros(), [this] { Expire(); });
+  if (!expired.empty()) ResumeWaitersSoon();
   for (const Waiter& waiter : expired) waiter.resume(nullptr);
 }
 

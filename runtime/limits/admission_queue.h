@@ -38,6 +38,8 @@ class AdmissionQueue {
     // If true, the source's requests start in the order of their arrival. Those that can no longer succeed
     // then expire early.
     bool is_ordered = false;
+    // The request starts only while at most this many bytes are in flight. When its turn has come, the others wait too.
+    size_t bytes_ahead_max = SIZE_MAX;
   };
 
   // A Place keeps a request in flight until Finish is called or the place is destroyed. It may outlive the queue.
@@ -120,7 +122,8 @@ class AdmissionQueue {
   // in that way, and an outage does not.
   int64_t proven_window_ = 0;
   int64_t in_flight_ = 0;
-  int64_t overtaking_ = 0;  // This part of `in_flight_` has overtaken waiting requests.
+  int64_t overtaking_ = 0;    // This part of `in_flight_` has overtaken waiting requests.
+  size_t bytes_in_turn_ = 0;  // The requests in flight that have not overtaken any have this size.
   size_t places_ = 0;
   size_t waiting_ = 0;
   int64_t last_finish_micros_ = 0;

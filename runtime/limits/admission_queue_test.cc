@@ -196,5 +196,18 @@ TEST(AdmissionQueueTest, ServesAfterTheClockHasSteppedBack) {
   EXPECT_EQ(node.Burst(10, /*latency_micros=*/1000), 10);
 }
 
+TEST(AdmissionQueueTest, ARequestThatNeedsAShortLogGetsItsTurnInAFlood) {
+  Node node;
+  node.finish_micros = node.Log(10'000);
+  for (int i = 0; i < 5000; ++i) node.Ask({.source = 1, .bytes = 2000, .is_patient = true});
+  node.Ask({.source = 2, .bytes = 40'000, .is_patient = true, .bytes_ahead_max = 10'000});
+  node.clock.RunUntil([&node] { return node.queue.waiting() > 0 && !node.queue.has_waiting(2); }, kTimeoutMicros);
+  EXPECT_LT(node.started.size(), 1000U);
+  const auto behind = static_cast<size_t>(node.started.end() - std::ranges::find(node.started, 5001));
+  EXPECT_LE(node.queue.in_flight() - behind, 5U);
+  node.clock.Advance(kTimeoutMicros);
+  EXPECT_EQ(node.answered[1] + node.answered[2], 5001);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

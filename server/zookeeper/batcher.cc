@@ -25,7 +25,7 @@ Batcher::Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& 
       probe_(scheduler),
       report_(scheduler) {}
 
-int64_t Batcher::Add(const znodes::Record& record) {
+int64_t Batcher::Add(const znodes::Record& record, runtime::AdmissionQueue::Turn turn) {
   // A session's earlier server may answer for the rest of its own lease, which this server's lease must then outlast.
   const auto* const open = std::get_if<znodes::Open>(&record);
   const bool takes_over = open != nullptr && !open->is_new && replica_.state() != nullptr;
@@ -35,14 +35,8 @@ int64_t Batcher::Add(const znodes::Record& record) {
     StartBatch(needed_millis);
   }
   znodes::AppendRecord(record, unsubmitted_.back().bytes);
-  unapplied_.back().bytes = unsubmitted_.back().bytes.size();
+  if (turn != nullptr) unapplied_.back().turns.push_back(std::move(turn));
   return unsubmitted_.back().sequence;
-}
-
-size_t Batcher::UnappliedBytes() const {
-  size_t bytes = 0;
-  for (const Started& batch : unapplied_) bytes += batch.bytes;
-  return bytes;
 }
 
 void Batcher::RenewLease() {

@@ -14,6 +14,7 @@
 #include "kvsm/znodes/batch.h"
 #include "runtime/clock.h"
 #include "runtime/lifetime.h"
+#include "runtime/limits/admission_queue.h"
 #include "server/zookeeper/lease.h"
 #include "server/zookeeper/replica.h"
 
@@ -33,7 +34,8 @@ class Batcher {
   znodes::OwnerId owner() const { return owner_; }
 
   // Adds a record to the next batch, and returns that batch's sequence number. The batch is submitted in a later task.
-  int64_t Add(const znodes::Record& record);
+  // The record's `turn` in the queue of writes lasts while the batch is on its way, even if its connection ends.
+  int64_t Add(const znodes::Record& record, runtime::AdmissionQueue::Turn turn = nullptr);
   // Renews the server's lease. Any batch does that, so this submits one without records, unless a batch was started
   // within the last quarter of a lease period. A late lease is renewed more often, because the gaps between the
   // batches shorten it.
@@ -51,14 +53,12 @@ class Batcher {
   int64_t accepted_micros() const { return accepted_micros_; }
 
   const Lease& lease() const { return lease_; }
-  // Returns the size of the recent batches that have not been applied, including those of closed connections.
-  size_t UnappliedBytes() const;
 
  private:
   struct Started {
     int64_t sequence = 0;
     int64_t micros = 0;
-    size_t bytes = 0;
+    std::vector<runtime::AdmissionQueue::Turn> turns = {};
   };
   struct Unsubmitted {
     int64_t sequence = 0;

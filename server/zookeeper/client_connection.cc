@@ -274,9 +274,9 @@ void ClientConnection::SubmitWrites() {
 runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
   // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
   // lease. So it waits until the lease is being renewed, and few bytes are ahead of it.
-  const Batcher& batcher = context_.batcher;
-  const size_t bytes_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
-  if (write.body.size() > kLargeBytes && (!batcher.lease().is_renewing() || batcher.UnappliedBytes() > bytes_max)) {
+  const bool is_large = write.body.size() > kLargeBytes;
+  const size_t bytes_ahead_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
+  if (is_large && !context_.batcher.lease().is_renewing()) {
     context_.owner.ResumeWithLease(id_);
     return nullptr;
   }
@@ -284,7 +284,8 @@ runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& 
   const runtime::AdmissionQueue::Request request{.source = static_cast<uint64_t>(id_),
                                                  .bytes = bytes,
                                                  .timeout_micros = int64_t{session_.timeout_millis} * 1000,
-                                                 .is_patient = true};
+                                                 .is_patient = true,
+                                                 .bytes_ahead_max = is_large ? bytes_ahead_max : SIZE_MAX};
   if (runtime::AdmissionQueue::Turn turn = context_.writes.TryEnter(request)) return turn;
   awaits_turn_ = true;
   context_.writes.Wait(request, [this, is_alive = lifetime_.alive()](const runtime::AdmissionQueue::Turn& turn) {
@@ -403,7 +404,8 @@ int64_t ClientConnection::Submit(const QueuedRequest& write) {
                                             .number = write.number,
                                             .identities = is_marked ? marked : credentials_.encoded(),
                                             .op = write.op,
-                                            .body = write.body});
+                                            .body = write.body},
+                              write.turn);
 }
 
 void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
