@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/etcd/service/admit_call.h"
 #include "server/etcd/service/request_checks.h"
 
 namespace lockstep::runtime {
@@ -30,19 +31,37 @@ void RangeStream::OnMessage(std::string_view message) {
   if (const Error error = Check(request_); error != Error::kNone) return Refuse(*call_, error);
   if (const char* const why = WhyNotStreamable(request_)) return call_->Finish({RpcCode::kUnimplemented, why});
   const kvsm::Asker asker = context_.access.Of(*call_);
-  if (request_.serializable() && context_.reads.caught_up()) return Begin(asker);
-  context_.reads.Await(lifetime_.Guard([this, asker](const RpcStatus& status) {
-    if (!status.ok()) return call_->Finish(status);
-    Begin(asker);
-  }));
+  const auto begin = [this, asker] { AwaitTurn([this, asker] { Begin(asker); }); };
+  if (request_.serializable() && context_.reads.caught_up()) return begin();
+  context_.reads.Await(
+      lifetime_.Guard([this, begin](const RpcStatus& status) { status.ok() ? begin() : call_->Finish(status); }));
+}
+
+void RangeStream::OnProgress() {
+  if (query_ != nullptr && turn_ == nullptr && !awaits_turn_) AwaitTurn([this] { ScheduleStep(); });
+}
+
+void RangeStream::OnEnded() {
+  query_ = nullptr;
+  turn_ = nullptr;
+}
+
+void RangeStream::AwaitTurn(std::function<void()> run) {
+  if (call_->ended()) return;
+  awaits_turn_ = true;
+  AdmitCall(context_.responses.admission(), context_.options, call_, /*bytes=*/0,
+            lifetime_.Guard([this, run = std::move(run)](const AdmissionQueue::Turn& turn) {
+              awaits_turn_ = false;
+              turn_ = turn;
+              run();
+            }));
 }
 
 void RangeStream::Begin(const kvsm::Asker& asked) {
-  if (call_->ended()) return;
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call_) : asked;
   query_ = std::make_unique<kvsm::Query>(context_.machine.state(), request_, asker, /*holds=*/true);
   reader_ = context_.quota.AddReader([this](const RpcStatus& why) {
-    query_ = nullptr;
+    OnEnded();
     call_->Finish(why);
   });
   ScheduleStep();
@@ -56,6 +75,7 @@ void RangeStream::ScheduleStep() {
 
 bool RangeStream::Step(const kvsm::Slice& slice) {
   is_step_scheduled_ = false;
+  AdmissionQueue::Turn turn = std::move(turn_);
   // Pause while too many bytes are unsent. OnProgress resumes the stream once the client has received some data.
   if (query_ == nullptr || call_->unsent_bytes() >= context_.options.Threshold(kUnsentBytesMax)) return false;
   const bool more = query_->Step(slice);
@@ -70,6 +90,7 @@ bool RangeStream::Step(const kvsm::Slice& slice) {
     call_->Finish({});
     return false;
   }
+  turn_ = std::move(turn);
   is_step_scheduled_ = true;
   return true;
 }

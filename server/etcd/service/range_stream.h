@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_STREAM_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_STREAM_H_
 
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -21,10 +22,12 @@ class RangeStream final : public RpcStream {
 
   void OnMessage(std::string_view message) override;
   void OnHalfClosed() override {}
-  void OnProgress() override { ScheduleStep(); }
-  void OnEnded() override { query_ = nullptr; }
+  void OnProgress() override;
+  void OnEnded() override;
 
  private:
+  // Calls `run` once the stream has a turn among the long reads. It keeps that until it waits for its client.
+  void AwaitTurn(std::function<void()> run);
   void Begin(const kvsm::Asker& asked);
   void ScheduleStep();
   // Sends keys until the time slice ends. Returns true if more can be sent without waiting for the client.
@@ -37,7 +40,9 @@ class RangeStream final : public RpcStream {
   bool has_request_ = false;
   std::unique_ptr<kvsm::Query> query_;  // The query is null once everything is sent.
   bool is_step_scheduled_ = false;      // The flag keeps Step from being scheduled twice.
-  std::shared_ptr<void> reader_;        // This is the result of Quota::AddReader.
+  bool awaits_turn_ = false;
+  AdmissionQueue::Turn turn_;
+  std::shared_ptr<void> reader_;  // This is the result of Quota::AddReader.
   Lifetime lifetime_;
 };
 

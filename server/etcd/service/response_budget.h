@@ -80,6 +80,8 @@ class ResponseBudget {
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
 
+  // Returns the queue of the long reads.
+  AdmissionQueue& admission() { return admission_; }
   const AdmissionQueue& admission() const { return admission_; }
 
   // Returns the error for a read whose response would be larger than limit() bytes.
