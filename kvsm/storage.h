@@ -38,6 +38,9 @@ class Storage {
   // Retries the writes that a full disk has refused.
   virtual void RetryWrites() const {}
 
+  // Changes the size of the caches. A storage that Replace returns has the original size.
+  virtual void SetCacheBytes(uint64_t /*bytes*/) const {}
+
   // A Poll returns the result of background work, or nullopt while the work is still running.
   using Poll = std::function<std::optional<absl::Status>()>;
   // Starts to rewrite the files in the background, so that the space of removed versions returns to the file system.

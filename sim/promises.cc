@@ -78,6 +78,7 @@ constexpr Promise kAll[] = {
     {"Leadership moves to a healthy voter on request", kCore, "Liveness", "TransferSucceeded"},
     {"Writes go on while a transfer waits for its target", kMember, "PromiseKept", "transfer to a laggard"},
     {"A member that stops answers the calls that are on their way", kMember, "PromiseKept", "calls during a stop"},
+    {"A member that stops takes its waiting calls out of their lines", kMember, "PromiseKept", "waiter at a stop"},
     {"An added learner catches up and can be promoted", kMember, "Liveness", "learner promoted"},
     {"A listed change of members is completed, if need be by the next leader", kService, "Liveness", "voter added"},
     {"A change of members that costs the quorum is refused", kMember, "Liveness",
@@ -113,6 +114,9 @@ constexpr Promise kAll[] = {
     {"The periodic check raises CORRUPT for the member that differs", kMember, "PromiseKept", "diverged member"},
     // docs/operations/memory.md
     {"A burst of calls waits and is served", kMember, "NoNeedlessRefusal", "flood served"},
+    {"Clients may take the whole pool, whose size follows the limit", kMember, "PromiseKept", "resized pool"},
+    {"A stalled client harms no other client of its connection", kMember, "PromiseKept", "shared connection"},
+    {"The default quota is what a majority's memory can hold", kMember, "PromiseKept", "unequal members"},
     {"A client that does not read is evicted", kMember, "BuffersBounded", "stalled client evicted"},
     {"What a client held is freed once it has left", kService, "NothingHeldProp", "connection lost"},
     // docs/operations/security.md

@@ -158,6 +158,11 @@ bool DiskDatabase::ReadValue(StateNumber state, const rocksdb::Snapshot* snapsho
   return true;
 }
 
+void DiskDatabase::SetCacheBytes(uint64_t bytes) const {
+  keys_->SetCapacity(bytes / kKeyCacheDivisor);
+  files_->SetCacheBytes(bytes - bytes / kKeyCacheDivisor);
+}
+
 DiskStatistics DiskDatabase::figures() const {
   DiskStatistics figures{files_->figures()};
   figures.memory_bytes += keys_->GetUsage();

@@ -60,6 +60,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   // Returns true if Open found a stored state in the database.
   bool has_state() const { return files_->kept_state() != 0; }
   DiskStatistics figures() const;
+  void SetCacheBytes(uint64_t bytes) const override;
 
  private:
   friend class ChangeCursor;

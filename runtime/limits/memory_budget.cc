@@ -1,19 +1,24 @@
 #include "runtime/limits/memory_budget.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
+#include <vector>
 
 #include "core/check.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// These are the accounts' shares of the budget.
-constexpr PerAccount<size_t> kShares = {{16, 8, 7, 4, 7, 6}};
-constexpr size_t kShareSum = 48;
+// An account's floor is this fraction of the pool.
+constexpr size_t kFloorDivisor = 32;
+// An account's scale is this fraction of what the lasting uses leave. The account is short with half of that to spare.
+constexpr size_t kScaleDivisor = 4;
+constexpr std::array<Account, 5> kClientAccounts = {Account::kConnections, Account::kRequests, Account::kWork,
+                                                    Account::kResponses, Account::kWatches};
 constexpr std::array<Account, 3> kWaitingAccounts = {Account::kRequests, Account::kWork, Account::kResponses};
 
-// A connection has stalled if it has transferred neither 1/32 of what it holds nor 1 MiB in two seconds. That time is
+// A holder has stalled if it has transferred neither 1/32 of what it holds nor 1 MiB in two seconds. That time is
 // counted in ticks, so that a pause of this process does not make clients look stalled.
 constexpr int64_t kTickMicros = 100'000;
 constexpr int kStallTicks = 20;
@@ -21,9 +26,10 @@ constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
 // A buffer with this many unsent bytes gets no more, so that an unread stream does not congest its connection.
 constexpr size_t kBacklogBytes = 4 << 20;
-// Reservations may take this fraction of an account, and one more. The beginnings of other requests need the rest.
+// Reservations may always take this fraction of an account's scale, and one more. They leave the rest of it to the
+// beginnings of other requests.
 constexpr size_t kReservedDivisor = 4;
-// A connection's share is this fraction of an account, and a message that may pass others takes at most the next.
+// A holder's share is this fraction of a cap, and a message that may pass others takes at most the next.
 constexpr size_t kShareDivisor = 8;
 constexpr size_t kPassingDivisor = 64;
 // One task wakes at most this many charges of an account.
@@ -35,47 +41,70 @@ size_t Beyond(size_t bytes, size_t limit) { return bytes > limit ? bytes - limit
 
 // ---- MemoryLimits.
 
-MemoryLimits MemoryLimits::Of(size_t total_bytes) {
-  MemoryLimits limits{.total_bytes = total_bytes, .response_bytes_max = total_bytes / 2};
-  std::ranges::transform(kShares, limits.bytes.begin(), [=](size_t share) { return total_bytes / kShareSum * share; });
-  return limits;
-}
-
 MemoryLimits MemoryLimits::ForBuffers(size_t buffer_bytes, size_t response_bytes_max) {
-  MemoryLimits limits = Of(SIZE_MAX / 2);
-  limits.bytes[Account::kRequests] = limits.bytes[Account::kResponses] = buffer_bytes / 2;
-  limits.response_bytes_max = response_bytes_max;
+  MemoryLimits limits{.response_bytes_max = response_bytes_max};
+  limits.caps[Account::kRequests] = limits.caps[Account::kResponses] = buffer_bytes / 2;
   return limits;
 }
 
 // ---- MemoryBudget.
 
+void MemoryBudget::Resize(size_t total_bytes) {
+  limits_.total_bytes = total_bytes;
+  EvictSoonIfOverdrawn();
+  WakeSoon();
+}
+
+void MemoryBudget::Count(MemoryStrike strike, Account account) {
+  ++(strike == MemoryStrike::kRefusal ? refusals_ : evictions_);
+  if (observer_ != nullptr) observer_(strike, account);
+}
+
 size_t MemoryBudget::free_bytes() const { return Beyond(limits_.total_bytes, total_); }
 
-size_t MemoryBudget::room(Account account) const {
-  return std::min(Beyond(limits_.bytes[account], used_[account]), free_bytes());
+size_t MemoryBudget::lasting_bytes() const {
+  return used_[Account::kData] + used_[Account::kConnections] + used_[Account::kWatches];
+}
+
+size_t MemoryBudget::Floor(Account account) const {
+  return std::min(limits_.caps[account], limits_.total_bytes / kFloorDivisor);
+}
+
+size_t MemoryBudget::CapRoom(Account account) const { return Beyond(limits_.caps[account], used_[account]); }
+
+size_t MemoryBudget::PoolRoom(Account account) const {
+  size_t promised = 0;
+  for (const Account other : kClientAccounts) promised += other == account ? 0 : Beyond(Floor(other), used_[other]);
+  return std::max(Beyond(Floor(account), used_[account]), Beyond(free_bytes(), promised));
+}
+
+size_t MemoryBudget::scale(Account account) const {
+  const size_t of_pool = Beyond(limits_.total_bytes, lasting_bytes()) / kScaleDivisor;
+  return std::min(limits_.caps[account], std::max(Floor(account), of_pool));
 }
 
 bool MemoryBudget::is_short(Account account) const {
-  return used_[account] >= room(account) || (limits_.is_short != nullptr && limits_.is_short());
+  return used_[account] >= CapRoom(account) || PoolRoom(account) <= std::min(used_[account], scale(account) / 2) ||
+         (limits_.is_short != nullptr && limits_.is_short());
 }
 
 size_t MemoryBudget::passing_bytes(Account account) const {
-  if (used_[account] >= free_bytes() || (limits_.is_short != nullptr && limits_.is_short())) return 0;
-  const size_t limit = limits_.bytes[account];
-  if (account == Account::kResponses) return Beyond(limit, used_[account] - excess_[account]) / kPassingDivisor;
-  // Requests leave one quarter to the reservations, and another to what cannot wait.
-  const size_t large = std::max(excess_[account], std::min(reserved_[account], limit / kReservedDivisor));
-  return Beyond(limit, 2 * Beyond(used_[account], large)) / kPassingDivisor;
+  if (limits_.is_short != nullptr && limits_.is_short()) return 0;
+  const size_t cap = limits_.caps[account];
+  // Requests leave one quarter of their cap to the reservations, and another to what cannot wait.
+  const size_t large = std::max(excess_[account], std::min(reserved_[account], cap / kReservedDivisor));
+  const size_t taken =
+      account == Account::kResponses ? used_[account] - excess_[account] : 2 * Beyond(used_[account], large);
+  return std::min({Beyond(cap, taken), PoolRoom(account), scale(account)}) / kPassingDivisor;
 }
 
 size_t MemoryBudget::Excess(Account account, size_t held_bytes) const {
-  return Beyond(held_bytes, limits_.bytes[account] / kShareDivisor);
+  return Beyond(held_bytes, limits_.caps[account] / kShareDivisor);
 }
 
 // A response exists twice while it is copied.
 size_t MemoryBudget::response_bytes_max() const {
-  return std::min(limits_.response_bytes_max, Beyond(limits_.total_bytes, used_[Account::kData]) / 2);
+  return std::min(limits_.response_bytes_max, Beyond(limits_.total_bytes, lasting_bytes()) / 2);
 }
 
 size_t MemoryBudget::waiting() const {
@@ -86,7 +115,31 @@ size_t MemoryBudget::waiting() const {
 
 bool MemoryBudget::is_overdrawn() const {
   return total_ > limits_.total_bytes ||
-         held_[Account::kResponses] > limits_.bytes[Account::kResponses] + limits_.response_bytes_max;
+         held_[Account::kResponses] > limits_.caps[Account::kResponses] + limits_.response_bytes_max;
+}
+
+bool MemoryBudget::is_overcommitted() const {
+  const size_t floors = Floor(Account::kRequests) + Floor(Account::kResponses);
+  const size_t buffers = held_[Account::kRequests] + held_[Account::kResponses];
+  return lasting_bytes() + std::max(floors, buffers) > limits_.total_bytes;
+}
+
+void MemoryBudget::Book(MemoryHolder* holder, Account account, size_t growth) {
+  if (holder != nullptr) {
+    allowed_ -= holder->allowed_bytes();
+    holder->held_[account] += growth;
+    allowed_ += holder->allowed_bytes();
+    if (holder->connection_ != nullptr) holder->connection_->of_streams_[account] += growth;
+    if (holder->is_evicted_) return;
+    const size_t held = holder->held_[account];
+    held_[account] += growth;
+    excess_[account] += Excess(account, held) - Excess(account, held - growth);
+  }
+  used_[account] += growth;
+  total_ += growth;
+  // A count that has wrapped around breaks this order.
+  LOCKSTEP_CHECK(excess_[account] <= held_[account] && held_[account] <= used_[account] && used_[account] <= total_);
+  LOCKSTEP_CHECK(allowed_ <= held_[Account::kRequests]);
 }
 
 void MemoryBudget::Schedule(bool& is_scheduled, int64_t delay_micros, void (MemoryBudget::*task)()) {
@@ -124,87 +177,107 @@ void MemoryBudget::Wake() {
 
 void MemoryBudget::Tick() {
   for (MemoryHolder* const holder : holders_) {
-    const size_t owed = holder->Owed(Account::kRequests) + holder->Owed(Account::kResponses);
-    if (holder->transferred_ >= std::min(owed / kProgressDivisor, kProgressBytes)) {
+    const size_t owed = holder->Owed();
+    if (owed == 0 || holder->transferred_ > std::min(owed / kProgressDivisor, kProgressBytes)) {
       holder->transferred_ = 0;
       holder->stalled_ticks_ = 0;
     } else {
       ++holder->stalled_ticks_;
     }
   }
-  for (const Account account : kWaitingAccounts) {
-    std::list<MemoryCharge*>& line = lines_[account];
-    const auto stalled_bytes = [account](const MemoryHolder& holder) {
-      return holder.stalled_ticks_ >= kStallTicks && holder.evict_ != nullptr
-                 ? Beyond(holder.held(account), kAllowanceBytes)
-                 : 0;
-    };
-    const auto waits_for_others = [account](const MemoryCharge* charge) {
-      const MemoryHolder* const holder = charge->holder_;
-      return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) &&
-             !charge->Allows(charge->wish_);
-    };
-    // Medium requests cannot wait, so they count as waiting once they are about to be refused.
-    const auto is_needed = [&] {
-      return std::ranges::any_of(line, waits_for_others) ||
-             (account == Account::kRequests && room(account) < limits_.bytes[account] / 4);
-    };
-    // The oldest waiters may be more of the same clients, so the newest takes the place of each one that is closed.
-    while (is_needed() && Evict(stalled_bytes)) {
-      if (!line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
-    }
-  }
+  for (const Account account : kWaitingAccounts) EvictStalled(account);
   Wake();
   if (waiting() > 0) Schedule(will_tick_, kTickMicros, &MemoryBudget::Tick);
 }
 
-void MemoryBudget::EvictOverdrawn() {
-  while (is_overdrawn() && Evict([](const MemoryHolder& holder) { return holder.Owed(Account::kResponses); })) continue;
+void MemoryBudget::EvictStalled(Account account) {
+  std::list<MemoryCharge*>& line = lines_[account];
+  const auto waits_for_others = [account](const MemoryCharge* charge) {
+    const MemoryHolder* const holder = charge->holder_;
+    return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) &&
+           !charge->Allows(charge->wish_);
+  };
+  // Only an account's own bytes count against its cap.
+  const auto stalled_bytes = [account, is_capped = is_capped(account)](const MemoryHolder& holder) -> size_t {
+    if (holder.stalled_ticks_ < kStallTicks) return 0;
+    return is_capped ? holder.Owed(account) : holder.Owed();
+  };
+  Evict(account, stalled_bytes, [&, evictions = evictions_] {
+    // The oldest waiters may be more of the same clients, so the newest takes the place of each one that is ended.
+    if (evictions_ != evictions && !line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
+    // Medium requests cannot wait, so they count as waiting once they are about to be refused.
+    return std::ranges::any_of(line, waits_for_others) ||
+           (account == Account::kRequests && room(account) < scale(account) / 4);
+  });
 }
 
-bool MemoryBudget::Evict(const std::function<size_t(const MemoryHolder&)>& weight) {
-  const auto heaviest = std::ranges::max_element(holders_, {}, [&](const auto* holder) { return weight(*holder); });
-  if (heaviest == holders_.end() || weight(**heaviest) == 0) return false;
-  MemoryHolder& victim = **heaviest;
-  ++evictions_;
-  victim.is_evicted_ = true;
-  prepaid_ -= victim.prepaid_bytes();
-  for (const Account account : kWaitingAccounts) {
-    used_[account] -= victim.held_[account];
-    held_[account] -= victim.held_[account];
-    excess_[account] -= Excess(account, victim.held_[account]);
-    total_ -= victim.held_[account];
+void MemoryBudget::EvictSoonIfOverdrawn() {
+  if (is_overdrawn() || is_overcommitted()) Schedule(will_evict_, 0, &MemoryBudget::EvictOverdrawn);
+}
+
+void MemoryBudget::EvictOverdrawn() {
+  const auto unread_bytes = [](const MemoryHolder& holder) { return holder.Owed(Account::kResponses); };
+  Evict(Account::kResponses, unread_bytes, [this] { return is_overdrawn(); });
+  const auto all_bytes = [](const MemoryHolder& holder) {
+    return std::accumulate(holder.held_.begin(), holder.held_.end(), size_t{0});
+  };
+  Evict(Account::kData, all_bytes, [this] { return is_overcommitted(); });
+}
+
+void MemoryBudget::Evict(Account account, const std::function<size_t(const MemoryHolder&)>& weight,
+                         const std::function<bool()>& is_needed) {
+  if (!is_needed()) return;
+  std::vector<std::pair<size_t, std::shared_ptr<MemoryHolder>>> victims;
+  for (MemoryHolder* const holder : holders_) {
+    if (const size_t bytes = weight(*holder); bytes > 0) victims.emplace_back(bytes, holder->shared_from_this());
   }
-  std::exchange(victim.evict_, nullptr)();
-  return true;
+  std::ranges::stable_sort(victims, std::greater(), [](const auto& victim) { return victim.first; });
+  for (const auto& [bytes, victim] : victims) {
+    if (victim->evict_ == nullptr || weight(*victim) == 0) continue;
+    Count(MemoryStrike::kEviction, account);
+    const std::function<void()> evict = victim->evict_;
+    victim->Close();
+    victim->is_evicted_ = true;
+    for (const Account each : kClientAccounts) {
+      used_[each] -= victim->held_[each];
+      held_[each] -= victim->held_[each];
+      excess_[each] -= Excess(each, victim->held_[each]);
+      total_ -= victim->held_[each];
+    }
+    evict();
+    if (!is_needed()) return;
+  }
 }
 
 // ---- MemoryHolder.
 
 MemoryHolder::MemoryHolder(std::shared_ptr<MemoryBudget> budget, std::function<void()> evict)
     : budget_(std::move(budget)), number_(++budget_->last_holder_), evict_(std::move(evict)) {
-  if (evict_ == nullptr) return;
-  position_ = budget_->holders_.insert(budget_->holders_.end(), this);
-  budget_->used_[Account::kConnections] += MemoryBudget::kConnectionBytes;
-  budget_->total_ += MemoryBudget::kConnectionBytes;
+  if (evict_ != nullptr) position_ = budget_->holders_.insert(budget_->holders_.end(), this);
+}
+
+MemoryHolder::MemoryHolder(std::shared_ptr<MemoryHolder> connection, std::function<void()> evict)
+    : MemoryHolder(connection->budget_, std::move(evict)) {
+  connection_ = std::move(connection);
 }
 
 void MemoryHolder::Close() {
   if (!position_.has_value()) return;
-  budget_->prepaid_ -= prepaid_bytes();
+  budget_->allowed_ -= allowed_bytes();
   evict_ = nullptr;
   budget_->holders_.erase(*std::exchange(position_, std::nullopt));
-  budget_->used_[Account::kConnections] -= MemoryBudget::kConnectionBytes;
-  budget_->total_ -= MemoryBudget::kConnectionBytes;
 }
 
 size_t MemoryHolder::Owed(Account account) const {
-  if (evict_ == nullptr || held_[account] <= MemoryBudget::kAllowanceBytes) return 0;
-  return account == Account::kResponses || is_receiving() ? held_[account] : 0;
+  if (evict_ == nullptr) return 0;
+  if (connection_ != nullptr) return held_[account];
+  const bool awaits_client = account == Account::kResponses || (account == Account::kRequests && receiving_ > 0);
+  return awaits_client && held_[account] > MemoryBudget::kAllowanceBytes ? held_[account] : 0;
 }
 
-size_t MemoryHolder::prepaid_bytes() const {
-  return evict_ == nullptr ? 0 : std::min(held_[Account::kRequests], MemoryBudget::kAllowanceBytes);
+size_t MemoryHolder::allowed_bytes() const {
+  if (evict_ == nullptr || connection_ != nullptr) return 0;
+  return std::min(held_[Account::kRequests], MemoryBudget::kAllowanceBytes);
 }
 
 // ---- MemoryCharge.
@@ -245,63 +318,70 @@ void MemoryCharge::Set(size_t bytes) {
   const size_t unreserved = is_receiving_ ? Beyond(reserved_, bytes) : std::min(reserved_, Beyond(before, bytes));
   reserved_ -= unreserved;
   budget.reserved_[account_] -= unreserved;
-  // The difference wraps around if the buffer shrinks.
-  const size_t growth = bytes - before;
-  if (holder_ != nullptr) {
-    budget.prepaid_ -= holder_->prepaid_bytes();
-    holder_->held_[account_] += growth;
-    budget.prepaid_ += holder_->prepaid_bytes();
-  }
-  if (holder_ == nullptr || !holder_->is_evicted_) {
-    budget.used_[account_] += growth;
-    budget.total_ += growth;
-    if (holder_ != nullptr) {
-      const size_t held = holder_->held_[account_];
-      budget.held_[account_] += growth;
-      budget.excess_[account_] += budget.Excess(account_, held) - budget.Excess(account_, held - growth);
-    }
-  }
-  // A count that has wrapped around breaks this order.
-  LOCKSTEP_CHECK(budget.excess_[account_] <= budget.held_[account_] &&
-                 budget.held_[account_] <= budget.used_[account_] && budget.used_[account_] <= budget.total_);
-  LOCKSTEP_CHECK(budget.prepaid_ <= budget.held_[Account::kRequests]);
-  if (bytes > before && budget.is_overdrawn()) budget.Schedule(budget.will_evict_, 0, &MemoryBudget::EvictOverdrawn);
+  budget.Book(holder_, account_, bytes - before);
+  if (bytes > before) budget.EvictSoonIfOverdrawn();
   if (may_wake && (unreserved > 0 || (was_short && !budget.is_short(account_)) || (is_waiting() && Allows(wish_)) ||
                    (was_congested && !holder_->is_congested(account_)))) {
     budget.WakeSoon();
   }
 }
 
-// A connection, or a charge without one, leaves the others a quarter as much as it takes.
+void MemoryCharge::MoveTo(const std::shared_ptr<MemoryHolder>& holder) {
+  if (holder.get() == holder_) return;
+  LOCKSTEP_CHECK(holder_ != nullptr && holder->budget_.get() == budget_);
+  const bool was_congested = !budget_->lines_[account_].empty() && holder_->is_congested(account_);
+  budget_->Book(holder_, account_, size_t{0} - bytes_);
+  budget_->Book(holder.get(), account_, bytes_);
+  if (is_receiving_) {
+    --holder_->receiving_;
+    ++holder->receiving_;
+  }
+  if (was_congested && !holder_->is_congested(account_)) budget_->WakeSoon();
+  holder_ = holder.get();
+  owner_ = holder;
+}
+
+// A holder, or a charge without one, leaves the others a quarter as much as it takes of a cap, and up to a floor of the
+// pool.
 bool MemoryCharge::Admits(size_t bytes) {
   if (budget_ == nullptr) return true;
-  const size_t own = (holder_ != nullptr ? holder_->held_[account_] : bytes_) + bytes;
-  if (holder_ != nullptr && own <= MemoryBudget::kAllowanceBytes) return true;
+  const size_t own = (holder_ != nullptr ? holder_->held(account_) : bytes_) + bytes;
+  const bool has_allowance = holder_ != nullptr && account_ == Account::kRequests;
+  if (has_allowance && own <= MemoryBudget::kAllowanceBytes) return true;
   // Nothing holds back the requests within the other connections' allowances, so they must not take this one's room.
-  size_t used = budget_->used_[account_];
-  if (holder_ != nullptr && account_ == Account::kRequests) used -= budget_->prepaid_ - holder_->prepaid_bytes();
-  if (bytes + own / 4 <= std::min(Beyond(budget_->limits_.bytes[account_], used), budget_->free_bytes())) return true;
-  ++budget_->refusals_;
+  const size_t used = budget_->used_[account_] - (has_allowance ? budget_->allowed_ - holder_->allowed_bytes() : 0);
+  if (bytes + own / 4 <= Beyond(budget_->limits_.caps[account_], used) &&
+      bytes + std::min(own / 4, budget_->Floor(account_)) <= budget_->PoolRoom(account_)) {
+    return true;
+  }
+  budget_->Count(MemoryStrike::kRefusal, account_);
   return false;
 }
 
 bool MemoryCharge::Allows(Wish wish) const {
   if (holder_ != nullptr && holder_->is_evicted_) return false;
-  const size_t limit = budget_->limits_.bytes[account_];
+  const size_t scale = budget_->scale(account_);
+  const size_t room = budget_->room(account_);
   // Reservations get their part of the account even while it is short, because what fills it may be waiting for them.
   if (wish == Wish::kReserve) {
-    return budget_->reserved_[account_] < limit / kReservedDivisor && budget_->room(account_) > 0;
+    const size_t part = scale / kReservedDivisor;
+    return room > (budget_->reserved_[account_] < part ? 0 : scale - part);
   }
   if (bytes_ >= kBacklogBytes) return false;
-  // A stream can pause at no cost, so unread streams share what is left before the account is short.
-  const size_t left = Beyond(budget_->room(account_), budget_->used_[account_]);
+  // A stream can pause at no cost, so unread streams share what is left of half the scale.
+  const size_t used = budget_->used_[account_];
+  const size_t left = Beyond(std::min(room, Beyond(scale, used)), used);
   if (wish == Wish::kProduce && holder_ != nullptr &&
       bytes_ > std::max(left / kPassingDivisor, MemoryBudget::kAllowanceBytes))
     return false;
   if (!budget_->is_short(account_)) return true;
   if (holder_ == nullptr) return wish == Wish::kStart;
-  // The message may have any size, so it passes only while a few connections alone make the account short.
-  const bool passes = budget_->passing_bytes(account_) > limit / kPassingDivisor / 2;
+  const size_t passing_bytes = budget_->passing_bytes(account_);
+  // A connection can open any number of streams that it does not read, so those hold it up once nothing can pass.
+  const MemoryHolder& connection = holder_->connection_ != nullptr ? *holder_->connection_ : *holder_;
+  if (connection.of_streams_[account_] > MemoryBudget::kAllowanceBytes && passing_bytes == 0) return false;
+  // The message may have any size, so it passes only while a few holders alone make the account short.
+  const bool passes = passing_bytes > scale / kPassingDivisor / 2;
   return !holder_->is_congested(account_) && (wish == Wish::kStart || passes);
 }
 
@@ -325,7 +405,7 @@ bool MemoryCharge::Reserve(size_t bytes) {
   if (budget_ == nullptr) return true;
   // A message that passes does not count as reserved, so that it cannot starve the reservations that wait.
   const bool passes = holder_ != nullptr && !holder_->is_evicted_ && !is_waiting() && !has_turn_ &&
-                      holder_->held_[account_] + bytes <= budget_->passing_bytes(account_);
+                      holder_->held(account_) + bytes <= budget_->passing_bytes(account_);
   if (!passes) {
     if (!Await(Wish::kReserve)) {
       // What is left of an earlier reservation may be the beginning of this message, and must not block it.

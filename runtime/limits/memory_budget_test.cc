@@ -4,7 +4,8 @@
 
 #include <deque>
 #include <memory>
-#include <numeric>
+#include <utility>
+#include <vector>
 
 #include "runtime/memory/memory_clock.h"
 
@@ -15,8 +16,10 @@ constexpr size_t kMiB = 1 << 20;
 
 // Client models a connection with a buffer for each direction, which it frees when it is evicted.
 struct Client {
-  explicit Client(const std::shared_ptr<MemoryBudget>& budget)
-      : holder(std::make_shared<MemoryHolder>(budget,
+  // `owner` is the budget, or the connection of which this is a stream.
+  template <typename Owner>
+  explicit Client(const std::shared_ptr<Owner>& owner)
+      : holder(std::make_shared<MemoryHolder>(owner,
                                               [this] {
                                                 is_evicted = true;
                                                 input.Release();
@@ -40,23 +43,100 @@ struct Client {
   MemoryCharge output;
 };
 
-// The accounts for requests and for responses have 70 MiB each.
-class MemoryBudgetTest : public testing::Test {
+// The pool has 480 MiB.
+class MemoryPoolTest : public testing::Test {
  protected:
+  explicit MemoryPoolTest(MemoryLimits limits = {.total_bytes = 480 * kMiB})
+      : budget(std::make_shared<MemoryBudget>(clock, std::move(limits))) {}
   Client& Connect() { return clients.emplace_back(budget); }
 
   MemoryClock clock;
-  const std::shared_ptr<MemoryBudget> budget = std::make_shared<MemoryBudget>(clock, MemoryLimits::Of(480 * kMiB));
+  const std::shared_ptr<MemoryBudget> budget;
   std::deque<Client> clients;
 };
 
-TEST(MemoryLimitsTest, TheAccountsFitTheTotal) {
-  for (const size_t total : {size_t{0}, size_t{47}, 204 * kMiB, size_t{1} << 40}) {
-    const MemoryLimits limits = MemoryLimits::Of(total);
-    const size_t sum = std::accumulate(limits.bytes.begin(), limits.bytes.end(), size_t{0});
-    EXPECT_LE(sum, total);
-    EXPECT_GT(sum + 48, total);
+// Requests and responses also have caps of 70 MiB each.
+class MemoryBudgetTest : public MemoryPoolTest {
+ protected:
+  MemoryBudgetTest() : MemoryPoolTest(CappedLimits()) {}
+  static MemoryLimits CappedLimits() {
+    MemoryLimits limits = MemoryLimits::ForBuffers(140 * kMiB, 240 * kMiB);
+    limits.total_bytes = 480 * kMiB;
+    return limits;
   }
+};
+
+TEST_F(MemoryPoolTest, AnyUseMayTakeMostOfThePoolAndLeavesTheOthersTheirFloors) {
+  for (const Account account : {Account::kConnections, Account::kRequests, Account::kResponses, Account::kWatches}) {
+    MemoryCharge charge(budget, account);
+    while (charge.Admits(kMiB)) charge.Set(charge.bytes() + kMiB);
+    EXPECT_GT(charge.bytes(), 400 * kMiB);
+    EXPECT_GE(budget->room(Account::kWork), 15 * kMiB);
+    EXPECT_FALSE(budget->is_short(Account::kWork));
+  }
+}
+
+TEST_F(MemoryPoolTest, NobodyWaitsOrIsEvictedWhileThePoolHasRoom) {
+  for (int i = 0; i < 7; ++i) Connect().output.Set(45 * kMiB);
+  EXPECT_TRUE(MemoryCharge(clients.front().holder, Account::kResponses).MayStart());
+  EXPECT_TRUE(Connect().output.MayProduce());
+  EXPECT_TRUE(Connect().Reserve(4 * kMiB));
+  clock.Advance(60'000'000);
+  EXPECT_EQ(budget->evictions(), 0U);
+}
+
+TEST_F(MemoryPoolTest, AStalledStreamIsEndedAloneAndHoldsUpNoSmallCallOfItsConnection) {
+  Client& proxy = Connect();
+  Client& largest = clients.emplace_back(proxy.holder);
+  largest.output.Set(100 * kMiB);
+  for (int i = 0; i < 6; ++i) clients.emplace_back(proxy.holder).output.Set(45 * kMiB);
+  ASSERT_TRUE(budget->is_short(Account::kResponses));
+  EXPECT_TRUE(proxy.output.MayStart());
+  EXPECT_FALSE(proxy.output.MayProduce());
+  clock.Advance(2'100'000);
+  EXPECT_TRUE(largest.is_evicted);
+  EXPECT_EQ(budget->evictions(), 1U);
+  EXPECT_EQ(proxy.wakes, 1);
+}
+
+TEST_F(MemoryPoolTest, AConnectionIsNoLongerCongestedOnceItsBacklogBelongsToAStream) {
+  Client& proxy = Connect();
+  MemoryCharge list(proxy.holder, Account::kResponses);
+  list.Set(370 * kMiB);
+  EXPECT_FALSE(proxy.output.MayStart());
+  list.MoveTo(clients.emplace_back(proxy.holder).holder);
+  clock.Advance(0);
+  EXPECT_EQ(proxy.wakes, 1);
+  list.Release();
+  EXPECT_EQ(budget->free_bytes(), budget->limits().total_bytes);
+}
+
+TEST_F(MemoryPoolTest, UnreadResponsesGiveWayToRequests) {
+  Client& stalled = Connect();
+  stalled.output.Set(400 * kMiB);
+  while (Connect().Reserve(4 * kMiB)) clients.back().input.OnReceived();
+  clock.Advance(2'100'000);
+  EXPECT_TRUE(stalled.is_evicted);
+  EXPECT_TRUE(clients.back().has_reserved);
+}
+
+TEST_F(MemoryPoolTest, GrowingDataOrAShrinkingPoolTakesBackFromTheLargestHolderAndSaysSo) {
+  std::vector<Account> strikes;
+  budget->SetObserver([&strikes](MemoryStrike, Account account) { strikes.push_back(account); });
+  std::deque<MemoryCharge> watches;
+  for (const size_t bytes : {50 * kMiB, 200 * kMiB, 100 * kMiB})
+    watches.emplace_back(Connect().holder, Account::kWatches).Set(bytes);
+  MemoryCharge data(budget, Account::kData);
+  data.Set(90 * kMiB);
+  clock.Advance(0);
+  EXPECT_TRUE(strikes.empty());
+  data.Set(120 * kMiB);
+  clock.Advance(0);
+  EXPECT_TRUE(clients[1].is_evicted);
+  budget->Resize(240 * kMiB);
+  clock.Advance(0);
+  EXPECT_TRUE(clients[2].is_evicted);
+  EXPECT_EQ(strikes, std::vector(2, Account::kData));
 }
 
 TEST_F(MemoryBudgetTest, AnUnreadStreamHoldsBackOnlyItselfUntilItDrains) {
@@ -124,7 +204,7 @@ TEST_F(MemoryBudgetTest, SlowUploadsDoNotHoldUpAMediumRequest) {
 TEST_F(MemoryBudgetTest, OneConnectionsUploadsLeaveRoomForTheBeginningsOfItsOthers) {
   Client& client = Connect();
   while (client.Reserve(kMiB)) continue;
-  EXPECT_TRUE(client.input.Admits(budget->limits().bytes[Account::kRequests] / 2));
+  EXPECT_TRUE(client.input.Admits(budget->limits().caps[Account::kRequests] / 2));
 }
 
 TEST_F(MemoryBudgetTest, AFloodOfOneSizeLeavesRoomForSmallerMessages) {
@@ -166,14 +246,6 @@ TEST_F(MemoryBudgetTest, OneResponseMayTakeHalfOfWhatTheDataLeaves) {
   EXPECT_EQ(budget->evictions(), 0U);
   EXPECT_TRUE(Connect().output.MayStart());
   EXPECT_TRUE(Connect().Reserve(kMiB));
-}
-
-TEST_F(MemoryBudgetTest, AnAccountShrinksWhenTheOthersTakeMoreThanTheirShares) {
-  MemoryCharge data(budget, Account::kData);
-  data.Set(320 * kMiB);
-  MemoryCharge response(budget, Account::kResponses);
-  response.Set(150 * kMiB);
-  EXPECT_EQ(budget->room(Account::kWatches), 10 * kMiB);
 }
 
 TEST_F(MemoryBudgetTest, WhatCannotWaitLeavesRoomForOthers) {

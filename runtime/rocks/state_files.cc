@@ -349,6 +349,8 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   return next;
 }
 
+void StateFiles::SetCacheBytes(uint64_t bytes) const { blocks_->SetCapacity(bytes); }
+
 StateFigures StateFiles::figures() const {
   StateFigures figures;
   figures.file_bytes =

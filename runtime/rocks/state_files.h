@@ -204,6 +204,8 @@ class StateFiles final {
   absl::StatusOr<std::unique_ptr<StateFiles>> Replace(const Checkpoint& files);
 
   StateFigures figures() const;
+  // Changes the size of the cache of blocks, which the write buffers share.
+  void SetCacheBytes(uint64_t bytes) const;
 
  private:
   // `options.environment` must not be null.

@@ -11,10 +11,10 @@
 namespace lockstep::runtime {
 
 // Returns how much to reserve for a body of at most `bytes_max`, which is the server's limit if the client has
-// announced no length. A quarter of the account already makes all other reservations wait, so more is charged only as
-// it arrives.
+// announced no length. A quarter of the account's scale can make all other reservations wait, so more is charged only
+// as it arrives.
 inline size_t BodyReservation(const MemoryHolder& holder, size_t bytes_max) {
-  return std::min(bytes_max, holder.budget().limits().bytes[Account::kRequests] / 4 + 1);
+  return std::min(bytes_max, holder.budget().scale(Account::kRequests) / 4 + 1);
 }
 
 // Unlike std::string::reserve, this function also shrinks, and does not double the capacity.

@@ -80,7 +80,38 @@ size_t Http2Call::HeldBytes() const {
 
 void Http2Call::UpdateCharge() {
   input_.Set(HeldBytes());
+  ChargeOutput();
+}
+
+void Http2Call::ChargeOutput(size_t taken_bytes) {
   output_.Set(out_.capacity());
+  if (session_ == nullptr) return;
+  const bool awaits_client = !out_.empty() && session_->SendWindow(*this) <= taken_bytes;
+  if (awaits_client || output_holder_ != nullptr) output_.MoveTo(awaits_client ? output_holder() : session_->holder());
+}
+
+std::shared_ptr<MemoryHolder> Http2Call::output_holder() {
+  if (output_holder_ == nullptr && session_ != nullptr)
+    output_holder_ = std::make_shared<MemoryHolder>(session_->holder(), [this] { Evict(); });
+  return output_holder_;
+}
+
+void Http2Call::DiscardOutput() {
+  out_.Clear();
+  output_.Set(0);
+}
+
+void Http2Call::Evict() {
+  DiscardOutput();
+  session_->Reset(*this);
+  if (ended_) return;
+  if (kind_ != Kind::kPage) return End({RpcCode::kUnavailable, "the client did not read its responses"});
+  ended_ = true;
+  TellGone();
+}
+
+void Http2Call::RefuseUpload() {
+  if (reserved_bytes_ > 0) RefuseRequest();
 }
 
 void Http2Call::UpdateWindow() {
@@ -98,6 +129,7 @@ void Http2Call::UpdateWindow() {
       return;
     }
     reserved_bytes_ = bytes;
+    input_.MoveTo(session_->uploads());
     if (kind_ != Kind::kPage) reader_.Allocate(announced);
     UpdateCharge();
   }
@@ -227,6 +259,7 @@ void Http2Call::OnData(std::string_view bytes) {
   if (ended_ || (kind_ == Kind::kPage && method_ != "POST")) return UpdateWindow();
   // A stream, such as that of a lease's renewals, outlasts a flood of requests on its connection.
   const bool is_renewal = kind_ == Kind::kStream && reader_.kept_bytes() + bytes.size() <= kServiceBytes;
+  if (reserved_bytes_ > 0) session_->uploads()->RecordTransfer(bytes.size());
   const bool has_room = reserved_bytes_ > 0 || is_renewal || (awaits_memory() && !session_->wants_read());
   if (!has_room && !Admits(bytes.size())) return RefuseRequest();
   if (kind_ == Kind::kPage) {
@@ -245,7 +278,7 @@ void Http2Call::OnPadding(size_t bytes) {
 }
 
 void Http2Call::OnRequestArrived() {
-  reserved_bytes_ = 0;
+  if (std::exchange(reserved_bytes_, 0) > 0) input_.MoveTo(session_->holder());
   input_.StopWaiting();
   input_.OnReceived();
 }
@@ -334,7 +367,7 @@ void Http2Call::Send(std::string message) {
   if (ended_) return;
   BeginMessage(message.size());
   out_.Adopt(std::move(message));
-  output_.Set(out_.capacity());
+  ChargeOutput();
   Wake();
 }
 
@@ -344,7 +377,7 @@ void Http2Call::SendPieces(std::vector<std::string> pieces) {
   if (ended_) return;
   BeginMessage(bytes);
   for (std::string& piece : pieces) out_.Adopt(std::move(piece));
-  output_.Set(out_.capacity());
+  ChargeOutput();
   Wake();
 }
 
@@ -385,7 +418,8 @@ void Http2Call::Release() { stream_.reset(); }
 
 std::optional<size_t> Http2Call::Read(char* out, size_t size, bool* last) {
   const size_t count = out_.Read(out, size);
-  output_.Set(out_.capacity());
+  if (output_holder_ != nullptr) output_holder_->RecordTransfer(count);
+  ChargeOutput(count);
   *last = ended_ && out_.empty();
   waiting_ = count == 0 && !*last;
   if (waiting_) return std::nullopt;
@@ -409,6 +443,7 @@ void Http2Call::OnClosed() {
   OnRequestArrived();
   LeaveSeat(/*is_answered=*/false);
   if (is_lasting_) session_->CountLasting(-1);
+  if (output_holder_ != nullptr) output_holder_->Close();
   session_ = nullptr;
   out_.Clear();
   reader_.Clear();

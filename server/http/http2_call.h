@@ -4,8 +4,9 @@
 // messages, messages become DATA and the status trailers. Services hold calls longer than connections last; `session_`
 // is null from the stream's end.
 //
-// Everything that the call holds is charged to its connection. The stream's flow-control window stays closed while a
-// large request waits for memory, and while the call is deferred because its connection has a backlog of responses.
+// What the call holds is charged to its connection, except while it waits for the call's own client, which may be one
+// of many behind a proxy. The stream's flow-control window stays closed while a large request waits for memory, and
+// while the call is deferred because its connection has a backlog of responses.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP2_CALL_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP2_CALL_H_
 
@@ -50,6 +51,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // ---- For whoever serves the page.
   void Respond(HttpResponse response) override;
   std::shared_ptr<MemoryHolder> holder() const override;
+  std::shared_ptr<MemoryHolder> output_holder() override;
 
   // ---- For the session, in the order of a stream's life.
   void OnHeader(std::string_view name, std::string_view value);
@@ -61,10 +63,13 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   // What is to be sent next; nothing at present: no value. Sets `last` with the last of it.
   std::optional<size_t> Read(char* out, size_t size, bool* last);
   void OnProgress();
+  void OnWindowUpdate() { ChargeOutput(); }
   // Continues a deferred call.
   void OnRoom();
   // Ends the call if its time is over.
   void OnTime(int64_t now_micros);
+  // Refuses the request if memory is reserved for it, and it has not arrived.
+  void RefuseUpload();
   // The stream is no more.
   void OnClosed();
   // Lets the service's side go: not within one of its calls.
@@ -73,7 +78,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   int32_t id() const { return id_; }
   bool is_page() const { return kind_ == Kind::kPage; }
   bool has_unsent() const { return !out_.empty(); }
-  void DiscardOutput() { out_.Clear(); }
+  void DiscardOutput();
   bool awaits_memory() const { return input_.is_waiting(); }
   bool half_closed() const { return half_closed_; }
   int64_t deadline_micros() const { return deadline_micros_; }
@@ -105,6 +110,10 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   void OnRequestArrived();
   size_t HeldBytes() const;
   void UpdateCharge();
+  // `taken_bytes` have left the queue, but still count towards the stream's window.
+  void ChargeOutput(size_t taken_bytes = 0);
+  // Resets the stream, whose client does not read.
+  void Evict();
   // Lets the client send more, if the budget has room for the request that is arriving.
   void UpdateWindow();
   void End(RpcStatus status);
@@ -143,6 +152,7 @@ class Http2Call final : public RpcCall, public HttpReply, public std::enable_sha
   size_t reserved_bytes_ = 0;     // The large request that is arriving has this size.
   int64_t window_bytes_;          // The client may send this much more.
   SendQueue out_;
+  std::shared_ptr<MemoryHolder> output_holder_;  // The pointer is null until it is needed.
   MemoryCharge input_;
   mutable MemoryCharge output_;
   RpcStatus status_;

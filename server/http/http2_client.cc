@@ -19,7 +19,6 @@ constexpr size_t kClientPieceBytes = 64 << 10;
 constexpr size_t kUnsentBytesMax = 1 << 20;
 constexpr size_t kReplyBytesMax = INT32_MAX;
 constexpr int32_t kWindowBytes = 64 << 20;
-constexpr int32_t kClientWindowBytes = 4 << 20;
 constexpr int64_t kTimeoutMillisMax = 99'999'999;  // The header has room for eight digits.
 
 nghttp2_nv NameValue(std::string_view name, std::string_view value) {
@@ -277,7 +276,7 @@ Http2Client::Session::Session(Http2Client& client)
   LOCKSTEP_CHECK(nghttp2_session_client_new2(&library, Callbacks::Table(), this, option) == 0);
   nghttp2_option_del(option);
   const std::array<nghttp2_settings_entry, 2> settings = {
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kClientWindowBytes},
+      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, static_cast<uint32_t>(client.stream_window_bytes_)},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0}};
   nghttp2_submit_settings(library, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(library, NGHTTP2_FLAG_NONE, 0, kWindowBytes);

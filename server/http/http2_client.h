@@ -37,6 +37,9 @@ class Http2Client : public RpcClient, public RpcChannel {
   // Later invocations of Call carry this token, unless it is empty.
   void SetToken(std::string token) { token_ = std::move(token); }
 
+  // On later connections, the server may send this many bytes on a call that is paused.
+  void SetStreamWindow(int32_t bytes) { stream_window_bytes_ = bytes; }
+
   // No message is sent until the server has answered the connection, so a call to a dead server has not run.
   std::unique_ptr<OpenRpc> Open(const RpcRequest& request, RpcHandler& handler) override;
 
@@ -68,6 +71,7 @@ class Http2Client : public RpcClient, public RpcChannel {
   const std::string address_;
   const bool is_secure_;
   std::string token_;
+  int32_t stream_window_bytes_ = 4 << 20;
   std::vector<char> space_;
   // Only the last session takes new calls. Each of the others ends with its last call.
   std::vector<std::unique_ptr<Session>> sessions_;

@@ -39,16 +39,16 @@ constexpr int64_t kProbePauseMicros = 100'000;
 constexpr std::array<uint8_t, 8> kProbePing = {'p', 'r', 'o', 'b', 'e'};
 constexpr int64_t kUsualTimeoutMicros = 5'000'000;
 
-// Returns how many small calls fill a quarter of the account for requests. Some clients send the headers of all their
+// Returns how many small calls fill a quarter of the scale of requests. Some clients send the headers of all their
 // calls before any request, so nothing else could hold those back.
 size_t CallsThatFit(const MemoryBudget& memory) {
   constexpr size_t kCallBytes = 1536;
-  return memory.limits().bytes[Account::kRequests] / 4 / kCallBytes + 1;
+  return memory.scale(Account::kRequests) / 4 / kCallBytes + 1;
 }
 
 // Returns a window with which several thousand streams fit into the account for requests, if that is large enough.
 int32_t StreamWindowBytes(const MemoryBudget& memory) {
-  return static_cast<int32_t>(std::clamp<size_t>(memory.limits().bytes[Account::kRequests] / 8192,
+  return static_cast<int32_t>(std::clamp<size_t>(memory.scale(Account::kRequests) / 8192,
                                                  MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
 }
 
@@ -154,9 +154,10 @@ struct Http2Session::Callbacks {
     }
     if (IsProbeAnswer(*frame, Of(user))) Of(user).OnProbeAnswered();
     if (frame->hd.type == NGHTTP2_RST_STREAM) Of(user).seat_.OnLost();
-    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
-    Http2Call* call = Find(session, frame->hd.stream_id);
+    Http2Call* call = frame->hd.stream_id != 0 ? Find(session, frame->hd.stream_id) : nullptr;
     if (call == nullptr) return 0;
+    if (frame->hd.type == NGHTTP2_WINDOW_UPDATE) call->OnWindowUpdate();
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     if (frame->hd.type == NGHTTP2_DATA && frame->data.padlen > 0) call->OnPadding(frame->data.padlen);
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) call->OnHeaders();
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) call->OnHalfClosed();
@@ -262,10 +263,12 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
       turns_(turns),
       seat_(turns, [this](std::optional<size_t> window) { SetWindow(window); }),
       stream_window_bytes_(StreamWindowBytes(holder_->budget())),
+      calls_that_fit_(CallsThatFit(holder_->budget())),
       peer_address_(std::move(peer_address)),
       peer_name_(std::move(peer_name)),
       encrypted_(encrypted),
       wants_send_(std::move(wants_send)),
+      state_charge_(holder_, Account::kConnections),
       charge_(holder_, Account::kRequests),
       probed_micros_(service.clock.ReadMonotonic().micros),
       deadline_timer_(service.scheduler),
@@ -274,6 +277,7 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
   nghttp2_mem memory{this, Callbacks::Allocate, Callbacks::Free, Callbacks::AllocateZeroed, Callbacks::Reallocate};
   LOCKSTEP_CHECK(nghttp2_session_server_new3(&session_, Callbacks::Table(), this, Callbacks::Options(), &memory) == 0);
   initial_bytes_ = library_bytes_;
+  state_charge_.Set(sizeof(Http2Session) + initial_bytes_);
   // Streams cost less without the old priorities.
   const std::array<nghttp2_settings_entry, 4> settings = {
       nghttp2_settings_entry{NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
@@ -286,6 +290,7 @@ Http2Session::Http2Session(HttpService& service, std::shared_ptr<MemoryHolder> h
 }
 
 Http2Session::~Http2Session() {
+  if (uploads_ != nullptr) uploads_->Close();
   const auto calls = std::move(calls_);
   for (const auto& [id, call] : calls) {
     call->OnClosed();
@@ -352,7 +357,7 @@ void Http2Session::TightenSettings(std::span<char> frame) const {
     const auto id = LoadBig<uint16_t>(entry);
     if (id == NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) value = static_cast<size_t>(stream_window_bytes_);
     if (id == NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS) {
-      const size_t calls = std::min(window_.value_or(SIZE_MAX), CallsThatFit(holder_->budget()));
+      const size_t calls = std::min(window_.value_or(SIZE_MAX), calls_that_fit_);
       value = std::min(value, static_cast<size_t>(lasting_) + calls);
     }
     for (size_t i = 0; i < 4; ++i) frame[at + kEntryBytes - 1 - i] = static_cast<char>(value >> (8 * i));
@@ -367,7 +372,7 @@ void Http2Session::SetWindow(std::optional<size_t> window) {
 
 void Http2Session::CountLasting(int count) {
   lasting_ += count;
-  const size_t step = CallsThatFit(holder_->budget()) / 2 + 1;
+  const size_t step = calls_that_fit_ / 2 + 1;
   if (window_.has_value() || (count > 0 && static_cast<size_t>(lasting_) % step == 0)) SetWindow(window_);
 }
 
@@ -418,11 +423,12 @@ void Http2Session::EndPageTurn() {
 // some of its calls, or if one waits for memory. Before the client knows its window, the latter can still send data.
 bool Http2Session::wants_read() const {
   const MemoryBudget& memory = holder_->budget();
-  const bool is_nearly_full = memory.room(Account::kRequests) < memory.limits().bytes[Account::kRequests] / 4;
+  const bool is_nearly_full = memory.room(Account::kRequests) < memory.scale(Account::kRequests) / 4;
   const bool is_flooding =
       (delivered_ > 0 && holder_->is_congested(Account::kRequests)) ||
       (is_nearly_full && std::ranges::any_of(calls_, [](const auto& call) { return call.second->awaits_memory(); }));
-  const bool needs_input = holder_->is_receiving() || holder_->is_congested(Account::kResponses);
+  const bool needs_input = holder_->is_receiving() || holder_->is_congested(Account::kResponses) ||
+                           holder_->held_by_streams(Account::kResponses) > MemoryBudget::kAllowanceBytes;
   return (needs_input || !is_flooding) && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;
 }
 
@@ -486,6 +492,23 @@ void Http2Session::SendPageHeaders(Http2Call& call, const HttpResponse& response
 void Http2Session::Resume(Http2Call& call) {
   nghttp2_session_resume_data(session_, call.id());
   WantSend();
+}
+
+// gRPC's clients resume a watch after this code, and do not repeat a write unasked.
+void Http2Session::Reset(Http2Call& call) {
+  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, call.id(), NGHTTP2_INTERNAL_ERROR);
+  WantSend();
+}
+
+size_t Http2Session::SendWindow(const Http2Call& call) const {
+  return static_cast<size_t>(std::max(0, nghttp2_session_get_stream_remote_window_size(session_, call.id())));
+}
+
+const std::shared_ptr<MemoryHolder>& Http2Session::uploads() {
+  if (uploads_ != nullptr && !uploads_->is_evicted()) return uploads_;
+  return uploads_ = std::make_shared<MemoryHolder>(holder_, [this] {
+    for (const auto& [id, call] : calls_) call->RefuseUpload();
+  });
 }
 
 void Http2Session::Interleave(Http2Call& call) {

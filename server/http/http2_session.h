@@ -61,6 +61,9 @@ class Http2Session {
   // ---- For its calls.
   HttpService& service() const { return service_; }
   const std::shared_ptr<MemoryHolder>& holder() const { return holder_; }
+  // Returns the holder of the large requests that are arriving. They are judged together, because a client may send
+  // them one after the other.
+  const std::shared_ptr<MemoryHolder>& uploads();
   ConnectionTurns::Seat& seat() { return seat_; }
   // Returns how much a client may send on a stream before memory is reserved for its request.
   int32_t stream_window_bytes() const { return stream_window_bytes_; }
@@ -71,6 +74,10 @@ class Http2Session {
   void SendStatusOnly(Http2Call& call);
   void SendPageHeaders(Http2Call& call, const HttpResponse& response, size_t body_bytes);
   void Resume(Http2Call& call);
+  // Ends the call's stream without the rest of its response.
+  void Reset(Http2Call& call);
+  // Returns how many bytes the client accepts on the call's stream.
+  size_t SendWindow(const Http2Call& call) const;
   // Lets other streams send between the frames of `call`. By default, nghttp2 sends the oldest stream's data first.
   void Interleave(Http2Call& call);
   void WatchDeadline(int64_t micros);
@@ -105,12 +112,15 @@ class Http2Session {
   const std::shared_ptr<MemoryHolder> holder_;
   ConnectionTurns& turns_;
   ConnectionTurns::Seat seat_;
+  std::shared_ptr<MemoryHolder> uploads_;
   const int32_t stream_window_bytes_;
+  const size_t calls_that_fit_;
   const std::string peer_address_;
   const std::string peer_name_;
   const bool encrypted_;
   const std::function<void()> wants_send_;
   nghttp2_session* session_ = nullptr;
+  MemoryCharge state_charge_;
   MemoryCharge charge_;          // What nghttp2 holds beyond initial_bytes_.
   size_t library_bytes_ = 0;     // What nghttp2 has allocated for this session.
   size_t initial_bytes_ = 0;     // The same when the session was new.

@@ -23,9 +23,11 @@ HttpConnection::HttpConnection(HttpService& service, const std::shared_ptr<Memor
       ended_(std::move(ended)),
       turns_(turns),
       holder_(std::make_shared<MemoryHolder>(memory, [this] { Evict(); })),
+      state_charge_(holder_, Account::kConnections),
       charge_(holder_, Account::kResponses),
       heard_micros_(service.clock.ReadMonotonic().micros) {
   ++service_.counters.connections;
+  state_charge_.Set(MemoryBudget::kConnectionBytes + (encrypted ? MemoryBudget::kTlsBytes : 0));
   connection_->SetHandler(*this);
 }
 
@@ -141,9 +143,12 @@ void HttpConnection::Shutdown() {
 
 void HttpConnection::KeepAlive(int64_t now_micros) {
   if (is_ended_) return;
-  if (http2_ == nullptr) return LeaveIdle(now_micros, service_.options.idle_micros);
+  if (http2_ == nullptr) {
+    if (IsIdle(now_micros, service_.options.idle_micros)) End(absl::OkStatus());
+    return;
+  }
   if (pinged_micros_ != 0 && now_micros - pinged_micros_ >= service_.options.keepalive_timeout_micros) {
-    return End(absl::DeadlineExceededError("the client does not answer pings"));
+    return ForceClose(CloseReason::kSilent);
   }
   if (pinged_micros_ == 0 && now_micros - heard_micros_ >= service_.options.keepalive_interval_micros) {
     pinged_micros_ = now_micros;
@@ -155,17 +160,33 @@ bool HttpConnection::has_requests() const {
   return http2_ != nullptr ? http2_->has_calls() : http1_ != nullptr && http1_->answers();
 }
 
+bool HttpConnection::IsIdle(int64_t now_micros, int64_t idle_micros) const {
+  return !is_ended_ && !has_requests() && now_micros - heard_micros_ >= idle_micros;
+}
+
 void HttpConnection::LeaveIdle(int64_t now_micros, int64_t idle_micros) {
-  if (is_ended_ || has_requests() || now_micros - heard_micros_ < idle_micros) return;
+  if (!IsIdle(now_micros, idle_micros)) return;
+  if (!shutdown_) CountClose(CloseReason::kDescriptors);
   // HTTP/2 has a word for it, after which the client connects again when it wants something.
   if (http2_ != nullptr && !shutdown_) return Shutdown();
   End(absl::OkStatus());
 }
 
 void HttpConnection::Evict() {
-  End(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+  ForceClose(CloseReason::kMemory);
   if (http2_ != nullptr) http2_->DiscardOutput();
   if (http1_ != nullptr) http1_->DiscardOutput();
+}
+
+void HttpConnection::ForceClose(CloseReason reason) {
+  if (is_ended_) return;
+  CountClose(reason);
+  End(absl::UnavailableError(std::string(kCloseReasons[static_cast<size_t>(reason)].why)));
+}
+
+void HttpConnection::CountClose(CloseReason reason) {
+  ++service_.counters.closed[static_cast<size_t>(reason)];
+  if (service_.counters.on_forced_close != nullptr) service_.counters.on_forced_close(reason);
 }
 
 void HttpConnection::End(const absl::Status& why) {

@@ -39,6 +39,8 @@ class HttpConnection final : public ConnectionHandler {
   void LeaveIdle(int64_t now_micros, int64_t idle_micros);
   // Closes the connection without waiting for its calls.
   void End(const absl::Status& why);
+  // Does the same against the wish of the client, and counts that.
+  void ForceClose(CloseReason reason);
 
   bool is_ended() const { return is_ended_; }
   // Returns true if the client has a request that has not been answered yet.
@@ -57,6 +59,8 @@ class HttpConnection final : public ConnectionHandler {
   void Receive(std::string_view bytes);
   // Frees the unsent responses at once, because the budget gives their memory to others before this object ends.
   void Evict();
+  void CountClose(CloseReason reason);
+  bool IsIdle(int64_t now_micros, int64_t idle_micros) const;
   void WantSend();
   bool done() const;
   // Charges the connection's unsent bytes, and pauses or resumes reading.
@@ -70,6 +74,7 @@ class HttpConnection final : public ConnectionHandler {
   const std::function<void(const absl::Status&)> ended_;
   ConnectionTurns& turns_;
   const std::shared_ptr<MemoryHolder> holder_;
+  MemoryCharge state_charge_;
   MemoryCharge charge_;    // The bytes that connection_ has not sent.
   std::string beginning_;  // Until it is known what is spoken.
   std::unique_ptr<Http2Session> http2_;

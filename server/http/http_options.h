@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/clock.h"
@@ -32,7 +33,7 @@ struct HttpOptions {
   std::shared_ptr<MemoryBudget> memory;
   size_t buffer_bytes_max = 32 << 20;
   size_t oversize_bytes_max = 16 << 20;
-  // Beyond this number, or that of the budget, a new connection replaces the one that has been silent longest,
+  // Beyond this number, or if the budget has no room, a new connection replaces the one that has been silent longest,
   // preferably one without a request.
   size_t connections_max = 32;
   // Receiving a call counts as taking this much longer. It gives calls a cost on a simulated clock.
@@ -50,12 +51,25 @@ struct HttpOptions {
 // This is the error for a request that neither fits into the budget nor can be left with its client.
 inline constexpr const char* kRequestRefused =
     "etcdserver: too many requests: the server's client buffers are full, so the request was not executed; retry "
-    "later, add memory, or raise --max-client-buffer-bytes";
+    "later, add memory, or raise --max-client-buffer-bytes if it is set";
 
 class CallMeter;
 
 enum class CallPhase : uint8_t { kWaiting, kLog, kReplication, kApplying, kSending };
 inline constexpr std::array kCallPhaseNames = {"waiting", "log", "replication", "applying", "sending"};
+
+// A CloseReason says why the server has closed a connection that its client wanted to keep.
+enum class CloseReason : uint8_t { kMemory, kNoRoom, kDescriptors, kSilent };
+struct CloseReasonText {
+  std::string_view label;
+  std::string_view why;
+  std::string_view remedy;
+};
+inline constexpr auto kCloseReasons = std::to_array<CloseReasonText>(
+    {{"memory", "it held memory that others needed", "make the client read its responses, or add memory"},
+     {"no_room", "a new connection needed its place", "add memory, or let the clients share connections"},
+     {"descriptors", "it was idle while file descriptors were short", "raise the limit on open files"},
+     {"silent", "its client did not answer pings", "check that client's network, or raise --grpc-keepalive-timeout"}});
 
 struct HttpCounters {
   uint64_t connections = 0;  // Open now.
@@ -74,6 +88,9 @@ struct HttpCounters {
   // The calls that wait for Raft are in this phase. Whoever samples `open` keeps it up to date.
   CallPhase bottleneck = CallPhase::kReplication;
   std::function<void(const CallMeter&, const RpcStatus&)> on_closed;  // This may be null.
+
+  std::array<uint64_t, kCloseReasons.size()> closed{};  // Counts the forced closes by their CloseReason.
+  std::function<void(CloseReason)> on_forced_close;     // This may be null.
 };
 
 // Everything outlives the connections.

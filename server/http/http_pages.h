@@ -49,6 +49,8 @@ class HttpReply {
   // stays charged until the first piece of the answer. The handler must release its charges before it sends the last
   // piece, or when the client goes away.
   virtual std::shared_ptr<MemoryHolder> holder() const { return nullptr; }
+  // Returns the holder of what only the client can free by reading. That is the request's stream, if it has one.
+  virtual std::shared_ptr<MemoryHolder> output_holder() { return holder(); }
 
   // Completes the handshake of a request with `is_websocket`. Afterwards Respond sends each body that is not empty as
   // one text message, and the last piece closes the WebSocket.

@@ -68,8 +68,9 @@ void HttpServer::MakeRoomForConnection() {
   const auto less_active = [](const HttpConnection* a, const HttpConnection* b) {
     return std::pair(a->has_requests(), a->heard_micros()) < std::pair(b->has_requests(), b->heard_micros());
   };
-  (*std::min_element(open.begin(), open.end(), less_active))
-      ->End(absl::UnavailableError("the connection was closed to make room for a new one"));
+  // The newest connections, such as that of a health probe, may not have sent their requests yet.
+  const auto spared = static_cast<std::ptrdiff_t>(open.size() / 8);
+  (*std::min_element(open.begin(), open.end() - spared, less_active))->ForceClose(CloseReason::kNoRoom);
 }
 
 // Once what is under way has ended, so that whatever one turn says leaves together.

@@ -54,7 +54,7 @@ constexpr auto kFlags = std::to_array<Flag>({
      "A secret that salts those hashes, so that keys cannot be guessed from them. It must be the same on all members."},
     {"quota-backend-bytes", kText, "0",
      "Reject writes when keys and values reach this size, in bytes. 0 selects 2 GiB, but with the memory engine at "
-     "most a third of the memory budget. A negative value disables the quota."},
+     "most a third of the memory pool. A negative value disables the quota."},
     {"backup-format", kText, "etcd",
      "The format of 'etcdctl snapshot save': 'etcd', which etcd's tools can read, or 'lockstep', which takes less time "
      "and memory to create. 'lockstepd restore' reads both."},
@@ -75,10 +75,10 @@ constexpr auto kFlags = std::to_array<Flag>({
     {"max-txn-ops", kNumber, "128", "The maximum number of operations in one transaction."},
     {"max-concurrent-streams", kNumber, "65536", "The maximum number of open calls on one client connection."},
     {"max-client-buffer-bytes", kNumber, "0",
-     "The memory for all clients' requests and responses, half for each, in bytes. 0 selects 7/24 of the memory "
-     "budget."},
+     "A cap on the memory for all clients' requests and responses, half for each, in bytes. With 0, they may take "
+     "what is free."},
     {"max-watch-bytes", kNumber, "0",
-     "The memory that all watches may take, in bytes. 0 selects an eighth of the memory budget."},
+     "A cap on the memory for all watches, in bytes. With 0, they may take what is free."},
     {"grpc-keepalive-interval", kDuration, "2h0m0s", "Ping a client that has been idle for this long."},
     {"grpc-keepalive-timeout", kDuration, "20s",
      "Close the connection if the client does not answer the ping in this time."},

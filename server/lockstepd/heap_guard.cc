@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "server/member/posix/memory_limit.h"
+
 // This function is null unless tcmalloc is linked.
 extern "C" int MallocExtension_GetNumericProperty(const char* name, size_t* value) __attribute__((weak));
 
@@ -24,7 +26,7 @@ bool HeapGuard::operator()(int64_t resident_bytes) {
   if (!is_full_ && std::abs(resident_bytes - measured_at_bytes_) < kUnmeasuredBytesMax) return false;
   measured_at_bytes_ = resident_bytes;
   const size_t stranded = HeapProperty("tcmalloc.central_cache_free_bytes");
-  const bool was_full = std::exchange(is_full_, resident_bytes + static_cast<int64_t>(stranded) > bytes_max_);
+  const bool was_full = std::exchange(is_full_, resident_bytes + static_cast<int64_t>(stranded) > 2 * MemoryForData());
   if (is_full_ && !was_full) {
     log_.Warn(
         "deletions have fragmented the memory, so the quota counts as exceeded: restart the members one at a time, "

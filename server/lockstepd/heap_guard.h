@@ -15,13 +15,12 @@ namespace lockstep::runtime {
 class HeapGuard {
  public:
   // `log` outlives this object.
-  HeapGuard(int64_t bytes_max, const LogLines& log) : bytes_max_(bytes_max), log_(log) {}
+  explicit HeapGuard(const LogLines& log) : log_(log) {}
 
-  // Returns true if `resident_bytes` of data and the stranded memory together exceed the limit.
+  // Returns true if `resident_bytes` of data and the stranded memory together exceed twice the memory for data.
   bool operator()(int64_t resident_bytes);
 
  private:
-  const int64_t bytes_max_;
   const LogLines& log_;
   int64_t measured_at_bytes_ = 0;
   bool is_full_ = false;

@@ -87,7 +87,7 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
   kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
   options.configure = [&settings, &log](Settings& defaults) {
     defaults = settings;
-    if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(2 * MemoryForData(), log);
+    if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(log);
   };
   options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.

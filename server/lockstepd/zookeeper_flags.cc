@@ -127,10 +127,10 @@ absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settin
   if (bytes < kLeast || bytes > kMost) {
     return BadZooKeeperFlag("zookeeper-max-request-bytes", absl::StrCat("must be from ", kLeast, " to ", kMost));
   }
-  if (bytes > settings.client_buffer_bytes_max / 4) {
+  if (bytes > ZooKeeperBufferBytes(settings) / 4) {
     return BadZooKeeperFlag("zookeeper-max-request-bytes",
-                            absl::StrCat("must not exceed a quarter of --max-client-buffer-bytes, which is ",
-                                         settings.client_buffer_bytes_max));
+                            absl::StrCat("must not exceed a quarter of --max-client-buffer-bytes, which counts as ",
+                                         ZooKeeperBufferBytes(settings)));
   }
   settings.zookeeper.options.request_bytes_max = bytes;
   return absl::OkStatus();

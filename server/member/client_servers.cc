@@ -60,12 +60,7 @@ absl::Status ClientServers::Listen() {
   if (!networks.ok()) return networks.status();
   networks_ = *std::move(networks);
   client_server_ = std::make_unique<HttpServer>(client_service_, [this](const absl::Status& why) {
-    if (absl::IsResourceExhausted(why)) {
-      seldom_.Warn("closed a client connection because the client buffers are full",
-                   {{"why", std::string(why.message())}});
-    } else {
-      log_.Debug("a client's connection has ended", {{"why", std::string(why.message())}});
-    }
+    log_.Debug("a client's connection has ended", {{"why", std::string(why.message())}});
   });
   page_server_ = std::make_unique<HttpServer>(page_service_);
   if (absl::Status status = ListenAt(settings_.listen_clients, *client_server_); !status.ok()) return status;
@@ -97,6 +92,7 @@ absl::Status ClientServers::ListenForZooKeeper(const ZooKeeperAccept& accept, Ht
                                        .pages = std::move(admin),
                                        .options = {},
                                        .counters = {}});
+    admin_service_->counters.on_forced_close = page_service_.counters.on_forced_close;
     auto server = std::make_unique<HttpServer>(*admin_service_);
     if (absl::Status status = ListenAt(settings_.zookeeper.admin_urls, *server); !status.ok()) {
       return absl::Status(status.code(), "--zookeeper-admin-urls: " + std::string(status.message()));

@@ -27,6 +27,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kDrainMicros = 500'000;
+constexpr int64_t kWithdrawalMicros = 2'000'000;
 constexpr int64_t kDrainStepMicros = 10'000;
 constexpr int64_t kReadinessPollMicros = 10'000;
 constexpr int64_t kHandOverMicros = 2'000'000;
@@ -138,12 +139,13 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       machine_(data_->TakeStorage()),
       timed_machine_(env.clock(), machine_),
       book_(env, settings_, machine_, data_->record()),
-      service_monitor_(log, book_, stopped_, [this] { return Problems(); }),
+      service_monitor_(settings_, log, seldom_, book_, stopped_, [this] { return Problems(); }),
       services_(env.clock(), env.scheduler(), machine_,
                 MakeServiceOptions(settings_, book_.record(),
                                    std::make_shared<MemoryBudget>(env.scheduler(), MemoryLimitsOf(settings_)),
                                    env.entropy(), service_monitor_, std::move(resources.jwt), Aside(password_worker_),
                                    settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
+      memory_monitor_(env.scheduler(), settings_, log, seldom_, machine_, services_),
       founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
       node_watch_(env, settings_, log, seldom_, book_, services_, founding_, stopped_),
       gateway_(env.scheduler(), methods_, Aside(worker_)),
@@ -177,6 +179,8 @@ Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
       password_worker_(env.MakeExecutor()),
       reader_(env.MakeExecutor()) {
   gateway_.CountIn(clients_.service());
+  memory_monitor_.LogForcedCloses(clients_.service(), "clients");
+  memory_monitor_.LogForcedCloses(page_service_, "monitoring");
   AddMethods();
   health_.Set("", false);
 }
@@ -351,6 +355,7 @@ void Daemon::Shutdown(std::function<void()> done) {
     stay_micros = std::max(stay_micros, std::min(driver->MicrosNeededAfterHandover(), kStayMicrosMax));
   }
   const auto stop_serving = [this, stay_micros, done = std::move(done)] {
+    services_.DismissWaiters();
     clients_.Shutdown();
     if (zookeeper_ != nullptr) zookeeper_->Shutdown();
     env_.scheduler().RunAfter(stay_micros, lifetime_.Guard([this, done] {
@@ -384,7 +389,10 @@ void Daemon::AwaitApplied(Index index, int64_t progress_micros, const std::funct
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
   const bool has_zookeeper_clients = zookeeper_ != nullptr && zookeeper_->statistics().connections > 0;
   const int64_t now = env_.clock().ReadMonotonic().micros;
-  if ((clients_.connections() == 0 && !has_zookeeper_clients) || now >= until_micros) {
+  const bool has_clients = clients_.connections() > 0 || has_zookeeper_clients;
+  // A key that stayed in line would win its lock unnoticed, so its deletion may wait for an election or a slow disk.
+  const bool awaits_waiters = services_.has_waiters() && now < until_micros + kWithdrawalMicros;
+  if ((!has_clients || now >= until_micros) && !awaits_waiters) {
     parts_->vitals.EndPeriod(now);
     return done();
   }

@@ -27,6 +27,7 @@
 #include "server/member/member_book.h"
 #include "server/member/member_data.h"
 #include "server/member/monitoring/bootstrap_monitor.h"
+#include "server/member/monitoring/memory_monitor.h"
 #include "server/member/monitoring/node_monitor.h"
 #include "server/member/monitoring/service_monitor.h"
 #include "server/member/publication.h"
@@ -134,6 +135,7 @@ class Daemon final : private SideChannel {
   MemberBook book_;
   ServiceMonitor service_monitor_;
   Services services_;
+  MemoryMonitor memory_monitor_;
   BootstrapMonitor founding_;
   NodeMonitor node_watch_;
 

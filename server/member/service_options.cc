@@ -9,13 +9,32 @@
 
 namespace lockstep::runtime {
 
+uint64_t UsualDataBytes(uint64_t pool_bytes) { return MemoryLimits{.total_bytes = pool_bytes}.usual_data_bytes(); }
+
+uint64_t UsualCacheBytes(uint64_t pool_bytes) {
+  constexpr uint64_t kCacheBytesMin = 16 << 20;
+  return std::clamp(UsualDataBytes(pool_bytes) / 2, kCacheBytesMin, Settings().cache_bytes);
+}
+
+bool QuotaFollowsMemory(const Settings& settings) {
+  const int64_t bytes = std::min(kEtcdQuotaBytes, static_cast<int64_t>(UsualDataBytes(settings.memory_bytes)));
+  return bytes > 0 && settings.resident_quota_bytes == bytes &&
+         settings.quota_bytes == (settings.keeps_on_disk ? kEtcdQuotaBytes : bytes);
+}
+
+const char* RemedyForLargeStore(const Settings& settings) {
+  return settings.keeps_on_disk
+             ? "give this member more memory, or delete znodes and leases"
+             : "give this member three times the store's size and 100 MiB, or start it with --storage-engine=disk";
+}
+
 MemoryLimits MemoryLimitsOf(const Settings& settings) {
-  MemoryLimits limits = MemoryLimits::Of(settings.memory_bytes != 0 ? settings.memory_bytes : SIZE_MAX / 2);
-  limits.bytes[Account::kConnections] =
-      std::min<uint64_t>(settings.client_connections_max, INT32_MAX) * MemoryBudget::kConnectionBytes;
-  limits.bytes[Account::kRequests] = limits.bytes[Account::kResponses] = settings.client_buffer_bytes_max / 2;
-  if (settings.memory_bytes == 0) limits.bytes[Account::kWork] = settings.response_bytes_max / 2;
-  limits.bytes[Account::kWatches] = settings.watch_bytes_max;
+  constexpr uint64_t kNone = MemoryLimits::kNone;
+  MemoryLimits limits{.total_bytes = settings.memory_bytes != 0 ? settings.memory_bytes : kNone};
+  limits.caps[Account::kRequests] = limits.caps[Account::kResponses] =
+      std::min(settings.client_buffer_bytes_max / 2, kNone);
+  if (settings.memory_bytes == 0) limits.caps[Account::kWork] = settings.response_bytes_max / 2;
+  limits.caps[Account::kWatches] = std::min(settings.watch_bytes_max, kNone);
   limits.response_bytes_max = settings.response_bytes_max;
   limits.is_short = settings.is_memory_short;
   return limits;
@@ -56,8 +75,9 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.request_bytes_max = settings.request_bytes_max;
   options.watch_bytes_max = settings.watch_bytes_max;
   options.response_bytes_max = settings.response_bytes_max;
-  options.quota_bytes = settings.quota_bytes;
-  options.resident_quota_bytes = settings.resident_quota_bytes;
+  options.quota_follows_memory = QuotaFollowsMemory(settings);
+  options.quota_bytes = options.quota_follows_memory ? kEtcdQuotaBytes : settings.quota_bytes;
+  options.resident_quota_bytes = options.quota_follows_memory ? kEtcdQuotaBytes : settings.resident_quota_bytes;
   options.is_heap_full = settings.is_heap_full;
   options.memory = std::move(memory);
   options.cache_bytes = settings.keeps_on_disk ? settings.cache_bytes : 0;

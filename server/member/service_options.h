@@ -22,6 +22,17 @@ inline constexpr int64_t kRequestMicros = 5'000'000;
 // Runs `work` on another thread, and then `done` on the event loop's thread.
 using BackgroundRunner = std::function<void(std::function<void()> work, std::function<void()> done)>;
 
+inline constexpr int64_t kEtcdQuotaBytes = int64_t{2} << 30;
+inline constexpr const char* kStoreTooLarge = "the store exceeds the default quota of this member's memory";
+
+// These return how much data may be in memory by default, and the disk engine's default cache, in a pool of this size.
+uint64_t UsualDataBytes(uint64_t pool_bytes);
+uint64_t UsualCacheBytes(uint64_t pool_bytes);
+// Returns true if the quota is the default one for `settings.memory_bytes`.
+bool QuotaFollowsMemory(const Settings& settings);
+// Returns what the operator can do if the store is too large for this member.
+const char* RemedyForLargeStore(const Settings& settings);
+
 MemoryLimits MemoryLimitsOf(const Settings& settings);
 // Returns an empty string if the data that the settings allow leaves room for clients.
 std::string WhyDataCannotFit(const Settings& settings);

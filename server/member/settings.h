@@ -105,7 +105,7 @@ struct Settings {
   uint64_t response_bytes_max = 1 << 30;
   uint32_t transaction_operations_max = 128;
   uint32_t calls_max = 1 << 16;
-  // The data and the clients share this much memory, and the next three limit their accounts. 0 sets no total.
+  // The data and the clients share this much memory, and the next three cap their parts of it. 0 sets no total.
   uint64_t memory_bytes = 0;
   uint64_t client_buffer_bytes_max = 256 << 20;
   uint64_t client_connections_max = 1 << 16;
@@ -142,6 +142,8 @@ struct Settings {
   bool is_observer = false;   // If true, this member serves all clients even while it is a learner.
   // If true, the operator has chosen the election timeout, and the shortest lease follows from it as in etcd.
   bool names_election_timeout = false;
+  // If this is set, the member polls it for the present value of `memory_bytes`. A default quota or cache follows it.
+  std::function<uint64_t()> read_memory_bytes;
 };
 
 // Returns true if members use TLS among themselves and verify each other's certificates.

@@ -200,7 +200,7 @@ zookeeper::ReplicaHealth ZooKeeperPort::health() const {
   zookeeper::ReplicaHealth health{.voters = static_cast<int64_t>(state.configuration().voters.size()),
                                   .is_full = machine.HasAlarm(etcdserverpb::NOSPACE) || !member_.has_disk_space(),
                                   .store_bytes = machine.bytes(),
-                                  .quota_bytes = member_.settings.quota_bytes,
+                                  .quota_bytes = member_.store.quota_bytes(),
                                   .open_files = files.open,
                                   .open_files_max = files.limit,
                                   .leader_id = state.leader.number};

@@ -19,7 +19,9 @@ std::shared_ptr<MemoryRpc> MemoryRpc::Begin(const RpcMethods& methods, std::stri
   return call;
 }
 
-MemoryRpc::~MemoryRpc() = default;
+MemoryRpc::~MemoryRpc() {
+  if (holder_ != nullptr) holder_->Close();
+}
 
 void MemoryRpc::Write(std::string_view message) {
   if (ended()) return ReleaseStream();
@@ -42,8 +44,25 @@ void MemoryRpc::HalfClose() {
 }
 
 void MemoryRpc::Cancel() {
-  if (ended()) return ReleaseStream();
-  status_ = RpcStatus{RpcCode::kCancelled, "context canceled"};
+  ended() ? ReleaseStream() : Abort({RpcCode::kCancelled, "context canceled"});
+}
+
+void MemoryRpc::Evict() {
+  const std::shared_ptr<MemoryRpc> self = shared_from_this();
+  received_.clear();
+  received_bytes_ = 0;
+  charge_.Set(0);
+  const RpcStatus why{RpcCode::kUnavailable, "the client did not read its responses, whose memory others needed"};
+  if (ended()) {
+    status_ = why;
+  } else {
+    Abort(why);
+  }
+  if (notify_) notify_();
+}
+
+void MemoryRpc::Abort(RpcStatus status) {
+  status_ = std::move(status);
   if (stream_ != nullptr) {
     ++in_stream_;
     stream_->OnEnded();
@@ -67,7 +86,8 @@ std::optional<std::vector<std::string>> MemoryRpc::TakePieces() {
   std::vector<std::string> pieces = std::move(received_.front());
   received_.pop_front();
   for (const std::string& piece : pieces) received_bytes_ -= piece.size();
-  if (charge_.has_value()) charge_->Set(unsent_bytes());
+  if (holder_ != nullptr) holder_->RecordTransfer(before - unsent_bytes());
+  charge_.Set(unsent_bytes());
   if (before > 0 && unsent_bytes() == 0 && stream_ != nullptr && !ended()) {
     ++in_stream_;
     stream_->OnProgress();
@@ -102,8 +122,11 @@ void MemoryRpc::Finish(RpcStatus status) {
 size_t MemoryRpc::unsent_bytes() const { return received_bytes_ > window_bytes ? received_bytes_ - window_bytes : 0; }
 
 void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
-  if (!charge_.has_value()) charge_.emplace(std::make_shared<MemoryHolder>(budget, nullptr), Account::kResponses);
-  charge_->Set(unsent_bytes());
+  if (holder_ == nullptr && unsent_bytes() > 0) {
+    holder_ = std::make_shared<MemoryHolder>(budget, [this] { Evict(); });
+    charge_ = MemoryCharge(holder_, Account::kResponses);
+  }
+  charge_.Set(unsent_bytes());
 }
 
 // The stream's object ends once the call has, and nothing of it runs.

@@ -56,6 +56,8 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
 
  private:
   explicit MemoryRpc(RpcMetadata metadata) : metadata_(std::move(metadata)) {}
+  void Evict();
+  void Abort(RpcStatus status);
   void ReleaseStream();
 
   const RpcMetadata metadata_;
@@ -64,7 +66,8 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   int in_stream_ = 0;  // Calls of stream_ under way.
   std::deque<std::vector<std::string>> received_;
   uint64_t received_bytes_ = 0;
-  std::optional<MemoryCharge> charge_;
+  std::shared_ptr<MemoryHolder> holder_;  // The pointer is null until some bytes have been unsent.
+  MemoryCharge charge_;
   std::optional<RpcStatus> status_;
   std::function<void()> notify_;
 };

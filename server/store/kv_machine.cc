@@ -174,10 +174,12 @@ std::unique_ptr<SnapshotSource> KvMachine::Freeze() {
 
 absl::Status KvMachine::Restore(SnapshotSource& source) {
   kvsm::ImageReader reader(storage_->MakeEngine());
-  while (true) {
+  for (uint64_t bytes = 0;;) {
     const absl::StatusOr<std::string> piece = source.Read(state_->work().Threshold(kPieceBytes));
     if (!piece.ok()) return piece.status();
     if (piece->empty()) break;
+    if (loading_ != nullptr) loading_(bytes, bytes + piece->size());
+    bytes += piece->size();
     const absl::Status status = reader.Take(*piece);
     if (!status.ok()) return status;
   }

@@ -25,6 +25,8 @@ class ReplicatedStore {
   virtual void SetLeaderChanged(std::function<void()> changed) = 0;
   // Returns the budget that all of the member's ports share.
   virtual const std::shared_ptr<MemoryBudget>& memory() const = 0;
+  // Returns the quota that is in force.
+  virtual int64_t quota_bytes() const = 0;
 };
 
 }  // namespace lockstep::runtime

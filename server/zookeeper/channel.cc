@@ -21,8 +21,8 @@ constexpr size_t kOutputPieceBytes = (64 << 10) - 1;  // A string allocates one 
 
 }  // namespace
 
-Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
-                 const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler)
+Channel::Channel(std::unique_ptr<runtime::Connection> connection, bool is_encrypted, std::span<char> read_space,
+                 const Options& options, const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler)
     : connection_(std::move(connection)),
       read_space_(read_space),
       frame_bytes_max_(options.request_bytes_max),
@@ -31,14 +31,16 @@ Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char
       holder_(std::make_shared<runtime::MemoryHolder>(
           memory,
           [this] {
-            handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+            handler_.OnBroken(absl::ResourceExhaustedError("the client held memory that others needed; add memory"));
             // The budget gives this memory to another client at once, but the channel is destroyed only in a later
             // task.
             output_.Clear();
             connection_.reset();
           })),
+      state_charge_(holder_, Account::kConnections),
       input_charge_(holder_, Account::kRequests, [this] { handler_.OnTransfer(); }),
       output_charge_(holder_, Account::kResponses, [this] { handler_.OnTransfer(); }) {
+  state_charge_.Set(runtime::MemoryBudget::kConnectionBytes + (is_encrypted ? runtime::MemoryBudget::kTlsBytes : 0));
   connection_->SetHandler(*this);
 }
 

@@ -46,8 +46,8 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   };
 
   // All channels of a server can share `read_space`. All references must outlive the channel.
-  Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
-          const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler);
+  Channel(std::unique_ptr<runtime::Connection> connection, bool is_encrypted, std::span<char> read_space,
+          const Options& options, const std::shared_ptr<runtime::MemoryBudget>& memory, Handler& handler);
   ~Channel() override;
 
   // Returns the buffer to which the owner appends its output. Flush sends it.
@@ -102,6 +102,7 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   const size_t unsent_bytes_max_;
   Handler& handler_;
   const std::shared_ptr<runtime::MemoryHolder> holder_;
+  runtime::MemoryCharge state_charge_;
   runtime::MemoryCharge input_charge_;
   runtime::MemoryCharge output_charge_;
   std::string partial_frame_;

@@ -66,7 +66,7 @@ ClientConnection::ClientConnection(Context& context, ConnectionId id, std::uniqu
       is_on_secure_port_(is_on_secure_port),
       accepted_wall_millis_(context.clock.ReadWallMillis()),
       credentials_(address_, connection->peer_subject(), context.options),
-      channel_(std::move(connection), context.read_space, context.options, context.memory, *this),
+      channel_(std::move(connection), is_on_secure_port, context.read_space, context.options, context.memory, *this),
       deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
 
 ClientConnection::~ClientConnection() { context_.watches.RemoveAll(id_); }
@@ -352,7 +352,7 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
   } else {
     if (!ExecuteLocally(queued.xid, request, requester(), state, context_.watches, channel_.queue())) {
       return Close(absl::ResourceExhaustedError(
-          "the client's watches exceed the memory limit for watches; raise --max-watch-bytes"));
+          "the client's watches exceed the memory limit for watches; add memory, or raise --max-watch-bytes"));
     }
     channel_.Charge(queue_.bytes());
   }

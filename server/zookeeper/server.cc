@@ -73,7 +73,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                  .writes = runtime::AdmissionQueue(clock, scheduler,
                                                    int64_t{options.cut_off_millis} * 1000 / kAdmissionPeriodsPerCutOff,
                                                    static_cast<int64_t>(ShareBytes(options) / kShareBytesPerWrite)),
-                 .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, memory),
+                 .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, memory,
+                                       [this](ConnectionId id) { EvictWatcher(id); }),
                  .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
                  .read_space = std::vector<char>(kReadBytes),
                  .traffic = {}},
@@ -117,6 +118,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   int64_t now_micros() const { return context_.clock.ReadMonotonic().micros; }
   // Returns null if the connection has been destroyed.
   ClientConnection* Find(ConnectionId id) const;
+  void EvictWatcher(ConnectionId id);
   void ResumeSome();
   void ResumeAfterTransaction();
   void StartJobs();
@@ -187,16 +189,21 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection, bool
   const bool is_host_full = host != connections_by_host_.end() && host->second == options.connections_per_address_max;
   if (is_host_full || connections_.size() >= options.connections_max || !context_.memory->has_room_for_connection()) {
     ++connections_dropped_;
-    return report_(
-        address,
-        absl::ResourceExhaustedError(
-            is_host_full ? absl::StrCat("this address has reached its limit of ", host->second, " connections")
-                         : absl::StrCat("the port has reached its limit of ", connections_.size(), " connections")));
+    const std::string why = is_host_full ? absl::StrCat("this address has reached its limit of ", host->second,
+                                                        " connections; raise --zookeeper-max-client-connections")
+                                         : absl::StrCat("the port has reached its limit of ", connections_.size(),
+                                                        " connections; add memory");
+    return report_(address, absl::ResourceExhaustedError(why));
   }
   ++connections_by_host_[source];
   const ConnectionId id = ++last_connection_;
   connections_.emplace(id, std::make_unique<ClientConnection>(context_, id, std::move(connection), is_on_secure_port));
   StartTicking();
+}
+
+void Server::Parts::EvictWatcher(ConnectionId id) {
+  if (ClientConnection* const connection = Find(id))
+    connection->Close(absl::ResourceExhaustedError("the data needed the memory of the client's watches; add memory"));
 }
 
 ClientConnection* Server::Parts::Find(ConnectionId id) const {

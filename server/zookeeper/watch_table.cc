@@ -26,7 +26,10 @@ bool WatchTable::Add(ConnectionId connection, std::string_view path, WatchModes 
   if (!Contains(connection, path, kWatchAny)) {
     const auto [at, is_new] = watchers_.try_emplace(connection);
     Watcher& watcher = at->second;
-    if (is_new) watcher.charge = runtime::MemoryCharge(memory_, runtime::Account::kWatches);
+    if (is_new) {
+      const auto holder = std::make_shared<runtime::MemoryHolder>(memory_, [this, connection] { evict_(connection); });
+      watcher.charge = runtime::MemoryCharge(holder, runtime::Account::kWatches);
+    }
     const size_t own_bytes = watcher.charge.bytes() + BytesOf(path);
     if (own_bytes > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max_ ||
         !watcher.charge.Admits(BytesOf(path))) {

@@ -34,8 +34,13 @@ inline constexpr WatchModes kWatchAny = 15;
 class WatchTable {
  public:
   // The arguments limit the estimated memory, in bytes, of one connection's watches and of all watches.
-  WatchTable(size_t connection_bytes_max, size_t bytes_max, std::shared_ptr<runtime::MemoryBudget> memory)
-      : connection_bytes_max_(connection_bytes_max), bytes_max_(bytes_max), memory_(std::move(memory)) {}
+  // `evict` must close a connection whose watches' memory the budget needs.
+  WatchTable(size_t connection_bytes_max, size_t bytes_max, std::shared_ptr<runtime::MemoryBudget> memory,
+             std::function<void(ConnectionId)> evict)
+      : connection_bytes_max_(connection_bytes_max),
+        bytes_max_(bytes_max),
+        memory_(std::move(memory)),
+        evict_(std::move(evict)) {}
 
   // Returns false, and adds nothing, if the watch would exceed a limit.
   bool Add(ConnectionId connection, std::string_view path, WatchModes mode);
@@ -67,6 +72,7 @@ class WatchTable {
   const size_t connection_bytes_max_;
   const size_t bytes_max_;
   const std::shared_ptr<runtime::MemoryBudget> memory_;
+  const std::function<void(ConnectionId)> evict_;
   Paths paths_;
   std::map<ConnectionId, Watcher> watchers_;
   size_t bytes_ = 0;

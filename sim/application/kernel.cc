@@ -59,6 +59,7 @@ void Kernel::AdaptSettings(const std::string& data_dir, runtime::Settings& setti
   settings.data_dir = (std::filesystem::path("/") / data_dir / "store").lexically_normal().relative_path();
   const runtime::Settings defaults;
   settings.memory_bytes = defaults.memory_bytes;
+  settings.read_memory_bytes = nullptr;
   settings.client_connections_max = defaults.client_connections_max;
   settings.client_buffer_bytes_max = defaults.client_buffer_bytes_max;
   settings.watch_bytes_max = defaults.watch_bytes_max;

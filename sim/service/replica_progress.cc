@@ -29,7 +29,7 @@ constexpr int64_t kHeldMicrosMax = 500'000;
 // Returns true if a call of `method` may be waiting for memory that only other clients can free, by reading.
 bool AwaitsOtherClients(const runtime::MemoryBudget& memory, std::string_view method) {
   using runtime::Account;
-  return memory.waiting() > 0 && (memory.held(Account::kResponses) >= memory.limits().bytes[Account::kResponses] / 2 ||
+  return memory.waiting() > 0 && (memory.held(Account::kResponses) >= memory.limits().caps[Account::kResponses] / 2 ||
                                   (method.ends_with("/Snapshot") && memory.is_short(Account::kWork)));
 }
 

@@ -199,10 +199,40 @@ class FloodTest(unittest.TestCase):
                     received += len(payload)
                     client.socket.sendall(client.grant(stream, len(payload)))
 
+    @unittest.skipUnless(CAP, 'needs a memory cap')
+    def test_a_changed_memory_limit_takes_effect(self):
+        member, limit = self.member, CAP[resource.RLIMIT_DATA]
+        for mib in 240, 300:
+            resource.prlimit(member.process.pid, resource.RLIMIT_DATA, (mib * MIB, limit))
+            pool = (mib - 96) * MIB
+            wait_for(lambda pool=pool: member.metric('lockstep_memory_pool_bytes') == pool, 'the pool is resized')
+            self.assertEqual(member.metric('etcd_server_quota_backend_bytes'), pool // 3)
+
+    @unittest.skipUnless(CAP, 'needs a memory cap')
+    def test_a_full_member_says_that_it_displaces_clients_and_answers_probes(self):
+        member, clients = self.member, []
+        hoarder = WebSocket(member.connect(), '/v3/watch')
+        while not member.metric('lockstep_client_buffer_refusals_total'):
+            for _ in range(20):
+                hoarder.send(create_request={'key': b64(bytes(500_000))})
+                hoarder.receive()
+        while 'a new connection needed its place' not in member.log():
+            self.assertLess(len(clients), 900)
+            clients.append(client := Http2(member.connect()))
+            client.socket.sendall(client.call(WATCH, CREATE, end=False))
+            hoarder.socket.sendall(hoarder.frame(b'', WebSocket.PONG))
+        self.assertGreater(member.metric('lockstep_client_connections_closed_total{reason="no_room"}'), 0)
+        self.assertIn('refused a client, because memory is short', member.log())
+        probe = member.connect()
+        for _ in range(5):
+            Http2(member.connect())
+        probe.sendall(b'GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n')
+        self.assertEqual(read_response(probe.makefile('rb'))[0], 200)
+
     @unittest.skipUnless(CAP, 'the limit on watches follows from the memory cap')
     def test_watches_are_refused_beyond_their_memory_limit(self):
         client = WebSocket(self.member.connect(), '/v3/watch')
-        for number in range(2000):
+        for number in range(3000):
             client.send(create_request={'key': b64(b'%060000d' % number)})
             result = client.receive()['result']
             if result.get('canceled'):

@@ -275,7 +275,7 @@ class EveryCallTest(unittest.TestCase):
         stuck = [Http2(self.member.connect(), window=0) for _ in range(4 * CLIENTS)]
         for client in stuck:
             client.socket.sendall(client.call('/etcdserverpb.Watch/Watch', to_protobuf(WATCH), end=False))
-        wait_for(lambda: 'client buffers are full' in self.member.log(), 'the buffers are full')
+        wait_for(lambda: self.member.metric('lockstep_memory_waiting') and self.member.is_idle(), 'memory is short')
         for number in range(20):
             self.member.put('small', f'value {number}')
             while f'value {number}'.encode() not in watcher.read()[3]:
@@ -391,7 +391,8 @@ class EveryCallTest(unittest.TestCase):
         wait_for(self.member.is_idle, 'the member has done what it can')
         held = re.findall(rb'memory_bytes{account="responses"} (\S+)', self.member.fetch('/metrics')[1])
         if CAP:
-            self.assertLess(float(held[0]), 40 << 20)  # This is the account, and one response beyond it.
+            self.assertLess(float(held[0]), 165 << 20)  # This is three quarters of the pool, and one response more.
+            self.assertEqual(self.member.metric('lockstep_client_buffer_evictions_total'), 0)
 
     def test_a_large_zookeeper_transaction_reaches_every_watcher(self) -> None:
         watchers = [self.enterContext(self.open_session()) for _ in range(300)]

@@ -4,6 +4,8 @@ import contextlib
 import http.client
 import json
 import re
+import resource
+import socket
 import subprocess
 import time
 import unittest
@@ -17,6 +19,7 @@ import wire
 RULES = (ROOT / 'tools/monitoring/alerts.yaml').read_text()
 PANELS = json.loads((ROOT / 'tools/monitoring/dashboard.json').read_text())['panels']
 WINDOW = '8s'
+DESCRIPTORS = 700
 
 
 def p99(histogram, labels=''):
@@ -47,6 +50,7 @@ class FaultsTest(unittest.TestCase):
                                  'zookeeper-client-address': member.host,
                                  'zookeeper-client-port': cluster.addresses.next_port(),
                                  'quota-backend-bytes': 64 << 20, 'max-client-buffer-bytes': 64 << 20})
+            member.limits[resource.RLIMIT_NOFILE] = DESCRIPTORS
         cluster.start()
         self.groups = self.enterContext(contextlib.closing(filestore.Cluster(cluster.directory, 3, [])))
         self.groups.start(1, 2, 3)
@@ -133,6 +137,12 @@ class FaultsTest(unittest.TestCase):
         self.await_alert('MemoryShort')
         for upload in uploads:
             upload.close()
+
+        with contextlib.ExitStack() as stack:
+            for _ in range(DESCRIPTORS):
+                stack.enter_context(socket.create_connection((member.host, member.port)))
+            wait_for(lambda: 'not accepting new clients' in member.log(), 'the descriptors run out')
+        self.await_alert('DescriptorsShort')
 
         def abandon_session():
             with wire.Connection((member.host, member.flags['zookeeper-client-port'])) as connection:

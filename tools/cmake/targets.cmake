@@ -380,11 +380,12 @@ lockstep_library(lockstep.server.etcd.files.files
     lockstep.server.etcd.files.etcd_files_proto)
 lockstep_library(lockstep.server.etcd.service.service
   DIRECTORY server/etcd/service
-  SOURCES access.cc auth_service.cc cluster_service.cc cluster_versions.cc composed_response.cc context.cc
-    corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc leader_duties.cc
-    leaderless.cc lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc parsed_request.cc
-    passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc reservation_line.cc
-    response_budget.cc service_call.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc watch_service.cc
+  SOURCES access.cc auth_service.cc capacities.cc cluster_service.cc cluster_versions.cc composed_response.cc
+    context.cc corruption_check.cc dismissal.cc draft.cc errors.cc garbage_collector.cc jwt.cc kv_service.cc
+    leader_duties.cc leaderless.cc lease_service.cc line.cc lock_service.cc long_writes.cc maintenance_service.cc
+    parsed_request.cc passwords.cc prefetcher.cc quota.cc quota_keeper.cc range_stream.cc request_checks.cc
+    reservation_line.cc response_budget.cc service_call.cc services.cc slice_scheduler.cc submitter.cc watch_hub.cc
+    watch_service.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.core lockstep.kvsm.api.api_proto
     lockstep.kvsm.command_proto lockstep.kvsm.kvsm lockstep.kvsm.znodes.znodes lockstep.runtime.driver.driver
@@ -475,11 +476,11 @@ lockstep_library(lockstep.server.member.member
     full_disk_batch.cc inspection.cc introduction.cc join.cc keys_on_disk.cc member_book.cc member_data.cc
     member_file.cc member_file_writer.cc member_monitor.cc member_server.cc member_stamps.cc members_page.cc
     monitoring/bootstrap_monitor.cc monitoring/call_monitor.cc monitoring/certificate_monitor.cc
-    monitoring/health_pages.cc monitoring/latency_monitor.cc monitoring/metrics_page.cc monitoring/node_monitor.cc
-    monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc publication.cc recovery_plan.cc
-    refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc restore/restore.cc
-    restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_export.cc restore/zookeeper_import.cc
-    service_options.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
+    monitoring/health_pages.cc monitoring/latency_monitor.cc monitoring/memory_monitor.cc monitoring/metrics_page.cc
+    monitoring/node_monitor.cc monitoring/pages.cc monitoring/service_monitor.cc monitoring/vitals.cc networks.cc
+    publication.cc recovery_plan.cc refusals.cc restore/backup_file.cc restore/etcd_advice.cc restore/etcd_replay.cc
+    restore/restore.cc restore/restore_finish.cc restore/restored_member.cc restore/zookeeper_export.cc
+    restore/zookeeper_import.cc service_options.cc space_guard.cc stale_files.cc survivor.cc zookeeper_port.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.core
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.disk.disk lockstep.kvsm.kvsm
@@ -878,15 +879,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
     server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
     server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admit_call.h
-    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc
-    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
-    server/etcd/service/cluster_versions.h server/etcd/service/composed_response.cc
-    server/etcd/service/composed_response.h server/etcd/service/context.cc server/etcd/service/context.h
-    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/dismissal.cc
-    server/etcd/service/dismissal.h server/etcd/service/draft.cc server/etcd/service/draft.h
-    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
-    server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc server/etcd/service/jwt.h
-    server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
+    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/capacities.cc
+    server/etcd/service/capacities.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
+    server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
+    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
+    server/etcd/service/dismissal.cc server/etcd/service/dismissal.h server/etcd/service/draft.cc
+    server/etcd/service/draft.h server/etcd/service/errors.cc server/etcd/service/errors.h
+    server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc
+    server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.h
     server/etcd/service/kv_service.cc server/etcd/service/kv_service.h server/etcd/service/lasting_calls.h
     server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
     server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
@@ -936,7 +937,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/member/monitoring/call_monitor.h server/member/monitoring/certificate_monitor.cc
     server/member/monitoring/certificate_monitor.h server/member/monitoring/health_pages.cc
     server/member/monitoring/health_pages.h server/member/monitoring/latency_monitor.cc
-    server/member/monitoring/latency_monitor.h server/member/monitoring/metrics_page.cc
+    server/member/monitoring/latency_monitor.h server/member/monitoring/memory_monitor.cc
+    server/member/monitoring/memory_monitor.h server/member/monitoring/metrics_page.cc
     server/member/monitoring/metrics_page.h server/member/monitoring/node_monitor.cc
     server/member/monitoring/node_monitor.h server/member/monitoring/pages.cc server/member/monitoring/pages.h
     server/member/monitoring/service_monitor.cc server/member/monitoring/service_monitor.h
@@ -1029,40 +1031,40 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/checks/dense_load.h sim/member/checks/disturbance_trials.cc sim/member/checks/duty_trials.cc
     sim/member/checks/floods.cc sim/member/checks/floods.h sim/member/checks/idle_checks.cc
     sim/member/checks/idle_checks.h sim/member/checks/late_sessions.cc sim/member/checks/late_sessions.h
-    sim/member/checks/limit_trials.cc sim/member/checks/older_log.cc sim/member/checks/older_log.h
-    sim/member/checks/standing_calls.cc sim/member/checks/standing_calls.h sim/member/checks/steady_load.cc
-    sim/member/checks/steady_load.h sim/member/checks/timed_leases.cc sim/member/checks/timed_leases.h
-    sim/member/checks/trial.cc sim/member/checks/trial.h sim/member/checks/typed_backlog.cc
-    sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc sim/member/checks/typed_model.h
-    sim/member/clients/administrator.cc sim/member/clients/administrator.h sim/member/clients/api.cc
-    sim/member/clients/api.h sim/member/clients/auth_clients.cc sim/member/clients/auth_clients.h
-    sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h sim/member/clients/brittle_client.h
-    sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h sim/member/clients/http1_exchange.cc
-    sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc sim/member/clients/http_exchange.h
-    sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h sim/member/clients/monitor.cc
-    sim/member/clients/monitor.h sim/member/clients/rpc_response.cc sim/member/clients/rpc_response.h
-    sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h sim/member/clients/stream.h
-    sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h sim/member/clients/typed_context.h
-    sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h sim/member/clients/typed_generator.cc
-    sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc sim/member/clients/typed_leases.h
-    sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h sim/member/clients/visitors.cc
-    sim/member/clients/visitors.h sim/member/clients/watcher.cc sim/member/clients/watcher.h
-    sim/member/clients/workload.cc sim/member/clients/workload.h sim/member/clients/zookeeper_clients.cc
-    sim/member/clients/zookeeper_clients.h sim/member/command_line.cc sim/member/command_line.h sim/member/context.cc
-    sim/member/context.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
-    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc sim/member/operator/etcd_wal.h
-    sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h sim/member/operator/older_copies.cc
-    sim/member/operator/operator.cc sim/member/operator/operator.h sim/member/operator/outages.cc
-    sim/member/operator/outages.h sim/member/operator/procedure.cc sim/member/operator/procedure.h
-    sim/member/operator/restore_command.cc sim/member/operator/restore_command.h sim/member/operator/site.cc
-    sim/member/operator/site.h sim/member/operator/site_host.cc sim/member/operator/site_host.h
-    sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h sim/member/operator/zookeeper_import.cc
-    sim/member/operator/zookeeper_import.h sim/member/process.cc sim/member/process.h sim/member/run.cc
-    sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h sim/member/simulation.cc
-    sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h sim/multi/backups.cc
-    sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc
-    sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h sim/multi/host.cc
-    sim/multi/host.h sim/multi/limit_trials.cc sim/multi/machines.cc sim/multi/machines.h
+    sim/member/checks/limit_trials.cc sim/member/checks/memory_trials.cc sim/member/checks/older_log.cc
+    sim/member/checks/older_log.h sim/member/checks/standing_calls.cc sim/member/checks/standing_calls.h
+    sim/member/checks/steady_load.cc sim/member/checks/steady_load.h sim/member/checks/timed_leases.cc
+    sim/member/checks/timed_leases.h sim/member/checks/trial.cc sim/member/checks/trial.h
+    sim/member/checks/typed_backlog.cc sim/member/checks/typed_backlog.h sim/member/checks/typed_model.cc
+    sim/member/checks/typed_model.h sim/member/clients/administrator.cc sim/member/clients/administrator.h
+    sim/member/clients/api.cc sim/member/clients/api.h sim/member/clients/auth_clients.cc
+    sim/member/clients/auth_clients.h sim/member/clients/bad_requests.cc sim/member/clients/bad_requests.h
+    sim/member/clients/brittle_client.h sim/member/clients/careless_clients.cc sim/member/clients/careless_clients.h
+    sim/member/clients/http1_exchange.cc sim/member/clients/http2_exchange.cc sim/member/clients/http_exchange.cc
+    sim/member/clients/http_exchange.h sim/member/clients/lock_clients.cc sim/member/clients/lock_clients.h
+    sim/member/clients/monitor.cc sim/member/clients/monitor.h sim/member/clients/rpc_response.cc
+    sim/member/clients/rpc_response.h sim/member/clients/stalled_client.cc sim/member/clients/stalled_client.h
+    sim/member/clients/stream.h sim/member/clients/typed_clients.cc sim/member/clients/typed_clients.h
+    sim/member/clients/typed_context.h sim/member/clients/typed_errands.cc sim/member/clients/typed_errands.h
+    sim/member/clients/typed_generator.cc sim/member/clients/typed_generator.h sim/member/clients/typed_leases.cc
+    sim/member/clients/typed_leases.h sim/member/clients/typed_registers.cc sim/member/clients/typed_registers.h
+    sim/member/clients/visitors.cc sim/member/clients/visitors.h sim/member/clients/watcher.cc
+    sim/member/clients/watcher.h sim/member/clients/workload.cc sim/member/clients/workload.h
+    sim/member/clients/zookeeper_clients.cc sim/member/clients/zookeeper_clients.h sim/member/command_line.cc
+    sim/member/command_line.h sim/member/context.cc sim/member/context.h sim/member/fleet.h sim/member/goals.h
+    sim/member/host.cc sim/member/host.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator/etcd_wal.cc
+    sim/member/operator/etcd_wal.h sim/member/operator/file_mistakes.cc sim/member/operator/file_mistakes.h
+    sim/member/operator/older_copies.cc sim/member/operator/operator.cc sim/member/operator/operator.h
+    sim/member/operator/outages.cc sim/member/operator/outages.h sim/member/operator/procedure.cc
+    sim/member/operator/procedure.h sim/member/operator/restore_command.cc sim/member/operator/restore_command.h
+    sim/member/operator/site.cc sim/member/operator/site.h sim/member/operator/site_host.cc
+    sim/member/operator/site_host.h sim/member/operator/wrong_files.cc sim/member/operator/wrong_files.h
+    sim/member/operator/zookeeper_import.cc sim/member/operator/zookeeper_import.h sim/member/process.cc
+    sim/member/process.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/multi/admin_command.cc sim/multi/admin_command.h
+    sim/multi/backups.cc sim/multi/catch_up.cc sim/multi/client_process.cc sim/multi/client_process.h
+    sim/multi/context.cc sim/multi/context.h sim/multi/disasters.cc sim/multi/goals.h sim/multi/group_record.h
+    sim/multi/host.cc sim/multi/host.h sim/multi/limit_trials.cc sim/multi/machines.cc sim/multi/machines.h
     sim/multi/mishandled_files.cc sim/multi/mishandled_files.h sim/multi/mistakes.cc sim/multi/nemesis.cc
     sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h sim/multi/operator.cc
     sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc sim/multi/process.h
@@ -1505,9 +1507,9 @@ lockstep_library(lockstep.sim.multi.multi
 lockstep_library(lockstep.sim.member.member
   DIRECTORY sim/member
   SOURCES checks/calm_run.cc checks/dense_load.cc checks/disturbance_trials.cc checks/duty_trials.cc checks/floods.cc
-    checks/idle_checks.cc checks/late_sessions.cc checks/limit_trials.cc checks/older_log.cc checks/standing_calls.cc
-    checks/steady_load.cc checks/timed_leases.cc checks/trial.cc checks/typed_backlog.cc checks/typed_model.cc
-    clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
+    checks/idle_checks.cc checks/late_sessions.cc checks/limit_trials.cc checks/memory_trials.cc checks/older_log.cc
+    checks/standing_calls.cc checks/steady_load.cc checks/timed_leases.cc checks/trial.cc checks/typed_backlog.cc
+    checks/typed_model.cc clients/administrator.cc clients/api.cc clients/auth_clients.cc clients/bad_requests.cc
     clients/careless_clients.cc clients/http1_exchange.cc clients/http2_exchange.cc clients/http_exchange.cc
     clients/lock_clients.cc clients/monitor.cc clients/rpc_response.cc clients/stalled_client.cc
     clients/typed_clients.cc clients/typed_errands.cc clients/typed_generator.cc clients/typed_leases.cc

@@ -46,12 +46,22 @@ groups:
           summary: "{{ $labels.instance }}: Calls are refused, or expire before their turn."
           runbook_url: file:///usr/share/doc/lockstepd/manual/docs/operations/memory.md#overload
       - alert: LockstepMemoryShort
-        expr: lockstep_memory_waiting > 0 or rate(lockstep_client_buffer_evictions_total[5m]) > 0
+        expr: >-
+          lockstep_memory_waiting > 0 or rate(lockstep_client_buffer_evictions_total[5m]) > 0
+          or rate(lockstep_client_buffer_refusals_total[5m]) > 0
+          or sum without (reason) (rate(lockstep_client_connections_closed_total{reason="no_room"}[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: Clients wait for memory, or lose their connections for lack of it."
           runbook_url: file:///usr/share/doc/lockstepd/manual/docs/operations/memory.md#sizing
+      - alert: LockstepDescriptorsShort
+        expr: rate(lockstep_client_accept_paused_seconds_total[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: New clients wait, because the others have used up the file descriptors."
+          runbook_url: file:///usr/share/doc/lockstepd/manual/docs/operations/memory.md#connections
       - alert: LockstepCertificateExpiring
         expr: lockstep_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h

@@ -50,7 +50,7 @@ ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
 
 MemoryLimits LimitsOf(const ClientPortOptions& options) {
   MemoryLimits limits = MemoryLimits::ForBuffers(options.buffer_bytes_max, options.unsent_bytes_max);
-  limits.bytes[Account::kWatches] = options.buffer_bytes_max / 4;
+  limits.caps[Account::kWatches] = options.buffer_bytes_max / 4;
   return limits;
 }
 

@@ -38,7 +38,7 @@ GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const 
       method_(method),
       reply_(std::move(reply)),
       input_(reply_->holder(), Account::kRequests),
-      output_(reply_->holder(), Account::kResponses, [this] { AdvanceSoon(); }) {
+      output_(reply_->output_holder(), Account::kResponses, [this] { AdvanceSoon(); }) {
   if (const auto holder = reply_->holder()) metadata_.connection = holder->number();
 }
 

@@ -30,8 +30,8 @@ void AppendField(std::string& to, char tag, uint64_t number) {
 ServiceOptions WithBudget(ServiceOptions options, Scheduler& scheduler) {
   if (options.memory != nullptr) return options;
   MemoryLimits limits = MemoryLimits::ForBuffers(2 * options.response_bytes_max, options.response_bytes_max);
-  limits.bytes[Account::kWork] = options.response_bytes_max;
-  limits.bytes[Account::kWatches] = options.watch_bytes_max;
+  limits.caps[Account::kWork] = options.response_bytes_max;
+  limits.caps[Account::kWatches] = options.watch_bytes_max;
   options.memory = std::make_shared<MemoryBudget>(scheduler, std::move(limits));
   return options;
 }

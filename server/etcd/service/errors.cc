@@ -23,11 +23,6 @@ RpcStatus Overloaded(std::string_view explanation) {
   return {RpcCode::kUnavailable, Explained(Error::kTooManyRequests, explanation).text};
 }
 
-RpcStatus UnreadResponses(size_t bytes) {
-  return Overloaded("clients have yet to receive " + std::to_string(bytes) +
-                    " bytes of responses; try again later, or read the keys in pages");
-}
-
 RpcStatus NestedTooDeeply() {
   return Explained(Error::kRequestTooLarge,
                    "transactions may be nested at most " + std::to_string(kvsm::kTxnDepthMax) + " deep");

@@ -20,8 +20,6 @@ RpcStatus Explained(kvsm::Error error, std::string_view explanation);
 // resume streams and repeat reads after its code, UNAVAILABLE. They would map etcd's exact text back to
 // RESOURCE_EXHAUSTED.
 RpcStatus Overloaded(std::string_view explanation);
-// Returns that error for a request that has waited in vain for clients to receive `bytes` of responses.
-RpcStatus UnreadResponses(size_t bytes);
 // Returns the status for a transaction that exceeds kvsm::kTxnDepthMax.
 RpcStatus NestedTooDeeply();
 // Returns StatusOf(error) as text, in the format of Go's gRPC library. etcd sends this text as the reason for

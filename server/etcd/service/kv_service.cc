@@ -255,7 +255,7 @@ void KvService::WriteTxn(const std::shared_ptr<const TxnRequest>& request, std::
   if (WriteAndReadLater(context_, request, call, reply_bytes)) return;
   if (reply_bytes <= context_.responses.small_bytes()) return Write(CommandKind::kTxn, bytes, call, reply_bytes);
   // A reservation that took more of the account would leave too little room for the reply itself.
-  const size_t room_bytes = std::min(reply_bytes, context_.options.memory->limits().bytes[Account::kResponses] / 4);
+  const size_t room_bytes = std::min(reply_bytes, context_.options.memory->scale(Account::kResponses) / 4);
   context_.large_txns.Await(call, bytes, room_bytes, [this, call, reply_bytes](std::string_view kept, auto room) {
     Write(CommandKind::kTxn, kept, call, reply_bytes, std::move(room));
   });

@@ -116,6 +116,7 @@ class Line::Waiter final : public WatchSink, public std::enable_shared_from_this
   void End(const RpcStatus& status);
 
   Line& line_;
+  const std::shared_ptr<void> presence_ = line_.presence_;
   const uint64_t number_;
   const std::string prefix_;
   const std::string value_;
@@ -143,6 +144,11 @@ void Line::Enter(const std::string& name, const std::string& value, int64_t leas
   if (!look_.is_set()) look_.Set(kLookMicros, [this] { Look(0); });
   waiter->Begin(lease);
   waiter->Look();  // The call may have been refused.
+}
+
+void Line::Dismiss() {
+  dismisses_ = true;
+  Look(0);
 }
 
 void Line::Look(uint64_t last) {
@@ -265,6 +271,7 @@ void Line::Waiter::CheckTurn() {
     if (call_->ended()) return End({RpcCode::kCancelled, ""});
     return is_pinned_ || is_sole_writer ? End({}) : Pin();
   }
+  if (line_.dismisses_) return End(StatusOf(Error::kStopped));
   for (const std::string& key : {response.kvs(0).key(), place_.key}) {
     WatchWish wish;
     wish.key = key;
@@ -311,6 +318,7 @@ void Line::Waiter::EndWatch() {
 
 void Line::Waiter::Look() {
   if (!ended_ && call_->ended()) End({RpcCode::kCancelled, ""});
+  if (line_.dismisses_ && !watches_.empty()) End(StatusOf(Error::kStopped));
 }
 
 // Leaves the claim to another call of this member that waits with the same key, which thus keeps its place in line.

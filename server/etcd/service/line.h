@@ -46,6 +46,10 @@ class Line {
   using Done = std::function<void(const RpcStatus& status, const Place& place, kvsm::Revision revision)>;
   void Enter(const std::string& name, const std::string& value, int64_t lease, std::shared_ptr<RpcControl> call,
              Done done);
+  // From now on, a call that is not first in line ends with kStopped, and gives its place up.
+  void Dismiss();
+  // Returns true while a call is open, or its key may have yet to be deleted.
+  bool has_waiters() const { return presence_.use_count() > 1; }
 
   // What `name` asks for: all keys below it.
   static std::string PrefixOf(const std::string& name) { return name + "/"; }
@@ -71,6 +75,8 @@ class Line {
   std::map<uint64_t, std::shared_ptr<Waiter>> waiters_;  // In the order in which they came.
   std::set<std::pair<std::string, uint64_t>> by_key_;    // Holds the key and the number of each waiter.
   uint64_t last_waiter_ = 0;
+  bool dismisses_ = false;
+  const std::shared_ptr<void> presence_ = std::make_shared<bool>();  // Each Waiter has a copy of this pointer.
   Timer look_;  // For calls that have ended.
 };
 

@@ -16,6 +16,7 @@ class LockService {
  public:
   LockService(ServiceContext& context, WatchHub& hub) : context_(context), hub_(hub), line_(context, hub) {}
   void Register(ServiceMethods& methods);
+  Line& line() { return line_; }
 
  private:
   using Call = std::shared_ptr<ServiceCall>;

@@ -356,5 +356,18 @@ TEST_F(LockServiceTest, ElectionsAreWonProclaimedObservedAndResigned) {
   }
 }
 
+TEST_F(LockServiceTest, AMemberThatStopsTakesItsWaitersOutOfTheirLines) {
+  const auto holder = Lock(leader, Grant(600));
+  const auto waiter = Lock(follower, Grant(600));
+  cluster.services(follower).DismissWaiters();
+  EXPECT_TRUE(cluster.services(follower).has_waiters());
+  const auto latecomer = Lock(follower, Grant(600));
+  v3electionpb::CampaignResponse elected;
+  EXPECT_TRUE(cluster.Await(*Campaign(follower, Grant(600), "unopposed"), &elected).ok());
+  for (const auto& call : {waiter, latecomer}) EXPECT_EQ(call->status().value().code, RpcCode::kUnavailable);
+  EXPECT_FALSE(cluster.services(follower).has_waiters());
+  EXPECT_EQ(cluster.keys(leader).key_count(), 2);
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

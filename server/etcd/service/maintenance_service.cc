@@ -195,7 +195,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     const Error denied = context_.keys().auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
     // A backup may take hours, so it leaves most of its account, and all reservations, to the parsing of requests.
-    const size_t share = context_.options.memory->limits().bytes[Account::kWork] / 4;
+    const size_t share = context_.options.memory->scale(Account::kWork) / 4;
     const size_t index_bytes = std::clamp(share, kIndexBytesMin, EtcdBackup::kIndexBytesDefault);
     if (!reservation_.MayProduce()) return;
     reservation_.Set(std::min({share, index_bytes, static_cast<size_t>(context_.quota.UsedBytes())}));

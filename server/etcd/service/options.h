@@ -48,6 +48,8 @@ struct ServiceOptions {
   bool compacts_for_quota = false;            // If true, the QuotaKeeper may also compact.
   // If positive, the quota also counts as exceeded once metadata and znodes, which stay in memory, take this much.
   int64_t resident_quota_bytes = 0;
+  // If true, the quota is also no more than the budget's usual data (capacities.h).
+  bool quota_follows_memory = false;
   // If set, the quota also counts as exceeded while this returns true. It is given the size of the data in memory.
   std::function<bool(int64_t resident_bytes)> is_heap_full;
   // This limits the response to a KV request, and so does the budget (response_budget.h).

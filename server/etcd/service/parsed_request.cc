@@ -45,7 +45,11 @@ RpcStatus EstimateParsedBytes(const Descriptor& type, std::string_view request, 
   size_t fields = 0;
   if (!CountFields(type, request, 0, fields)) return NestedTooDeeply();
   if (fields * kParsedFieldBytes > kUnreservedBytes) bytes = fields * kParsedFieldBytes;
-  const size_t bytes_max = std::max(memory.limits().bytes[Account::kWork], kParsedBytesMin);
+  // A parsed request may have to take its memory from the floors of the other accounts.
+  constexpr size_t kPoolDivisor = 12;
+  const MemoryLimits& limits = memory.limits();
+  const size_t bytes_max =
+      std::max(std::min(limits.caps[Account::kWork], limits.total_bytes / kPoolDivisor), kParsedBytesMin);
   if (bytes <= bytes_max) return {};
   return Explained(kvsm::Error::kRequestTooLarge, absl::StrCat("it has more than ", bytes_max / kParsedFieldBytes,
                                                                " fields; split it, or give the member more memory"));

@@ -1,6 +1,7 @@
 #include "server/etcd/service/quota.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/znodes/state.h"
@@ -31,7 +32,12 @@ bool Postpone(RpcControl& call) {
 
 }  // namespace
 
-Quota::Quota(ServiceContext& context) : context_(context), data_(context.options.memory, Account::kData) {}
+Quota::Quota(ServiceContext& context)
+    : context_(context),
+      capacities_(context),
+      capacities_timer_(context.scheduler),
+      cache_bytes_(context.options.cache_bytes),
+      data_(context.options.memory, Account::kData) {}
 
 int64_t Quota::MetadataBytes() const {
   const kvsm::Machine& keys = context_.keys();
@@ -46,30 +52,53 @@ int64_t Quota::MetadataBytes() const {
   return keys.leases().bytes() + auth_bytes_ + small_records * RecordBytes(32);
 }
 
-int64_t Quota::UsedBytes() const {
-  const ServiceOptions& options = context_.options;
+Footprint Quota::Measure() const {
   const int64_t metadata = std::max<int64_t>(0, MetadataBytes() - kFreeMetadataBytes);
-  const int64_t used = context_.keys().bytes() + metadata;
-  const int64_t beside_keys = metadata + ZnodeBytes(context_.keys());
-  const bool is_memory_full =
-      (options.resident_quota_bytes > 0 && beside_keys > options.resident_quota_bytes) ||
-      (options.is_heap_full != nullptr && options.is_heap_full(context_.keys().is_in_memory() ? used : beside_keys));
-  return is_memory_full ? std::max(used, std::min(options.quota_bytes, INT64_MAX - 1) + 1) : used;
+  return {.bytes = context_.keys().bytes() + metadata, .resident_bytes = metadata + ZnodeBytes(context_.keys())};
+}
+
+bool Quota::IsMemoryExhausted(const Footprint& data) const {
+  const ServiceOptions& options = context_.options;
+  const int64_t bytes = context_.keys().is_in_memory() ? data.bytes : data.resident_bytes;
+  return (options.quota_follows_memory && std::cmp_greater(bytes, options.memory->limits().data_bytes_max())) ||
+         (options.is_heap_full != nullptr && options.is_heap_full(bytes));
+}
+
+int64_t Quota::limit() const { return std::min(context_.options.quota_bytes, capacities_.OfMajority().bytes); }
+
+int64_t Quota::UsedBytes() const {
+  const Footprint data = Measure();
+  const int64_t resident_bytes_max = context_.options.resident_quota_bytes;
+  const bool is_memory_full = (resident_bytes_max > 0 && data.resident_bytes > resident_bytes_max) ||
+                              data.resident_bytes > capacities_.OfMajority().resident_bytes ||
+                              (IsMemoryExhausted(data) && !capacities_.CanOthersGoOn(data));
+  return is_memory_full ? std::max(data.bytes, std::min(limit(), INT64_MAX - 1) + 1) : data.bytes;
+}
+
+void Quota::WatchCapacities() {
+  const Footprint data = Measure();
+  const bool is_exhausted = IsMemoryExhausted(data);
+  if (!is_exhausted && !capacities_.IsNearSome(data)) return;
+  capacities_timer_.Set(context_.options.election_timeout_micros, [this] { WatchCapacities(); });
+  capacities_.Ask();
+  const bool must_stop = is_exhausted && capacities_.is_settled() && capacities_.CanOthersGoOn(data);
+  if (must_stop || !capacities_.own().Holds(data))
+    context_.observer.OnStoreTooLarge(capacities_.own().resident_bytes, must_stop);
 }
 
 bool Quota::Admits(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64_t copied_bytes) {
   const ServiceOptions& options = context_.options;
   if (options.quota_bytes <= 0) return true;
-  const int64_t room = std::min(options.quota_bytes, INT64_MAX - kOverdraftBytes) - UsedBytes();
+  const int64_t room = std::min(limit(), INT64_MAX - kOverdraftBytes) - UsedBytes();
   if (bytes <= room && bytes + copied_bytes <= room + kOverdraftBytes) {
     if (Reserve(call, bytes + copied_bytes, room + kOverdraftBytes)) return true;
     return Postpone(*call);
   }
   // The store's size means nothing while a command, such as a compaction, is partly applied.
-  if (context_.keys().is_applying()) return Postpone(*call);
+  if (context_.keys().is_applying() || awaits_capacities()) return Postpone(*call);
   Refuse(*call, kvsm::Error::kNoSpace);
   // The QuotaKeeper answers an alarm by compacting all history, which cannot help a write that exceeds the whole quota.
-  if (options.disarms_quota_alarm && bytes > options.quota_bytes) return false;
+  if (options.disarms_quota_alarm && bytes > limit()) return false;
   if (!context_.keys().HasAlarm(etcdserverpb::NOSPACE) && !std::exchange(is_raising_, true)) RaiseAlarm();
   return false;
 }
@@ -107,7 +136,7 @@ void Quota::AbortReaders() {
   const int64_t excess = UsedBytes() - kOverdraftBytes;
   const auto kept = std::ranges::find_if(readers_, [&](const Reader& reader) {
     const int64_t held = freed_bytes_ - reader.freed_bytes;
-    return !reader.abort.expired() && (held <= kOverdraftBytes || excess + held <= context_.options.quota_bytes);
+    return !reader.abort.expired() && (held <= kOverdraftBytes || excess + held <= limit());
   });
   for (auto reader = readers_.begin(); reader != kept; ++reader) {
     if (reader->abort.expired()) continue;
@@ -121,7 +150,20 @@ void Quota::AbortReaders() {
 void Quota::ChargeData() {
   const kvsm::Machine& keys = context_.keys();
   const auto bytes = static_cast<size_t>(MetadataBytes() + (keys.is_in_memory() ? keys.bytes() : ZnodeBytes(keys)));
-  data_.Set(std::min(bytes + context_.options.cache_bytes, context_.options.memory->limits().data_bytes_max()));
+  data_.Set(std::min(bytes + cache_bytes_, context_.options.memory->limits().data_bytes_max()));
+  const Footprint data = Measure();
+  if (!capacities_timer_.is_set() && capacities_.IsNearSome(data))
+    capacities_timer_.Set(0, [this] { WatchCapacities(); });
+  // A log that is being replayed can fill the memory before that timer fires.
+  const Footprint own = capacities_.own();
+  if (std::exchange(has_fitted_, own.Holds(data)) && !has_fitted_)
+    context_.observer.OnStoreTooLarge(own.resident_bytes, /*must_stop=*/false);
+}
+
+void Quota::OnResized(uint64_t cache_bytes) {
+  cache_bytes_ = cache_bytes;
+  capacities_.OnResized();
+  ChargeData();
 }
 
 void Quota::OnApplied() {
@@ -135,7 +177,7 @@ void Quota::OnApplied() {
   // off until the next write that adds data, as it does for etcd's keys.
   const int64_t znode_bytes = ZnodeBytes(keys);
   const bool has_grown = std::exchange(znode_bytes_, znode_bytes) < znode_bytes;
-  if (!has_grown || UsedBytes() <= context_.options.quota_bytes) return;
+  if (!has_grown || UsedBytes() <= limit() || awaits_capacities()) return;
   if (is_raising_ || !context_.duties.has_begun() || keys.HasAlarm(etcdserverpb::NOSPACE)) return;
   is_raising_ = true;
   context_.scheduler.RunAfter(0, [this] { RaiseAlarm(); });

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "runtime/limits/memory_budget.h"
+#include "server/etcd/service/capacities.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -24,7 +25,9 @@ class Quota {
  public:
   explicit Quota(ServiceContext& context);
 
-  // Returns the number of bytes that count against ServiceOptions::quota_bytes.
+  // Returns ServiceOptions::quota_bytes, or what a majority's memory can hold if that is less.
+  int64_t limit() const;
+  // Returns the number of bytes that count against that limit.
   int64_t UsedBytes() const;
   // Returns true if `call` may store `bytes` of its own, and `copied_bytes` that it copies in memory.
   // Otherwise it ends or postpones the call.
@@ -37,6 +40,9 @@ class Quota {
   std::shared_ptr<void> AddReader(Abort abort);
   // Must be called after commands have been applied.
   void OnApplied();
+  // Must be called when the budget has been resized. The storage engine now takes `cache_bytes`.
+  void OnResized(uint64_t cache_bytes);
+  Capacities& capacities() { return capacities_; }
 
  private:
   struct Write {
@@ -49,6 +55,12 @@ class Quota {
   };
 
   int64_t MetadataBytes() const;
+  Footprint Measure() const;
+  // Returns true if this member's memory cannot take more data, whatever the quota.
+  bool IsMemoryExhausted(const Footprint& data) const;
+  // Asks for the others' capacities, and reports a store that is too large, for as long as there is reason to.
+  void WatchCapacities();
+  bool awaits_capacities() const { return capacities_timer_.is_set() && capacities_.awaits_answers(); }
   // Counts a write until its call ends. Returns false instead if all such writes would exceed `room`.
   bool Reserve(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64_t room);
   void ChargeData();
@@ -56,6 +68,9 @@ class Quota {
   void RaiseAlarm();
 
   ServiceContext& context_;
+  Capacities capacities_;
+  Timer capacities_timer_;
+  uint64_t cache_bytes_;
   MemoryCharge data_;
   std::vector<Write> writes_;
   int64_t write_bytes_ = 0;
@@ -69,6 +84,7 @@ class Quota {
   mutable int64_t auth_bytes_ = 0;
   mutable std::pair<uint64_t, uint64_t> auth_state_;
   bool is_raising_ = false;
+  bool has_fitted_ = true;  // This member could hold the store when it was last charged.
 };
 
 }  // namespace lockstep::runtime

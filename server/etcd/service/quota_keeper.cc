@@ -16,7 +16,7 @@ void QuotaKeeper::OnApplied() {
 bool QuotaKeeper::HasWork() const {
   const kvsm::Machine& keys = context_.keys();
   return keys.HasAlarm(etcdserverpb::NOSPACE) ||
-         context_.quota.UsedBytes() - least_bytes_ > context_.options.quota_bytes - context_.quota.UsedBytes();
+         context_.quota.UsedBytes() - least_bytes_ > context_.quota.limit() - context_.quota.UsedBytes();
 }
 
 void QuotaKeeper::Act() {
@@ -33,7 +33,7 @@ void QuotaKeeper::Act() {
     compaction.set_revision(keys.revision() - (has_alarm ? 0 : history / 4));
     return Submit(kvsm::CommandKind::kCompact, compaction.SerializeAsString());
   }
-  if (!has_alarm || context_.quota.UsedBytes() > context_.options.quota_bytes / 10 * 9) return;
+  if (!has_alarm || context_.quota.UsedBytes() > context_.quota.limit() / 10 * 9) return;
   etcdserverpb::AlarmRequest disarming;
   disarming.set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
   disarming.set_memberid(alarm->first);

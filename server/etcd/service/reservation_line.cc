@@ -23,28 +23,24 @@ void ReservationLine::Await(std::shared_ptr<RpcControl> call, std::string_view r
   }
   waiters_.push_back({std::move(call), std::string(request), bytes, std::move(start), timeouts_});
   if (waiters_.size() == 1) StartWaiters();
-  if (!poll_.is_set()) Poll(/*held_bytes=*/SIZE_MAX, /*stalled_micros=*/0);
+  if (!poll_.is_set()) Poll();
 }
 
-void ReservationLine::Poll(size_t held_bytes, int64_t stalled_micros) {
-  const size_t held = memory_->held(account_);
-  if (held < held_bytes || memory_->room(account_) > 0 || held < memory_->limits().bytes[account_] / 2)
-    stalled_micros = 0;
+void ReservationLine::Poll() {
   const int64_t micros = options_.poll_micros() / 4 + 1;
-  const bool is_stalled = stalled_micros >= options_.request_timeout_micros;
   std::vector<std::shared_ptr<RpcControl>> failing;
   for (Waiter& waiter : waiters_) {
     const bool is_late = waiter.waited_micros > options_.request_timeout_micros;
-    if (is_stalled || (is_late && waiter.earlier_timeouts < timeouts_)) failing.push_back(waiter.call);
+    if (is_late && waiter.earlier_timeouts < timeouts_) failing.push_back(waiter.call);
     waiter.waited_micros += micros;
   }
   for (const auto& call : failing) {
-    call->Finish(is_stalled ? UnreadResponses(held)
-                            : Overloaded("the large requests before this one time out; try another member"));
+    memory_->Count(MemoryStrike::kRefusal, account_);
+    call->Finish(Overloaded("the large requests before this one time out; try another member"));
   }
   std::erase_if(waiters_, [](const Waiter& waiter) { return waiter.call->ended(); });
   if (waiters_.empty()) return next_room_.reset();
-  poll_.Set(micros, [=, this] { Poll(held, stalled_micros + micros); });
+  poll_.Set(micros, [this] { Poll(); });
 }
 
 void ReservationLine::StartWaiters() {

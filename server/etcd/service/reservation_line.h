@@ -27,8 +27,7 @@ class ReservationLine {
   ReservationLine(Scheduler& scheduler, const ServiceOptions& options, Account account)
       : options_(options), memory_(options.memory), account_(account), poll_(scheduler) {}
 
-  // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first. The call fails if
-  // unread responses fill the account, and their clients have freed nothing for a request's timeout.
+  // Calls `start` with `request` and a charge of `bytes`, now or later, unless `call` ends first.
   void Await(std::shared_ptr<RpcControl> call, std::string_view request, size_t bytes, Start start);
   // Records that some call has timed out. The calls that wait now fail once they have waited for a request's timeout.
   // Otherwise, a member without a quorum would let them time out one after the other.
@@ -45,9 +44,8 @@ class ReservationLine {
   };
 
   void StartWaiters();
-  // Drops the waiters that have ended or must fail, because each holds other memory. The last poll saw `held_bytes` of
-  // unread responses, which had not shrunk for `stalled_micros`.
-  void Poll(size_t held_bytes, int64_t stalled_micros);
+  // Drops the waiters that have ended or must fail, because each holds other memory.
+  void Poll();
 
   const ServiceOptions& options_;
   const std::shared_ptr<MemoryBudget> memory_;

@@ -53,7 +53,7 @@ Draft ResponseBudget::DraftStreamed() { return {memory_, std::max(events_limit()
 size_t ResponseBudget::WriteRoom() const {
   const size_t largest = limit();
   const auto left_of = [this](size_t extra_bytes) {
-    const size_t total = memory_->limits().bytes[Account::kResponses] + extra_bytes;
+    const size_t total = memory_->limits().caps[Account::kResponses] + extra_bytes;
     return total - std::min(total, memory_->used(Account::kResponses));
   };
   const size_t uncopied = memory_->used(Account::kResponses) - memory_->held(Account::kResponses);
@@ -64,12 +64,11 @@ size_t ResponseBudget::WriteRoom() const {
 }
 
 kvsm::Slice ResponseBudget::FirstSlice(const kvsm::Slice& slice) const {
-  return admission_.is_idle() && !memory_->is_short(Account::kResponses) ? slice : slice.Part(small_units());
+  return admission_.is_idle() && !is_tight() ? slice : slice.Part(small_units());
 }
 
 bool ResponseBudget::MayAnswerAtOnce(size_t bytes) const {
-  return bytes <= std::max(small_bytes_, memory_->passing_bytes(Account::kResponses)) ||
-         !memory_->is_short(Account::kResponses);
+  return bytes <= std::max(small_bytes_, memory_->passing_bytes(Account::kResponses)) || !is_tight();
 }
 
 // ---- Responses that are being built.
@@ -95,10 +94,19 @@ void ResponseBudget::Begin(Response response, AdmissionQueue::Turn turn) {
   Resume(last_id_);
 }
 
+// Unfinished responses that shared all of the room could leave none of them enough to finish.
+bool ResponseBudget::is_tight() const {
+  const size_t unfinished = memory_->used(Account::kResponses) - memory_->held(Account::kResponses);
+  return unfinished >= memory_->scale(Account::kResponses) / 2 || memory_->is_short(Account::kResponses);
+}
+
 bool ResponseBudget::MayGrow(uint64_t id) const {
-  if (!memory_->is_short(Account::kResponses)) return true;
-  return (queue_.empty() || id <= *queue_.begin()) && memory_->free_bytes() > 0 &&
-         memory_->held(Account::kResponses) < memory_->limits().bytes[Account::kResponses] / 2;
+  if (!is_tight()) return true;
+  if ((!queue_.empty() && id > *queue_.begin()) || memory_->free_bytes() == 0) return false;
+  const size_t unread = memory_->held(Account::kResponses);
+  const size_t scale = memory_->scale(Account::kResponses);
+  if (memory_->is_capped(Account::kResponses)) return unread < memory_->limits().caps[Account::kResponses] / 2;
+  return unread < scale / 8 || memory_->room(Account::kResponses) > scale / 4;
 }
 
 bool ResponseBudget::WaitsForConnection(const Building& building) const {
@@ -140,7 +148,6 @@ bool ResponseBudget::Continue(uint64_t id, const kvsm::Slice& slice) {
       queue_.erase(id);
       building.turn = nullptr;
     }
-    if (paused_.empty()) polled_bytes_ = SIZE_MAX;
     paused_.push_back(id);
     if (!poll_.is_set()) poll_.Set(kPollMicros, [this] { Poll(); });
     return false;
@@ -168,17 +175,11 @@ void ResponseBudget::Poll() {
     if (call->ended()) continue;
     call->unsent_bytes() == 0 ? retry() : AwaitConnection(std::move(call), std::move(retry));
   }
-  const int64_t now = clock_.ReadMonotonic().micros;
-  const size_t bytes = memory_->used(Account::kResponses);
-  if (std::exchange(polled_bytes_, bytes) > bytes || !running_.empty()) polled_micros_ = now;
-  const bool gives_up = now - polled_micros_ >= options_.request_timeout_micros;
   for (const uint64_t id : std::exchange(paused_, {})) {
     const Building& building = building_.at(id);
     const bool waits_for_budget = WaitsForBudget(id, building);
     if (building.response.call->ended() || !(waits_for_budget || WaitsForConnection(building))) {
       Resume(id);
-    } else if (waits_for_budget && gives_up) {
-      End(id, UnreadResponses(memory_->held(Account::kResponses)));
     } else {
       paused_.push_back(id);
       if (waits_for_budget) demand_.MayProduce();

@@ -1,9 +1,9 @@
 // ResponseBudget builds a member's responses within the memory budget's account for them. It creates every Draft.
 //
 // Long reads pass through an AdmissionQueue, because reads that all share the thread would all miss their deadlines.
-// While the account is short, small responses are built as usual. Large ones pause, except the oldest, which pauses
-// only for responses that clients have yet to receive. A read also waits to begin while its own connection is
-// congested.
+// While the account is short, or unfinished responses take much of it, small responses are built as usual. Large ones
+// pause, except the oldest, which pauses only for responses that clients have yet to receive. A read also waits to
+// begin while its own connection is congested.
 //
 // Writes cannot pause, because the log is applied in order. Their replies may take half of the memory that is left.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
@@ -39,7 +39,7 @@ class ResponseBudget {
   // Returns the size of the largest response, which shrinks as the store grows.
   size_t limit() const;
   // Returns the size limit of the events that one watch receives together.
-  size_t events_limit() const { return std::max(memory_->limits().bytes[Account::kWatches], limit()); }
+  size_t events_limit() const { return std::max(memory_->scale(Account::kWatches), limit()); }
   // Returns the size up to which a response is small.
   size_t small_bytes() const { return small_bytes_; }
   // Returns the work (kvsm::Work) up to which a read is short. One unit copies about a kilobyte.
@@ -101,6 +101,8 @@ class ResponseBudget {
   // A response that repeats a request or a stored value may take this much.
   size_t echo_bytes_max() const { return 2 * options_.request_bytes_max; }
   void Begin(Response response, AdmissionQueue::Turn turn);
+  // Returns true if only the oldest of the large responses may grow.
+  bool is_tight() const;
   bool MayGrow(uint64_t id) const;
   bool WaitsForConnection(const Building& building) const;
   bool WaitsForBudget(uint64_t id, const Building& building) const;
@@ -110,7 +112,7 @@ class ResponseBudget {
   bool Continue(uint64_t id, const kvsm::Slice& slice);
   // Ends a response. Unless `why` is OK, that fails its call.
   void End(uint64_t id, const RpcStatus& why = {});
-  // Resumes the paused responses that can go on, and fails them if clients have long ceased to free memory.
+  // Resumes the paused responses that can go on.
   void Poll();
 
   Clock& clock_;
@@ -128,9 +130,6 @@ class ResponseBudget {
   std::vector<uint64_t> paused_;
   std::vector<std::pair<std::shared_ptr<RpcControl>, std::function<void()>>> short_reads_;
   MemoryCharge demand_;  // This waits in the budget for all paused responses.
-  // The account has had this size since that time, as far as Poll has seen.
-  size_t polled_bytes_ = 0;
-  int64_t polled_micros_ = 0;
   Timer poll_;
 };
 

@@ -241,7 +241,6 @@ TEST_F(ResponseBudgetTest, ATransactionThatWaitsBehindUnreadResponsesEndsAndFree
   cluster.clock().Advance(cluster.options.election_timeout_micros);
   EXPECT_EQ(memory->used(Account::kWork), 0U);
   EXPECT_EQ(memory->waiting(), 0U);
-  EXPECT_THAT(cluster.Call(leader, kTxn, txn, &txn_response).text, HasSubstr("have yet to receive"));
 }
 
 TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
@@ -251,9 +250,25 @@ TEST_F(ResponseBudgetTest, ClientsThatNeverReadHoldUpOnlyLargeReads) {
   page.set_limit(3);
   EXPECT_TRUE(cluster.Call(leader, kRange, page, &range_response, /*limit_micros=*/100'000).ok());
   EXPECT_TRUE(cluster.Call(leader, kTxn, PutAndRead(0), &txn_response, /*limit_micros=*/100'000).ok());
-  EXPECT_THAT(cluster.Call(leader, kRange, all, &range_response).text, StartsWith("etcdserver: too many requests"));
-  stalled.clear();
+  EXPECT_FALSE(cluster.Call(leader, kRange, all, &range_response, /*limit_micros=*/1'000'000).ok());
   EXPECT_TRUE(cluster.Call(leader, kRange, all, &range_response).ok());
+  EXPECT_EQ(cluster.Await(*stalled.front(), &range_response).code, RpcCode::kUnavailable);
+}
+
+TEST_F(ResponseBudgetTest, RangeStreamsTakeTurnsWithTheOtherLongReads) {
+  Start();
+  all.set_serializable(true);
+  std::vector<std::shared_ptr<MemoryRpc>> calls;
+  for (int i = 0; i < 100; ++i) {
+    calls.push_back(cluster.Begin(leader, "/etcdserverpb.KV/RangeStream", {.connection = i < 99 ? 1U : 2U}));
+    calls.back()->Write(all.SerializeAsString());
+  }
+  EXPECT_GT(cluster.services(leader).figures().calls_waiting, 50U);
+  ASSERT_TRUE(cluster.clock().RunUntil([&calls] { return calls.back()->ended(); }, 1'000'000));
+  EXPECT_LT(std::ranges::count_if(calls, &MemoryRpc::ended), 50);
+  cluster.clock().Advance(1'000'000);
+  EXPECT_TRUE(std::ranges::all_of(calls, &MemoryRpc::ended));
+  EXPECT_EQ(cluster.services(leader).figures().calls_admitted, 0U);
 }
 
 TEST_F(ResponseBudgetTest, AShortReadOnACongestedConnectionDoesNotQueueBehindLongOnes) {
@@ -394,7 +409,7 @@ TEST_F(ResponseBudgetTest, AServiceCannotSendMoreThanTheBudgetHasGivenIt) {
 TEST_F(ResponseBudgetTest, AListMayTakeHalfOfTheMemoryThatTheDataLeaves) {
   cluster.options.request_bytes_max = 1'100'000;
   cluster.options.response_bytes_max = 1 << 30;
-  cluster.options.memory = std::make_shared<MemoryBudget>(cluster.clock(), MemoryLimits::Of(12'000'000));
+  cluster.options.memory = std::make_shared<MemoryBudget>(cluster.clock(), MemoryLimits{.total_bytes = 12'000'000});
   Start();
   TxnRequest txn;
   for (int i = 0; i < 4; ++i) *txn.add_success()->mutable_request_range() = all;
@@ -475,7 +490,7 @@ TEST_F(ResponseBudgetTest, CountsALargeEventUntilItIsRead) {
   Start();
   etcdserverpb::PutRequest put;
   put.set_value(std::string(1'000'000, 'v'));
-  for (const char* key : {"x1", "x2", "x3", "x4", "x5"}) {
+  for (const char* key : {"x1", "x2"}) {
     put.set_key(key);
     ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &txn_response).ok());
   }

@@ -31,6 +31,9 @@ class ServiceObserver {
   // Called once if the log holds a command that this release does not know. Nothing more is applied, and the server
   // must stop the node.
   virtual void OnUnsupportedCommand(const absl::Status& /*why*/) {}
+  // Called once in each election timeout while the store exceeds what this member's memory should hold. If `must_stop`
+  // is true, the memory is running out and a majority can go on without this member, so the server must stop the node.
+  virtual void OnStoreTooLarge(int64_t /*fitting_bytes*/, bool /*must_stop*/) {}
 
   // Returns the reasons why this member cannot serve that the services do not know, for the errors of a Status call.
   virtual std::vector<std::string> Problems() const { return {}; }

@@ -208,14 +208,27 @@ void Services::Compact(int64_t revision) {
 void Services::ReceiveFromPeer(NodeId source, std::string_view bytes) {
   std::string_view rest = bytes;
   kvsm::Field field;
-  if (!kvsm::TakeField(rest, field) || field.number != proto::PeerMessage::kReportFieldNumber) {
-    return parts_->context.submitter.ReceiveFromPeer(source, bytes);
-  }
-  proto::StateReport report;
-  if (report.ParseFromArray(field.bytes.data(), static_cast<int>(field.bytes.size()))) {
-    parts_->corruption.OnReport(source, report);
+  const bool is_field = kvsm::TakeField(rest, field);
+  const auto parse = [&field](auto& message) {
+    return message.ParseFromArray(field.bytes.data(), static_cast<int>(field.bytes.size()));
+  };
+  if (is_field && field.number == proto::PeerMessage::kReportFieldNumber) {
+    if (proto::StateReport report; parse(report)) parts_->corruption.OnReport(source, report);
+  } else if (is_field && field.number == proto::PeerMessage::kCapacityFieldNumber) {
+    if (proto::Capacity capacity; parse(capacity)) parts_->context.quota.capacities().OnMessage(source, capacity);
+  } else {
+    parts_->context.submitter.ReceiveFromPeer(source, bytes);
   }
 }
+
+void Services::ResizeMemory(size_t total_bytes, uint64_t cache_bytes) {
+  memory()->Resize(total_bytes);
+  parts_->context.quota.OnResized(cache_bytes);
+}
+
+void Services::DismissWaiters() { parts_->lock.line().Dismiss(); }
+
+bool Services::has_waiters() const { return parts_->lock.line().has_waiters(); }
 
 void Services::SetMembersChanged(std::function<void()> changed) { parts_->members_changed = std::move(changed); }
 
@@ -244,6 +257,8 @@ const std::map<uint64_t, etcdserverpb::Member>& Services::members() const {
 }
 
 const std::shared_ptr<MemoryBudget>& Services::memory() const { return parts_->context.options.memory; }
+
+int64_t Services::quota_bytes() const { return parts_->context.quota.limit(); }
 
 ServiceFigures Services::figures() const {
   const ServiceContext& context = parts_->context;

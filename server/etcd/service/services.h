@@ -64,6 +64,13 @@ class Services final : public ReplicatedStore {
   void Compact(int64_t revision);
   // Starts a corruption check soon. May come from the driver's observer.
   void CompareStates();
+  // Gives the budget a new size. The storage engine now takes `cache_bytes` of it.
+  void ResizeMemory(size_t total_bytes, uint64_t cache_bytes);
+  // Makes the calls that would have to wait for a lock or an election fail and leave their lines, because this member
+  // is about to stop.
+  void DismissWaiters();
+  // Returns true until all of those calls have ended, and the keys of the failed ones are deleted.
+  bool has_waiters() const;
   // What another node's services sent over the side channel.
   void ReceiveFromPeer(NodeId source, std::string_view bytes);
   // `changed` hears, later, that the table of members may have changed: where they are reached, who has left.
@@ -75,6 +82,7 @@ class Services final : public ReplicatedStore {
   bool is_open() const override;
   void SetLeaderChanged(std::function<void()> changed) override;
   const std::shared_ptr<MemoryBudget>& memory() const override;
+  int64_t quota_bytes() const override;
 
   // By id, as this node knows them; see kvsm/members.h.
   const std::map<uint64_t, etcdserverpb::Member>& members() const;

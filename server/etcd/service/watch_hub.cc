@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "kvsm/range_request.h"
+#include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/slice_scheduler.h"
 
 namespace lockstep::runtime {
@@ -243,8 +244,10 @@ EncodedEvent WatchHub::EncodingOf(const Event& event, bool prev_kv) const {
 
 bool WatchHub::is_full() const {
   constexpr uint64_t kSlicesPerPass = 64;
-  return pass_->encoded_bytes > std::min(kSlicesPerPass * options_.watch_slice_bytes_max,
-                                         std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4);
+  constexpr uint64_t kPassesInPool = 32;
+  const uint64_t pool_bytes = options_.memory != nullptr ? options_.memory->limits().total_bytes : UINT64_MAX;
+  return pass_->encoded_bytes > std::min({kSlicesPerPass * options_.watch_slice_bytes_max, pool_bytes / kPassesInPool,
+                                          std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4});
 }
 
 void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event& event) {
@@ -256,13 +259,14 @@ void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event
   };
   if (previous < group->watches.size()) share(event.plain, false);
   if (previous > 0) share(event.with_previous, true);
-  if (group->events.empty()) {
+  if (group->events == nullptr) {
+    group->events = std::make_unique<std::deque<Event>>();
     pass_->touched.push_back(group);
     group->event_bytes = 0;
   }
   const EncodedEvent& largest = previous > 0 ? event.with_previous : event.plain;
   group->event_bytes += largest != nullptr ? largest->size() : WatchSink::kManyBytes;
-  group->events.push_back(event);
+  group->events->push_back(event);
   keys_->work().Spend(1);
 }
 
@@ -306,11 +310,12 @@ bool WatchHub::Tell(const kvsm::Slice& slice) {
     Group& group = *pass_->touched.front();
     if (TellGroup(group, slice)) return true;
     // What many share is freed bit by bit, too.
-    while (!group.events.empty()) {
+    while (!group.events->empty()) {
       if (slice.is_over()) return true;
-      group.events.pop_front();
+      group.events->pop_front();
       keys_->work().Spend(1);
     }
+    group.events.reset();
     pass_->touched.pop_front();
     pass_->watch = 0;
   }
@@ -333,7 +338,7 @@ bool WatchHub::TellGroup(Group& group, const kvsm::Slice& slice) {
 
 // All that a pass has for a watch goes together, in parts if it is much.
 bool WatchHub::TellWatch(Watch& watch, const Group& group, const kvsm::Slice& slice) {
-  const std::deque<Event>& events = group.events;
+  const std::deque<Event>& events = *group.events;
   const auto next_from = [&](size_t at) {
     while (at < events.size() && !Wants(watch, events[at])) ++at;
     return at;

@@ -24,7 +24,7 @@ constexpr uint64_t kWatchesAtOnce = 500;
 constexpr int64_t kProgressRetryMicros = 10'000;
 constexpr uint64_t kFewEventBytes = 8 << 10;
 // An estimate of the memory that a watch takes in addition to its keys.
-constexpr uint64_t kWatchBytes = 1200;
+constexpr uint64_t kWatchBytes = 550;
 constexpr uint64_t kDeferredBytes = 200;  // A response without events takes about this much memory.
 
 // Returns the estimated memory of a watch. The hub's index holds a second copy of the keys.
@@ -44,7 +44,10 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
         notify_(context.scheduler) {
     sessions_->all[number_] = this;
   }
-  ~Session() override { sessions_->all.erase(number_); }
+  ~Session() override {
+    holder_->Close();
+    sessions_->all.erase(number_);
+  }
 
   void Create(const WatchCreateRequest& request);
   void Cancel(int64_t id);
@@ -69,10 +72,10 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
     // Whether its client may have it, and by which state that was judged.
     kvsm::Error refusal = kvsm::Error::kNone;
     std::pair<uint64_t, uint64_t> judged;
-    std::optional<Draft> events;  // Of the next response, while it is not whole.
-    kvsm::Revision skipped = 0;   // The events of this revision were too large.
+    std::unique_ptr<Draft> events;  // Of the next response, while it is not whole.
+    kvsm::Revision skipped = 0;     // The events of this revision were too large.
 
-    size_t event_bytes() const { return events.has_value() ? events->bytes() : 0; }
+    size_t event_bytes() const { return events != nullptr ? events->bytes() : 0; }
   };
 
   kvsm::Revision now() const { return context_.keys().revision(); }
@@ -96,7 +99,12 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   std::map<int64_t, Watching> watches_;
   std::multiset<kvsm::Revision> later_;  // First revisions that were still to come when their watches began.
   int64_t next_id_ = 0;
-  MemoryCharge charge_{context_.options.memory, Account::kWatches};  // This covers `watches_` and `deferred_`.
+  const std::shared_ptr<MemoryHolder> holder_ = std::make_shared<MemoryHolder>(context_.options.memory, [this] {
+    const std::shared_ptr<Session> self = shared_from_this();
+    Close();
+    call_->Finish(Overloaded("this member needs the memory of these watches for its data"));
+  });
+  MemoryCharge charge_{holder_, Account::kWatches};  // This covers `watches_` and `deferred_`.
   size_t ending_ = 0;   // Counts the pending cancellations of watches that have skipped events.
   bool closed_ = false;
   // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
@@ -262,7 +270,7 @@ void WatchService::Session::OnEvents(Watch& watch, const std::vector<EncodedEven
   for (const EncodedEvent& event : events) {
     const size_t bytes = watching.event_bytes();
     if (bytes > 0 && bytes + event->size() >= bytes_max) SendEvents(id, watching, revision, true);
-    if (!watching.events.has_value()) watching.events.emplace(context_.responses.DraftStreamed());
+    if (watching.events == nullptr) watching.events = std::make_unique<Draft>(context_.responses.DraftStreamed());
     watching.events->AppendField(kEvents, *event);
   }
   if (!more) SendEvents(id, watching, revision, false);
@@ -272,8 +280,8 @@ void WatchService::Session::SendEvents(int64_t id, Watching& watching, kvsm::Rev
   WatchResponse response;
   response.set_watch_id(id);
   response.set_fragment(is_fragment);
-  if (watching.events.has_value()) {
-    Draft events = *std::move(watching.events);
+  if (watching.events != nullptr) {
+    Draft events = std::move(*watching.events);
     watching.events.reset();
     call_->Send(revision, response, std::move(events));
   } else {
@@ -308,6 +316,7 @@ void WatchService::Session::Send(kvsm::Revision revision, const WatchResponse& r
     return EndFragments();
   }
   if (context_.options.memory->room(Account::kWatches) == 0) {
+    context_.options.memory->Count(MemoryStrike::kRefusal, Account::kWatches);
     return call_->Finish(Overloaded("this member has too many watches"));
   }
   charge_.Set(charge_.bytes() + kDeferredBytes);

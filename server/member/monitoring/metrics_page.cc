@@ -46,15 +46,19 @@ void AddMemory(MetricsText& metrics, const MemoryBudget& memory) {
   };
   metrics.Gauge("lockstep_memory_bytes", "Memory that is charged to each account of the budget.");
   add_accounts([&memory](Account account) { return memory.used(account); });
-  metrics.Gauge("lockstep_memory_limit_bytes", "The size of each account.");
-  add_accounts([&memory](Account account) { return memory.limits().bytes[account]; });
+  metrics.Gauge("lockstep_memory_limit_bytes", "The size to which each account could grow now.");
+  const size_t pool_bytes = memory.limits().total_bytes;
+  add_accounts([&](Account account) {
+    return account == Account::kData ? memory.limits().usual_data_bytes() : memory.used(account) + memory.room(account);
+  });
+  metrics.Gauge("lockstep_memory_pool_bytes", "The memory that all accounts share.", static_cast<double>(pool_bytes));
   metrics.Gauge("lockstep_memory_waiting", "Requests and responses that wait for memory.",
                 static_cast<double>(memory.waiting()));
   metrics.Gauge("lockstep_client_buffer_bytes", "Bytes of requests, open calls and responses buffered for clients.",
                 static_cast<double>(memory.held(Account::kRequests) + memory.held(Account::kResponses)));
-  metrics.Counter("lockstep_client_buffer_refusals_total", "Requests and watches that did not fit into their accounts.",
+  metrics.Counter("lockstep_client_buffer_refusals_total", "Requests and watches that were refused for lack of memory.",
                   static_cast<double>(memory.refusals()));
-  metrics.Counter("lockstep_client_buffer_evictions_total", "Connections that were closed to free buffers.",
+  metrics.Counter("lockstep_client_buffer_evictions_total", "Streams and connections that were ended to free memory.",
                   static_cast<double>(memory.evictions()));
 }
 
@@ -96,7 +100,7 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Counter("etcd_server_health_failures", "Health checks that failed.",
                   static_cast<double>(from_.health.failures()));
   metrics.Gauge("etcd_server_quota_backend_bytes", "Bytes above which writes are refused.",
-                static_cast<double>(from_.settings.quota_bytes));
+                static_cast<double>(from_.services.quota_bytes()));
   metrics.Gauge("etcd_server_id", "This member.");
   metrics.Value(1, {{"server_id", absl::StrFormat("%x", kvsm::MemberId(status.id.number, status.id.incarnation))}});
   metrics.Gauge("etcd_server_version", "The version that clients are told.");
@@ -219,6 +223,9 @@ void MetricsPage::AddNetwork(MetricsText& metrics) const {
                   static_cast<double>(from_.clients.accept_paused_micros()) / 1e6);
   metrics.Gauge("lockstep_client_connections_limited", "Connections whose calls wait in their clients for a turn.",
                 static_cast<double>(from_.clients.limited_connections()));
+  metrics.Counter("lockstep_client_connections_closed_total", "Connections that the server has closed unasked.");
+  for (size_t i = 0; i < kCloseReasons.size(); ++i)
+    metrics.Value(static_cast<double>(counters.closed[i]), {{"reason", std::string(kCloseReasons[i].label)}});
   AddMemory(metrics, *from_.services.memory());
   AddCalls(metrics);
 }

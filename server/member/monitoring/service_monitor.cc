@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "server/etcd/service/member_id.h"
+#include "server/member/service_options.h"
 
 namespace lockstep::runtime {
 
@@ -32,6 +33,14 @@ void ServiceMonitor::OnClusterVersion(uint32_t version, bool is_downgraded) {
 
 void ServiceMonitor::OnStatesDiffer(const std::string& description) {
   log_.Error("the members' states differ", {{"hashes", description}});
+}
+
+void ServiceMonitor::OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) {
+  const char* const remedy = RemedyForLargeStore(settings_);
+  seldom_.Warn(kStoreTooLarge, {{"fitting-bytes", absl::StrCat(fitting_bytes)}, {"remedy", remedy}});
+  if (!must_stop) return;
+  stop_(absl::ResourceExhaustedError(
+      absl::StrCat("this member's memory cannot hold the store, and the others go on without it: ", remedy)));
 }
 
 void ServiceMonitor::OnHasUsers() {

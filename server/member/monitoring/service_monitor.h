@@ -1,6 +1,7 @@
 // ServiceMonitor logs the events of the etcd services. When the cluster first has authentication users or znodes,
 // it records that in member.json, for later starts to read. (Older versions that do not support znodes then refuse
-// the file.) It stops the member if the Raft log contains a command that this version does not support.
+// the file.) It stops the member if the Raft log contains a command that this version does not support, or if
+// the store outgrows its memory while the others have room.
 #ifndef LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_MONITORING_SERVICE_MONITOR_H_
 
@@ -20,9 +21,10 @@ namespace lockstep::runtime {
 class ServiceMonitor final : public ServiceObserver {
  public:
   // All references must outlive this object.
-  ServiceMonitor(const LogLines& log, MemberBook& book, const std::function<void(const absl::Status&)>& stop,
+  ServiceMonitor(const Settings& settings, const LogLines& log, SeldomLines& seldom, MemberBook& book,
+                 const std::function<void(const absl::Status&)>& stop,
                  std::function<std::vector<std::string>()> problems)
-      : log_(log), book_(book), stop_(stop), problems_(std::move(problems)) {}
+      : settings_(settings), log_(log), seldom_(seldom), book_(book), stop_(stop), problems_(std::move(problems)) {}
 
   void OnAlarm(uint64_t member, const std::string& type, bool is_active) override;
   void OnClusterVersion(uint32_t version, bool is_downgraded) override;
@@ -30,10 +32,13 @@ class ServiceMonitor final : public ServiceObserver {
   void OnHasUsers() override;
   void OnHasZnodes() override;
   void OnUnsupportedCommand(const absl::Status& why) override { stop_(why); }
+  void OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) override;
   std::vector<std::string> Problems() const override { return problems_(); }
 
  private:
+  const Settings& settings_;
   const LogLines& log_;
+  SeldomLines& seldom_;
   MemberBook& book_;
   const std::function<void(const absl::Status&)>& stop_;
   const std::function<std::vector<std::string>()> problems_;

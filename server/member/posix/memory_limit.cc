@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <fstream>
 
-#include "runtime/limits/memory_budget.h"
+#include "server/member/service_options.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -23,12 +23,14 @@ uint64_t CgroupLimit(const std::string& mount, std::string path, const char* nam
   }
 }
 
-MemoryLimits DefaultLimits() {
+constexpr uint64_t kNoCap = MemoryLimits::kNone * 2;
+
+uint64_t PoolBytes() {
   // This leaves room for what no account counts: stacks, the log's cache, and freed memory that is too scattered for a
   // large response.
   constexpr uint64_t kUncountedBytes = 96 << 20;
   const uint64_t memory = MemoryLimit();
-  return MemoryLimits::Of(memory - std::min(kUncountedBytes, memory / 2));
+  return memory - std::min(kUncountedBytes, memory / 2);
 }
 
 }  // namespace
@@ -55,39 +57,36 @@ uint64_t MemoryLimit(const std::string& root) {
 }
 
 void ScaleLimitsToMemory(Settings& settings) {
-  const MemoryLimits limits = DefaultLimits();
-  settings.memory_bytes = limits.total_bytes;
-  settings.client_connections_max = limits.bytes[Account::kConnections] / MemoryBudget::kConnectionBytes;
-  settings.client_buffer_bytes_max = limits.bytes[Account::kRequests] + limits.bytes[Account::kResponses];
-  settings.watch_bytes_max = limits.bytes[Account::kWatches];
-  // The limit on a response's size must leave room for the largest key-value pair that a request can write.
-  settings.response_bytes_max =
-      std::clamp<uint64_t>(limits.response_bytes_max, settings.request_bytes_max + 1024, kResponseBytesLimit);
+  settings.memory_bytes = PoolBytes();
+  settings.read_memory_bytes = PoolBytes;
+  settings.client_connections_max = INT32_MAX;
+  settings.client_buffer_bytes_max = settings.watch_bytes_max = kNoCap;
+  settings.response_bytes_max = kResponseBytesLimit;
 }
 
-int64_t MemoryForData() { return static_cast<int64_t>(DefaultLimits().bytes[Account::kData]); }
+int64_t MemoryForData() { return static_cast<int64_t>(UsualDataBytes(PoolBytes())); }
 
-uint64_t DefaultCacheBytes() {
-  constexpr uint64_t kCacheBytesMin = 16 << 20;
-  return std::clamp<uint64_t>(MemoryForData() / 2, kCacheBytesMin, Settings().cache_bytes);
-}
+uint64_t DefaultCacheBytes() { return UsualCacheBytes(PoolBytes()); }
 
 void SetDefaultQuota(Settings& settings) {
-  constexpr int64_t kEtcdQuota = int64_t{2} << 30;
-  settings.resident_quota_bytes = std::min(kEtcdQuota, MemoryForData());
-  settings.quota_bytes = settings.keeps_on_disk ? kEtcdQuota : settings.resident_quota_bytes;
+  settings.resident_quota_bytes = std::min(kEtcdQuotaBytes, MemoryForData());
+  settings.quota_bytes = settings.keeps_on_disk ? kEtcdQuotaBytes : settings.resident_quota_bytes;
+}
+
+uint64_t ZooKeeperBufferBytes(const Settings& settings) {
+  return settings.client_buffer_bytes_max != kNoCap ? settings.client_buffer_bytes_max : settings.memory_bytes / 3;
 }
 
 void DeriveZooKeeperLimits(Settings& settings) {
   zookeeper::Options& options = settings.zookeeper.options;
-  options.buffer_bytes_max = settings.client_buffer_bytes_max;
+  options.buffer_bytes_max = ZooKeeperBufferBytes(settings);
   options.connections_max = settings.client_connections_max;
   options.watch_bytes_max = settings.watch_bytes_max;
   options.connection_watch_bytes_max = options.watch_bytes_max;
   // The limit on a response's size must leave room for the largest znode, but must stay below 1 GiB.
   // A response is built at once, so it may block the event loop for long only if the operator has raised the buffers.
-  const bool is_raised = settings.client_buffer_bytes_max != 2 * DefaultLimits().bytes[Account::kResponses];
-  const uint64_t wanted = std::min({settings.response_bytes_max, settings.client_buffer_bytes_max / 4,
+  const bool is_raised = settings.client_buffer_bytes_max != kNoCap;
+  const uint64_t wanted = std::min({settings.response_bytes_max, options.buffer_bytes_max / 4,
                                     is_raised ? UINT64_MAX : zookeeper::Options().response_bytes_max});
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }

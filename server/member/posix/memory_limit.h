@@ -17,8 +17,7 @@ uint64_t MemoryLimit(const std::string& root = "");
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 
-// Sets the memory budget according to MemoryLimit(), with the defaults of its accounts and of a response's size.
-// Requires: `settings.request_bytes_max` has its final value.
+// Lets the memory pool follow MemoryLimit(), and removes the caps on its accounts.
 void ScaleLimitsToMemory(Settings& settings);
 
 // Returns the bytes that stored data may take in memory by default, which is almost a third of the memory limit.
@@ -30,6 +29,8 @@ uint64_t DefaultCacheBytes();
 // Sets the quota to etcd's default of 2 GiB, of which at most MemoryForData() may be in memory.
 void SetDefaultQuota(Settings& settings);
 
+// Returns the size from which the ZooKeeper server derives its windows and its limits on single messages.
+uint64_t ZooKeeperBufferBytes(const Settings& settings);
 // Derives the ZooKeeper server's memory budgets from those of etcd's API.
 // Requires: those budgets and the ZooKeeper server's request limit have their final values.
 void DeriveZooKeeperLimits(Settings& settings);

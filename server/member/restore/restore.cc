@@ -9,6 +9,7 @@
 #include "server/member/restore/etcd_advice.h"
 #include "server/member/restore/restore_finish.h"
 #include "server/member/restore/restored_member.h"
+#include "server/member/service_options.h"
 #include "server/member/stale_files.h"
 
 namespace lockstep::runtime {
@@ -78,8 +79,15 @@ absl::StatusOr<RestorePlan> Stage(MemberEnvironment& env, const std::string& pat
   if (!backup.ok()) return backup.status();
   const auto* const foreign = dynamic_cast<const ForeignImage*>(backup->get());
   is_complete = foreign != nullptr && foreign->is_complete();
-  auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options),
-                           [&context](uint64_t bytes) { context.progress.Report("writing the snapshot", bytes); });
+  uint64_t written_bytes = 0;
+  auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options), [&](uint64_t bytes) {
+    context.progress.Report("writing the snapshot", written_bytes = bytes);
+  });
+  const int64_t quota = settings.quota_bytes;
+  if (QuotaFollowsMemory(settings) && !settings.keeps_on_disk && std::cmp_greater(written_bytes, quota)) {
+    context.log.Warn(kStoreTooLarge,
+                     {{"fitting-bytes", absl::StrCat(quota)}, {"remedy", RemedyForLargeStore(settings)}});
+  }
   if (!absl::IsDataLoss(plan.status())) return plan;
   return absl::DataLossError(absl::StrCat(path, ": ", std::string(plan.status().message())));
 }

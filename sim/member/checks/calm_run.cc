@@ -56,7 +56,7 @@ void CalmRun::RunTrials(ZooKeeperClients& zookeeper) {
   // A trial costs far less than the run before it.
   constexpr int kTrialsMax = 6;
   std::vector<TrialKind> kinds;
-  for (const auto list : {LimitTrials, DutyTrials, DisturbanceTrials})
+  for (const auto list : {LimitTrials, DutyTrials, DisturbanceTrials, MemoryTrials})
     std::ranges::copy(list(), std::back_inserter(kinds));
   for (int left = kTrialsMax; left > 0 && !context_.world.failed(); --left) {
     const TrialKind kind = context_.Pick(kinds);

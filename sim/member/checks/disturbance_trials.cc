@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/api/lock.pb.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "server/etcd/service/member_id.h"
 #include "sim/member/checks/trial.h"
@@ -122,14 +124,35 @@ void TryCallsDuringStop(Trial& trial) {
   trial.AwaitReady();
 }
 
+void TryWaiterAtStop(Trial& trial) {
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(600);
+  v3lockpb::LockRequest lock;
+  lock.set_name("trial");
+  const Method method{"/v3lockpb.Lock/Lock"};
+  lock.set_lease(trial.Expect<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant).id());
+  trial.Expect<v3lockpb::LockResponse>(method, lock);
+  lock.set_lease(trial.Expect<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant).id());
+  Host& host = trial.AnyMember();
+  const Stream waiter(trial.computer, host, {.method = method.grpc_name, .token = trial.token()}, lock);
+  // The member may stop before the call's key is written, or afterwards.
+  trial.Sleep(trial.context.world.choices.Between(0, trial.context.pace_micros() / 16));
+  if (trial.context.world.failed()) return;
+  host.Shutdown();
+  trial.Await("Lock should fail at a member that stops", trial.context.world.scenario.liveness_bound_micros,
+              [&] { return waiter.status().has_value() && !waiter.status()->ok(); });
+  trial.AwaitReady();
+  const int64_t keys =
+      trial.Expect<etcdserverpb::RangeResponse>(kRange, OfAllTrialKeys<etcdserverpb::RangeRequest>()).count();
+  trial.Require(keys == 1, absl::StrCat("a failed Lock should leave only the holder's key, but there are ", keys));
+}
+
 }  // namespace
 
 std::vector<TrialKind> DisturbanceTrials() {
-  return {{"default timeout", TryDefaultTimeout},
-          {"sessions on a hung disk", TrySessionsOnHungDisk},
-          {"sessions in an outage", TrySessionsInOutage},
-          {"transfer to a laggard", TryTransferToLaggard},
-          {"calls during a stop", TryCallsDuringStop}};
+  return {{"default timeout", TryDefaultTimeout},         {"sessions on a hung disk", TrySessionsOnHungDisk},
+          {"sessions in an outage", TrySessionsInOutage}, {"transfer to a laggard", TryTransferToLaggard},
+          {"calls during a stop", TryCallsDuringStop},    {"waiter at a stop", TryWaiterAtStop, /*is_last=*/true}};
 }
 
 }  // namespace lockstep::sim::member

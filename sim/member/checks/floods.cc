@@ -138,10 +138,9 @@ void Floods::EndPatientCall(const runtime::RpcStatus& status) {
 
 void Floods::CheckMemory() {
   const MemoryBudget& memory = *host_.server()->daemon()->client_servers().service().options.memory;
-  const size_t allowances =
-      memory.used(Account::kConnections) / MemoryBudget::kConnectionBytes * MemoryBudget::kAllowanceBytes;
+  const size_t allowances = host_.server()->daemon()->client_servers().connections() * MemoryBudget::kAllowanceBytes;
   for (const Account account : {Account::kRequests, Account::kResponses}) {
-    const size_t bytes_max = memory.limits().bytes[account] + allowances + 2 * kLargeBytes;
+    const size_t bytes_max = memory.limits().caps[account] + allowances + 2 * kLargeBytes;
     if (memory.used(account) <= bytes_max) continue;
     context_.world.Fail(
         "BuffersBounded", {host_.number(), 0},

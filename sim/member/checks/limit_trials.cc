@@ -138,10 +138,10 @@ void TryShortestLease(Trial& trial) {
   trial.Require(ttl == expected, absl::StrCat("LeaseGrant should give a TTL of ", expected, ", but gives ", ttl));
 }
 
-// A watch is charged 1,200 bytes and its key twice, and one stream may take four fifths of the limit.
+// A watch is charged 550 bytes and its key twice, and one stream may take four fifths of the limit.
 void TryWatchLimit(Trial& trial) {
   constexpr int kWatchesInLimit = 40;
-  trial.Configure([](runtime::Settings& settings) { settings.watch_bytes_max = uint64_t{kWatchesInLimit} * 1'200; });
+  trial.Configure([](runtime::Settings& settings) { settings.watch_bytes_max = uint64_t{kWatchesInLimit} * 550; });
   const Host& host = trial.AnyMember();
   etcdserverpb::WatchRequest request;
   request.mutable_create_request()->set_key("trial");

@@ -93,6 +93,7 @@ struct TrialKind {
 std::vector<TrialKind> LimitTrials();
 std::vector<TrialKind> DutyTrials();
 std::vector<TrialKind> DisturbanceTrials();
+std::vector<TrialKind> MemoryTrials();
 
 // Returns a put of `bytes` to a key that begins with "trial/".
 etcdserverpb::PutRequest TrialPut(int key, size_t bytes);

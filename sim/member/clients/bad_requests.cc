@@ -107,9 +107,10 @@ void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metr
   const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes").value_or(0);
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
   // The accounts for requests and responses may each be exceeded by one message (runtime/limits/memory_budget.h).
-  // A third of the account for connections pays for the requests that each connection may hold beyond that.
-  const double connections = ReadMetric(metrics.body, R"(lockstep_memory_bytes{account="connections"})").value_or(0);
-  const double bytes_max = 1.75 * kClientBufferBytes + connections / 3;
+  // Each connection may hold 16 KiB of requests beyond that.
+  const double connections = ReadMetric(metrics.body, "lockstep_client_connections").value_or(0) +
+                             ReadMetric(metrics.body, "lockstep_zookeeper_connections").value_or(0);
+  const double bytes_max = 1.75 * kClientBufferBytes + connections * (16 << 10);
   if (bytes <= bytes_max) return;
   context.world.Fail(
       "BuffersBounded", {host.number(), 0},

@@ -1,4 +1,4 @@
-// Stream is a streaming call on a connection of its own, which lasts until the member or its owner ends it.
+// Stream is a streaming call which lasts until the member or its owner ends it.
 #ifndef LOCKSTEP_SIM_MEMBER_CLIENTS_STREAM_H_
 #define LOCKSTEP_SIM_MEMBER_CLIENTS_STREAM_H_
 
@@ -20,16 +20,18 @@ inline constexpr const char* kKeepAliveMethod = "/etcdserverpb.Lease/LeaseKeepAl
 
 class Stream final : private runtime::RpcHandler {
  public:
-  // `computer` outlives this object. `request` need not have its message.
-  Stream(ClientComputer& computer, const Host& host, runtime::RpcRequest request,
+  // Opens a connection of its own. `computer` outlives this object. `request` need not have its message.
+  Stream(ClientComputer& computer, const Host& host, const runtime::RpcRequest& request,
          const google::protobuf::Message& first)
-      : client_(computer.tasks(), computer.tasks(), computer.network(), ClientAddress(host.number(), *host.cluster())) {
-    const std::string message = first.SerializeAsString();
-    request.message = message;
-    request.is_last = request.method != kWatchMethod && request.method != kKeepAliveMethod;
-    call_ = client_.Open(request, *this);
-  }
+      : own_client_(std::in_place, computer.tasks(), computer.tasks(), computer.network(),
+                    ClientAddress(host.number(), *host.cluster())),
+        call_(Open(*own_client_, request, first)) {}
+  // Shares the connection of `client`, which outlives this object.
+  Stream(runtime::Http2Client& client, const runtime::RpcRequest& request, const google::protobuf::Message& first)
+      : call_(Open(client, request, first)) {}
 
+  // Reads no more than the stream's window.
+  void Pause() { call_->SetPaused(true); }
   void Send(const google::protobuf::Message& message) { call_->Send(message.SerializeAsString()); }
   // Returns the messages that have arrived since the last call.
   template <typename Response>
@@ -42,10 +44,17 @@ class Stream final : private runtime::RpcHandler {
   const std::optional<runtime::RpcStatus>& status() const { return status_; }
 
  private:
+  std::unique_ptr<runtime::OpenRpc> Open(runtime::Http2Client& client, runtime::RpcRequest request,
+                                         const google::protobuf::Message& first) {
+    const std::string message = first.SerializeAsString();
+    request.message = message;
+    request.is_last = request.method != kWatchMethod && request.method != kKeepAliveMethod;
+    return client.Open(request, *this);
+  }
   void OnMessage(std::string_view message) override { messages_.emplace_back(message); }
   void OnEnded(const runtime::RpcStatus& status) override { status_ = status; }
 
-  runtime::Http2Client client_;
+  std::optional<runtime::Http2Client> own_client_;
   std::unique_ptr<runtime::OpenRpc> call_;
   std::vector<std::string> messages_;
   std::optional<runtime::RpcStatus> status_;

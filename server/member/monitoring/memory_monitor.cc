@@ -1,0 +1,78 @@
+#include "server/member/monitoring/memory_monitor.h"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/member/service_options.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kMemoryPollMicros = 1'000'000;
+
+const char* RemedyForCap(Account account) {
+  return account == Account::kWatches ? "raise --max-watch-bytes" : "raise --max-client-buffer-bytes";
+}
+
+}  // namespace
+
+MemoryMonitor::MemoryMonitor(Scheduler& scheduler, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+                             KvMachine& machine, Services& services)
+    : settings_(settings),
+      log_(log),
+      seldom_(seldom),
+      machine_(machine),
+      services_(services),
+      pool_bytes_(settings.memory_bytes),
+      timer_(scheduler) {
+  services_.memory()->SetObserver(std::bind_front(&MemoryMonitor::OnStrike, this));
+  machine_.SetLoading(std::bind_front(&MemoryMonitor::OnLoading, this));
+  if (settings_.memory_bytes != 0 && settings_.read_memory_bytes != nullptr)
+    timer_.Set(kMemoryPollMicros, [this] { Poll(); });
+}
+
+MemoryMonitor::~MemoryMonitor() { services_.memory()->SetObserver(nullptr); }
+
+void MemoryMonitor::LogForcedCloses(HttpService& service, const char* port) {
+  service.counters.on_forced_close = [&seldom = seldom_, port](CloseReason reason) {
+    const CloseReasonText& text = kCloseReasons[static_cast<size_t>(reason)];
+    seldom.Warn("closed a connection",
+                {{"port", port}, {"why", std::string(text.why)}, {"remedy", std::string(text.remedy)}});
+  };
+}
+
+void MemoryMonitor::OnStrike(MemoryStrike strike, Account account) {
+  const bool is_capped = account != Account::kData && services_.memory()->is_capped(account);
+  const char* const what = strike == MemoryStrike::kRefusal ? "refused a client, because memory is short"
+                           : account == Account::kData
+                               ? "ended a client's calls, because the pool cannot hold all clients beside the data"
+                               : "ended the calls of a stalled client, because the client buffers are full";
+  seldom_.Warn(what, {{"account", std::string(kAccountNames[static_cast<size_t>(account)])},
+                      {"remedy", is_capped ? RemedyForCap(account) : "add memory"}});
+}
+
+// The process may be killed before the snapshot is loaded, so this cannot wait for the services to see its size.
+void MemoryMonitor::OnLoading(uint64_t before_bytes, uint64_t bytes) const {
+  const uint64_t bytes_max = UsualDataBytes(pool_bytes_);
+  if (settings_.keeps_on_disk || !QuotaFollowsMemory(settings_) || before_bytes > bytes_max || bytes <= bytes_max)
+    return;
+  log_.Warn(kStoreTooLarge, {{"fitting-bytes", absl::StrCat(bytes_max)}, {"remedy", RemedyForLargeStore(settings_)}});
+}
+
+void MemoryMonitor::Poll() {
+  timer_.Set(kMemoryPollMicros, [this] { Poll(); });
+  const uint64_t bytes = settings_.read_memory_bytes();
+  const bool has_changed = pool_bytes_.exchange(bytes) != bytes;
+  const bool follows = settings_.keeps_on_disk && settings_.cache_bytes == UsualCacheBytes(settings_.memory_bytes);
+  const uint64_t cache_bytes = follows ? UsualCacheBytes(bytes) : settings_.cache_bytes;
+  // A checkpoint brings a new database, whose cache has the size of the start.
+  const bool is_new = std::exchange(restores_, machine_.restores()) != machine_.restores();
+  if (follows && (has_changed || is_new)) machine_.storage().SetCacheBytes(cache_bytes);
+  if (!has_changed) return;
+  log_.Info("the memory limit has changed", {{"pool-bytes", absl::StrCat(bytes)}});
+  services_.ResizeMemory(bytes, settings_.keeps_on_disk ? cache_bytes : 0);
+}
+
+}  // namespace lockstep::runtime
