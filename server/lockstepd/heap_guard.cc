@@ -1,12 +1,14 @@
 #include "server/lockstepd/heap_guard.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 #include <utility>
 
 #include "server/member/posix/memory_limit.h"
 
-// This function is null unless tcmalloc is linked.
+// These functions are null unless tcmalloc is linked.
+extern "C" void MallocExtension_ReleaseToSystem(size_t bytes) __attribute__((weak));
 extern "C" int MallocExtension_GetNumericProperty(const char* name, size_t* value) __attribute__((weak));
 
 namespace lockstep::runtime {
@@ -34,6 +36,19 @@ bool HeapGuard::operator()(int64_t resident_bytes) {
         {{"stranded-bytes", std::to_string(stranded)}});
   }
   return is_full_;
+}
+
+uint64_t HeapTrimmer::operator()() {
+  constexpr size_t kKeptBytes = 32 << 20;
+  constexpr int kIdlePollsMax = 5;
+  // Returning this much holds up the event loop for a few milliseconds.
+  constexpr size_t kStepBytes = 64 << 20;
+  const uint64_t before = std::exchange(bytes_, read_bytes_());
+  const size_t free_bytes = HeapProperty("tcmalloc.pageheap_free_bytes");
+  idle_polls_ = free_bytes > kKeptBytes ? std::min(idle_polls_ + 1, kIdlePollsMax) : 0;
+  if (free_bytes > kKeptBytes && (bytes_ < before || idle_polls_ == kIdlePollsMax))
+    MallocExtension_ReleaseToSystem(bytes_ < before ? free_bytes : std::min(free_bytes - kKeptBytes / 2, kStepBytes));
+  return bytes_;
 }
 
 }  // namespace lockstep::runtime

@@ -3,6 +3,8 @@
 #define LOCKSTEP_SERVER_LOCKSTEPD_HEAP_GUARD_H_
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 #include "server/telemetry/log_lines.h"
 
@@ -24,6 +26,23 @@ class HeapGuard {
   const LogLines& log_;
   int64_t measured_at_bytes_ = 0;
   bool is_full_ = false;
+};
+
+// HeapTrimmer returns free memory to the system once it has been unused for some seconds, or at once if the limit
+// falls. A burst would otherwise keep the process at its peak, which a container cannot shrink below.
+//
+// This class is a function for Settings::read_memory_bytes. It is not thread-safe.
+class HeapTrimmer {
+ public:
+  explicit HeapTrimmer(std::function<uint64_t()> read_bytes) : read_bytes_(std::move(read_bytes)) {}
+
+  // Returns the result of `read_bytes`.
+  uint64_t operator()();
+
+ private:
+  std::function<uint64_t()> read_bytes_;
+  uint64_t bytes_ = 0;
+  int idle_polls_ = 0;  // Much memory has been free at this many calls in a row.
 };
 
 }  // namespace lockstep::runtime

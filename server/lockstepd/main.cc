@@ -88,6 +88,7 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
   options.configure = [&settings, &log](Settings& defaults) {
     defaults = settings;
     if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(log);
+    defaults.read_memory_bytes = HeapTrimmer(settings.read_memory_bytes);
   };
   options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.

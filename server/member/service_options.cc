@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/remedy.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/join.h"
 
@@ -26,6 +27,12 @@ const char* RemedyForLargeStore(const Settings& settings) {
   return settings.keeps_on_disk
              ? "give this member more memory, or delete znodes and leases"
              : "give this member three times the store's size and 100 MiB, or start it with --storage-engine=disk";
+}
+
+absl::Status CannotHoldStore(const Settings& settings) {
+  return WithRemedy(absl::ResourceExhaustedError(
+                        absl::StrCat("this member's memory cannot hold the store: ", RemedyForLargeStore(settings))),
+                    {Remedy::Action::kChangeRequest});
 }
 
 MemoryLimits MemoryLimitsOf(const Settings& settings) {

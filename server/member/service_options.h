@@ -32,6 +32,8 @@ uint64_t UsualCacheBytes(uint64_t pool_bytes);
 bool QuotaFollowsMemory(const Settings& settings);
 // Returns what the operator can do if the store is too large for this member.
 const char* RemedyForLargeStore(const Settings& settings);
+// Returns the error with which the member then stops.
+absl::Status CannotHoldStore(const Settings& settings);
 
 MemoryLimits MemoryLimitsOf(const Settings& settings);
 // Returns an empty string if the data that the settings allow leaves room for clients.

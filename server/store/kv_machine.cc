@@ -178,9 +178,9 @@ absl::Status KvMachine::Restore(SnapshotSource& source) {
     const absl::StatusOr<std::string> piece = source.Read(state_->work().Threshold(kPieceBytes));
     if (!piece.ok()) return piece.status();
     if (piece->empty()) break;
-    if (loading_ != nullptr) loading_(bytes, bytes + piece->size());
+    absl::Status status = loading_ != nullptr ? loading_(bytes, bytes + piece->size()) : absl::OkStatus();
     bytes += piece->size();
-    const absl::Status status = reader.Take(*piece);
+    if (status.ok()) status = reader.Take(*piece);
     if (!status.ok()) return status;
   }
   absl::StatusOr<std::unique_ptr<kvsm::Machine>> machine = reader.Finish();

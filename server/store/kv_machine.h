@@ -62,9 +62,10 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `unsupported` is called once, and ApplySome applies nothing more, so the owner must stop the node. If no
   // callback is set, such a command is refused like a malformed one.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
-  // `loading` is called on the thread of Restore, with the size of the snapshot that it has read before and after each
-  // piece. Set it before the node starts.
-  void SetLoading(std::function<void(uint64_t before_bytes, uint64_t bytes)> loading) { loading_ = std::move(loading); }
+  // The function is called on the thread of Restore, with the size of the snapshot that it has read before and after
+  // each piece. An error ends the restore. Set it before the node starts.
+  using Loading = std::function<absl::Status(uint64_t before_bytes, uint64_t bytes)>;
+  void SetLoading(Loading loading) { loading_ = std::move(loading); }
   // Reports every change that a command makes to the znodes to `observer`, even after a snapshot has been restored.
   // `replaced` is called when a snapshot has replaced the state. Either argument may be null.
   void SetZnodeObserver(znodes::Observer* observer, std::function<void()> replaced);
@@ -107,7 +108,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<void()> compacting_;
   std::function<void(Index)> check_applied_;
   std::function<void(const absl::Status&)> unsupported_;
-  std::function<void(uint64_t, uint64_t)> loading_;
+  Loading loading_;
   znodes::Observer* znode_observer_ = nullptr;
   std::function<void()> replaced_;
   bool is_halted_ = false;

@@ -54,15 +54,18 @@ void MemoryMonitor::OnStrike(MemoryStrike strike, Account account) {
 }
 
 // The process may be killed before the snapshot is loaded, so this cannot wait for the services to see its size.
-void MemoryMonitor::OnLoading(uint64_t before_bytes, uint64_t bytes) const {
-  const uint64_t bytes_max = UsualDataBytes(pool_bytes_);
-  if (settings_.keeps_on_disk || !QuotaFollowsMemory(settings_) || before_bytes > bytes_max || bytes <= bytes_max)
-    return;
-  log_.Warn(kStoreTooLarge, {{"fitting-bytes", absl::StrCat(bytes_max)}, {"remedy", RemedyForLargeStore(settings_)}});
+absl::Status MemoryMonitor::OnLoading(uint64_t before_bytes, uint64_t bytes) const {
+  if (settings_.keeps_on_disk || !QuotaFollowsMemory(settings_)) return absl::OkStatus();
+  const uint64_t usual_bytes = UsualDataBytes(pool_bytes_);
+  if (before_bytes <= usual_bytes && bytes > usual_bytes)
+    log_.Warn(kStoreTooLarge,
+              {{"fitting-bytes", absl::StrCat(usual_bytes)}, {"remedy", RemedyForLargeStore(settings_)}});
+  return bytes + data_bytes_ > pool_bytes_ ? CannotHoldStore(settings_) : absl::OkStatus();
 }
 
 void MemoryMonitor::Poll() {
   timer_.Set(kMemoryPollMicros, [this] { Poll(); });
+  data_bytes_ = services_.memory()->used(Account::kData);
   const uint64_t bytes = settings_.read_memory_bytes();
   const bool has_changed = pool_bytes_.exchange(bytes) != bytes;
   const bool follows = settings_.keeps_on_disk && settings_.cache_bytes == UsualCacheBytes(settings_.memory_bytes);

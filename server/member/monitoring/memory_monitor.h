@@ -31,7 +31,7 @@ class MemoryMonitor {
  private:
   void OnStrike(MemoryStrike strike, Account account);
   // This method runs on the thread that loads a snapshot.
-  void OnLoading(uint64_t before_bytes, uint64_t bytes) const;
+  absl::Status OnLoading(uint64_t before_bytes, uint64_t bytes) const;
   void Poll();
 
   const Settings& settings_;
@@ -40,7 +40,8 @@ class MemoryMonitor {
   KvMachine& machine_;
   Services& services_;
   std::atomic<uint64_t> pool_bytes_;
-  uint64_t restores_ = 0;  // The engine's cache was last sized after this many restores.
+  std::atomic<uint64_t> data_bytes_ = 0;  // The present state stays in memory while a snapshot is loaded.
+  uint64_t restores_ = 0;                 // The engine's cache was last sized after this many restores.
   Timer timer_;
 };
 

@@ -36,11 +36,9 @@ void ServiceMonitor::OnStatesDiffer(const std::string& description) {
 }
 
 void ServiceMonitor::OnStoreTooLarge(int64_t fitting_bytes, bool must_stop) {
-  const char* const remedy = RemedyForLargeStore(settings_);
-  seldom_.Warn(kStoreTooLarge, {{"fitting-bytes", absl::StrCat(fitting_bytes)}, {"remedy", remedy}});
-  if (!must_stop) return;
-  stop_(absl::ResourceExhaustedError(
-      absl::StrCat("this member's memory cannot hold the store, and the others go on without it: ", remedy)));
+  seldom_.Warn(kStoreTooLarge,
+               {{"fitting-bytes", absl::StrCat(fitting_bytes)}, {"remedy", RemedyForLargeStore(settings_)}});
+  if (must_stop) stop_(CannotHoldStore(settings_));
 }
 
 void ServiceMonitor::OnHasUsers() {
