@@ -84,17 +84,18 @@ void TryTransferToLaggard(Trial& trial) {
   const Host& leader = trial.AwaitLeader();
   Host& target = trial.AnyFollower();
   if (world.failed()) return;
-  trial.Expect<PutResponse>(kPut, TrialPut(0, 1));
+  const std::string token = trial.LogIn();
   target.process()->StallDiskUntil(world.now + timeout * 3 / 4);
   const auto put = [&] {
-    const Stream call(trial.computer, leader, {.method = kPut.grpc_name, .token = trial.token()}, TrialPut(0, 1));
+    const Stream call(trial.computer, leader, {.method = kPut.grpc_name, .token = token}, TrialPut(0, 1));
     trial.Sleep(timeout / 4);
-    trial.Require(call.status().has_value(), "Put should not wait for a transfer to a member that lags");
+    trial.Require(call.status().has_value() && call.status()->ok(),
+                  "Put should not wait for a transfer to a member that lags");
   };
   put();
   etcdserverpb::MoveLeaderRequest request;
   request.set_targetid(runtime::MemberOf(target.node_id()));
-  const Stream move(trial.computer, leader, {.method = "/etcdserverpb.Maintenance/MoveLeader", .token = trial.token()},
+  const Stream move(trial.computer, leader, {.method = "/etcdserverpb.Maintenance/MoveLeader", .token = token},
                     request);
   trial.Sleep(timeout / 8);
   put();
@@ -105,10 +106,9 @@ void TryTransferToLaggard(Trial& trial) {
 void TryCallsDuringStop(Trial& trial) {
   if (!trial.HasSpareVoter()) return trial.Skip();
   Host& host = trial.AnyMember();
-  trial.Expect<PutResponse>(kPut, TrialPut(0, 1));
   runtime::Http2Client client(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
                               ClientAddress(host.number(), *host.cluster()));
-  client.SetToken(trial.token());
+  client.SetToken(trial.LogIn());
   // The first call opens the connection.
   for (const bool stops : {false, true}) {
     std::optional<runtime::RpcStatus> status;
@@ -117,7 +117,7 @@ void TryCallsDuringStop(Trial& trial) {
     if (stops && !trial.context.world.failed()) host.Shutdown();
     trial.RunUntil([&status] { return status.has_value(); });
     if (!status.has_value()) return;
-    trial.Require(status->ok() || NeedsLogin(*status),
+    trial.Require(status->ok(),
                   "a Put that is on its way to a stopping member should succeed, but ends with: " + status->text);
   }
   trial.Sleep(trial.context.pace_micros());
@@ -134,7 +134,7 @@ void TryWaiterAtStop(Trial& trial) {
   trial.Expect<v3lockpb::LockResponse>(method, lock);
   lock.set_lease(trial.Expect<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant).id());
   Host& host = trial.AnyMember();
-  const Stream waiter(trial.computer, host, {.method = method.grpc_name, .token = trial.token()}, lock);
+  const Stream waiter(trial.computer, host, {.method = method.grpc_name, .token = trial.LogIn()}, lock);
   // The member may stop before the call's key is written, or afterwards.
   trial.Sleep(trial.context.world.choices.Between(0, trial.context.pace_micros() / 16));
   if (trial.context.world.failed()) return;

@@ -161,7 +161,7 @@ void TrySilentClient(Trial& trial) {
   ClientComputer computer(trial.context);
   etcdserverpb::WatchRequest request;
   request.mutable_create_request()->set_key("trial");
-  const Stream stream(computer, host, {.method = kWatchMethod, .token = trial.token()}, request);
+  const Stream stream(computer, host, {.method = kWatchMethod, .token = trial.LogIn()}, request);
   trial.api.Reconnect();
   trial.Sleep(3 * kSecondMicros);
   trial.Require(!stream.status().has_value(), "the Watch of an idle client that answers pings should go on");
@@ -204,7 +204,7 @@ void TryDismissedWaiter(Trial& trial) {
   lock.set_lease(trial.Expect<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant).id());
   trial.Expect<v3lockpb::LockResponse>(method, lock);
   lock.set_lease(trial.Expect<etcdserverpb::LeaseGrantResponse>(kLeaseGrant, grant).id());
-  const Stream waiter(trial.computer, *host, {.method = method.grpc_name, .token = trial.token()}, lock);
+  const Stream waiter(trial.computer, *host, {.method = method.grpc_name, .token = trial.LogIn()}, lock);
   trial.Sleep(trial.context.pace_micros());
   trial.Require(!waiter.status().has_value(), "Lock should wait for the holder");
   // The leader writes an entry every second while a lease exists.

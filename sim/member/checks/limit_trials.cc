@@ -147,8 +147,7 @@ void TryWatchLimit(Trial& trial) {
   request.mutable_create_request()->set_key("trial");
   // The second stream gets what the first has returned.
   for (int round = 0; round < 2; ++round) {
-    trial.Expect<PutResponse>(kPut, TrialPut(0, 1));
-    Stream stream(trial.computer, host, {.method = kWatchMethod, .token = trial.token()}, request);
+    Stream stream(trial.computer, host, {.method = kWatchMethod, .token = trial.LogIn()}, request);
     for (int i = 0; i < kWatchesInLimit; ++i) stream.Send(request);
     trial.Sleep(trial.context.pace_micros() / 2);
     const auto responses = stream.Take<etcdserverpb::WatchResponse>();

@@ -48,10 +48,10 @@ void TryResizedPool(Trial& trial) {
   const Host& host = trial.AnyMember();
   // The second round gets the memory that has been returned to the pool.
   for (int round = 0; round < 2; ++round) {
-    trial.Expect<PutResponse>(kPut, TrialPut(0, 1));
+    const std::string token = trial.LogIn();
     std::list<Stream> watches;
     while (watches.size() < kClients) {
-      watches.emplace_back(trial.computer, host, runtime::RpcRequest{.method = kWatchMethod, .token = trial.token()},
+      watches.emplace_back(trial.computer, host, runtime::RpcRequest{.method = kWatchMethod, .token = token},
                            WatchOfTrialKeys());
     }
     trial.Sleep(trial.context.pace_micros());
@@ -82,24 +82,19 @@ void TrySharedConnection(Trial& trial) {
   runtime::Http2Client proxy(trial.computer.tasks(), trial.computer.tasks(), trial.computer.network(),
                              ClientAddress(host.number(), *host.cluster()));
   proxy.SetStreamWindow(64 << 10);
-  const auto request = [&](const char* method, std::string& token) {
-    trial.Expect<PutResponse>(kPut, TrialPut(1, 1));
-    return runtime::RpcRequest{.method = method, .token = token = trial.token()};
-  };
   const auto serve = [&](const Method& method, const google::protobuf::Message& message, int64_t micros) {
-    std::string token;
-    const Stream call(proxy, request(method.grpc_name, token), message);
+    const Stream call(proxy, {.method = method.grpc_name, .token = trial.LogIn()}, message);
     trial.Await(absl::StrCat(method.grpc_name, " should end beside clients that do not read"), micros,
                 [&] { return call.status().has_value(); });
     if (call.status().has_value())
       trial.Require(call.status()->ok() || NeedsLogin(*call.status()), "a call fails with: " + call.status()->text);
   };
-  std::string token;
-  const Stream watch(proxy, request(kWatchMethod, token), WatchOfTrialKeys());
+  const Stream watch(proxy, {.method = kWatchMethod, .token = trial.LogIn()}, WatchOfTrialKeys());
   std::list<Stream> stalled;
   for (const size_t count : {2, 8}) {
-    const runtime::RpcRequest of_list = request(kTxn.grpc_name, token);
-    while (stalled.size() < count) stalled.emplace_back(proxy, of_list, list).Pause();
+    const std::string token = trial.LogIn();
+    while (stalled.size() < count)
+      stalled.emplace_back(proxy, runtime::RpcRequest{.method = kTxn.grpc_name, .token = token}, list).Pause();
     trial.Sleep(kNoticeMicros / 3);
     // One step of a list can use up all of so small a pool.
     serve(kPut, TrialPut(1, 1), count == 2 ? trial.context.pace_micros() : kNoticeMicros);

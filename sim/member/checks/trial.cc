@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/api/auth.pb.h"
 #include "sim/member/clients/workload.h"
 #include "sim/member/process.h"
 
@@ -97,6 +98,16 @@ runtime::RpcStatus Trial::Ask(const Method& method, const google::protobuf::Mess
     Sleep(context.pace_micros() / 2);
   }
   return status.value_or(runtime::RpcStatus{runtime::RpcCode::kAborted, "the run has failed"});
+}
+
+std::string Trial::LogIn() {
+  if (api.token(context.clusters.back(), kRoot).empty()) return "";
+  etcdserverpb::AuthenticateRequest login;
+  login.set_name(kRoot);
+  login.set_password(kRoot);
+  etcdserverpb::AuthenticateResponse response;
+  Ask({"/etcdserverpb.Auth/Authenticate"}, login, response);
+  return response.token();
 }
 
 void Trial::CheckStatus(const Method& method, const google::protobuf::Message& request,

@@ -55,8 +55,8 @@ class Trial {
     return response;
   }
   HttpResult Fetch(HttpCall call);
-  // Returns root's token, which is empty while authentication is off.
-  std::string token() const { return api.token(context.clusters.back(), kRoot); }
+  // Returns a new token of root, which lasts for at least two seconds. It is empty while authentication is off.
+  std::string LogIn();
 
   // Declares that the cluster does not suit this trial, whose promise then does not count as exercised.
   void Skip() { is_skipped = true; }
