@@ -75,7 +75,10 @@ size_t MemoryBudget::CapRoom(Account account) const { return Beyond(limits_.caps
 size_t MemoryBudget::PoolRoom(Account account) const {
   size_t promised = 0;
   for (const Account other : kClientAccounts) promised += other == account ? 0 : Beyond(Floor(other), used_[other]);
-  return std::max(Beyond(Floor(account), used_[account]), Beyond(free_bytes(), promised));
+  // Connections and watches cannot wait, so unread responses give way to them.
+  const bool is_lasting = account == Account::kConnections || account == Account::kWatches;
+  const size_t yielding = is_lasting ? Beyond(held_[Account::kResponses], Floor(Account::kResponses)) : 0;
+  return std::max(Beyond(Floor(account), used_[account]), Beyond(limits_.total_bytes + yielding, total_ + promised));
 }
 
 size_t MemoryBudget::scale(Account account) const {
@@ -163,7 +166,7 @@ void MemoryBudget::Wake() {
     for (size_t left = line.size(); left > 0 && wakes < kWakesMax && std::next(marker) != line.end(); --left) {
       MemoryCharge& charge = **std::next(marker);
       line.splice(std::next(marker, 2), line, marker);
-      if (!charge.Allows(charge.wish_)) continue;
+      if (!charge.is_allowed()) continue;
       ++wakes;
       charge.StopWaiting();
       charge.has_turn_ = true;
@@ -194,8 +197,7 @@ void MemoryBudget::EvictStalled(Account account) {
   std::list<MemoryCharge*>& line = lines_[account];
   const auto waits_for_others = [account](const MemoryCharge* charge) {
     const MemoryHolder* const holder = charge->holder_;
-    return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) &&
-           !charge->Allows(charge->wish_);
+    return (holder == nullptr || (!holder->is_evicted_ && holder->Owed(account) == 0)) && !charge->is_allowed();
   };
   // Only an account's own bytes count against its cap.
   const auto stalled_bytes = [account, is_capped = is_capped(account)](const MemoryHolder& holder) -> size_t {
@@ -204,7 +206,10 @@ void MemoryBudget::EvictStalled(Account account) {
   };
   Evict(account, stalled_bytes, [&, evictions = evictions_] {
     // The oldest waiters may be more of the same clients, so the newest takes the place of each one that is ended.
-    if (evictions_ != evictions && !line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
+    const bool has_evicted = evictions_ != evictions;
+    if (has_evicted && !line.empty()) line.splice(line.begin(), line, std::prev(line.end()));
+    // Room for one waiter at a time would take minutes to reach the last of thousands.
+    if (has_evicted && PoolRoom(account) < std::min(used_[account], scale(account))) return true;
     // Medium requests cannot wait, so they count as waiting once they are about to be refused.
     return std::ranges::any_of(line, waits_for_others) ||
            (account == Account::kRequests && room(account) < scale(account) / 4);
@@ -320,7 +325,7 @@ void MemoryCharge::Set(size_t bytes) {
   budget.reserved_[account_] -= unreserved;
   budget.Book(holder_, account_, bytes - before);
   if (bytes > before) budget.EvictSoonIfOverdrawn();
-  if (may_wake && (unreserved > 0 || (was_short && !budget.is_short(account_)) || (is_waiting() && Allows(wish_)) ||
+  if (may_wake && (unreserved > 0 || (was_short && !budget.is_short(account_)) || (is_waiting() && is_allowed()) ||
                    (was_congested && !holder_->is_congested(account_)))) {
     budget.WakeSoon();
   }
@@ -358,7 +363,7 @@ bool MemoryCharge::Admits(size_t bytes) {
   return false;
 }
 
-bool MemoryCharge::Allows(Wish wish) const {
+bool MemoryCharge::Allows(Wish wish, size_t bytes) const {
   if (holder_ != nullptr && holder_->is_evicted_) return false;
   const size_t scale = budget_->scale(account_);
   const size_t room = budget_->room(account_);
@@ -371,9 +376,12 @@ bool MemoryCharge::Allows(Wish wish) const {
   // A stream can pause at no cost, so unread streams share what is left of half the scale.
   const size_t used = budget_->used_[account_];
   const size_t left = Beyond(std::min(room, Beyond(scale, used)), used);
-  if (wish == Wish::kProduce && holder_ != nullptr &&
-      bytes_ > std::max(left / kPassingDivisor, MemoryBudget::kAllowanceBytes))
-    return false;
+  if (wish == Wish::kProduce && holder_ != nullptr) {
+    const size_t allowance = holder_->connection_ == nullptr ? MemoryBudget::kAllowanceBytes : 0;
+    if (bytes_ > std::max(left / kPassingDivisor, allowance)) return false;
+    // A message that overdrew the pool would end some client, so it waits for the other messages to leave.
+    if (used >= scale / 2 && bytes + scale / 2 > budget_->PoolRoom(account_)) return false;
+  }
   if (!budget_->is_short(account_)) return true;
   if (holder_ == nullptr) return wish == Wish::kStart;
   const size_t passing_bytes = budget_->passing_bytes(account_);
@@ -385,19 +393,21 @@ bool MemoryCharge::Allows(Wish wish) const {
   return !holder_->is_congested(account_) && (wish == Wish::kStart || passes);
 }
 
-bool MemoryCharge::Await(Wish wish) {
+bool MemoryCharge::Await(Wish wish, size_t bytes) {
   if (budget_ == nullptr) return true;
   const bool is_behind_others = wish == Wish::kReserve && !has_turn_ && budget_->reservations_waiting_[account_] > 0;
   has_turn_ = false;
-  if (!is_behind_others && Allows(wish)) return true;
+  if (!is_behind_others && Allows(wish, bytes)) return true;
   if (on_room_ == nullptr) return false;
   if (!is_waiting()) {
     place_ = budget_->lines_[account_].insert(budget_->lines_[account_].end(), this);
     wish_ = wish;
+    wished_bytes_ = bytes;
     if (wish == Wish::kReserve) ++budget_->reservations_waiting_[account_];
     budget_->Schedule(budget_->will_tick_, kTickMicros, &MemoryBudget::Tick);
   }
   wish_ = std::min(wish_, wish);
+  wished_bytes_ = std::min(wished_bytes_, bytes);
   return false;
 }
 

@@ -246,8 +246,8 @@ class MemoryCharge {
   bool Reserve(size_t bytes);
   // Returns true if the owner may start another request, whose response will be charged here.
   bool MayStart() { return Await(Wish::kStart); }
-  // Returns true if the owner may build a large response, or another message of a stream.
-  bool MayProduce() { return Await(Wish::kProduce); }
+  // Returns true if the owner may build a large response, or another message of a stream, of about `bytes`.
+  bool MayProduce(size_t bytes = 0) { return Await(Wish::kProduce, bytes); }
 
   // Records that the client has sent all that was reserved. Until then it must keep sending.
   void OnReceived();
@@ -260,8 +260,9 @@ class MemoryCharge {
   friend class MemoryBudget;
   enum class Wish : uint8_t { kStart, kProduce, kReserve };
 
-  bool Allows(Wish wish) const;
-  bool Await(Wish wish);
+  bool Allows(Wish wish, size_t bytes) const;
+  bool is_allowed() const { return Allows(wish_, wished_bytes_); }
+  bool Await(Wish wish, size_t bytes = 0);
 
   std::shared_ptr<void> owner_;  // This keeps the next two alive.
   MemoryBudget* budget_ = nullptr;
@@ -269,6 +270,7 @@ class MemoryCharge {
   std::function<void()> on_room_;
   size_t bytes_ = 0;
   size_t reserved_ = 0;
+  size_t wished_bytes_ = 0;
   std::optional<std::list<MemoryCharge*>::iterator> place_;
   Account account_ = Account::kData;
   Wish wish_ = Wish::kStart;

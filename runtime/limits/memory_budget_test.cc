@@ -95,6 +95,7 @@ TEST_F(MemoryPoolTest, AStalledStreamIsEndedAloneAndHoldsUpNoSmallCallOfItsConne
   EXPECT_FALSE(proxy.output.MayProduce());
   clock.Advance(2'100'000);
   EXPECT_TRUE(largest.is_evicted);
+  EXPECT_FALSE(proxy.is_evicted);
   EXPECT_EQ(budget->evictions(), 1U);
   EXPECT_EQ(proxy.wakes, 1);
 }
@@ -118,6 +119,39 @@ TEST_F(MemoryPoolTest, UnreadResponsesGiveWayToRequests) {
   clock.Advance(2'100'000);
   EXPECT_TRUE(stalled.is_evicted);
   EXPECT_TRUE(clients.back().has_reserved);
+}
+
+TEST_F(MemoryPoolTest, UnreadResponsesGiveWayToConnectionsAndWatches) {
+  MemoryCharge watches(budget, Account::kWatches);
+  watches.Set(20 * kMiB);
+  Connect().output.Set(430 * kMiB);
+  EXPECT_TRUE(budget->has_room_for_connection());
+  EXPECT_TRUE(watches.Admits(100 * kMiB));
+  watches.Set(120 * kMiB);
+  clock.Advance(0);
+  EXPECT_TRUE(clients.back().is_evicted);
+}
+
+TEST_F(MemoryPoolTest, AMessageThatWouldOverdrawThePoolWaitsForTheOthersToLeave) {
+  Client& reader = Connect();
+  reader.output.Set(230 * kMiB);
+  Client& watcher = Connect();
+  EXPECT_TRUE(watcher.output.MayProduce(10 * kMiB));
+  EXPECT_FALSE(watcher.output.MayProduce(230 * kMiB));
+  clock.Advance(1'000'000);
+  EXPECT_EQ(watcher.wakes, 0);
+  reader.output.Set(0);
+  clock.Advance(100'000);
+  EXPECT_EQ(watcher.wakes, 1);
+}
+
+TEST_F(MemoryPoolTest, AnEvictionOfSmallStalledStreamsMakesRoomForManyWaiters) {
+  Client& proxy = Connect();
+  while (!budget->is_short(Account::kResponses)) clients.emplace_back(proxy.holder).output.Set(kMiB / 4);
+  EXPECT_FALSE(Connect().output.MayProduce());
+  clock.Advance(2'100'000);
+  EXPECT_GE(budget->room(Account::kResponses), 100 * kMiB);
+  EXPECT_GT(budget->used(Account::kResponses), 240 * kMiB);
 }
 
 TEST_F(MemoryPoolTest, GrowingDataOrAShrinkingPoolTakesBackFromTheLargestHolderAndSaysSo) {

@@ -111,7 +111,9 @@ void Http2Call::Evict() {
 }
 
 void Http2Call::RefuseUpload() {
-  if (reserved_bytes_ > 0) RefuseRequest();
+  if (reserved_bytes_ == 0) return;
+  session_->holder()->budget().Count(MemoryStrike::kRefusal, Account::kRequests);
+  RefuseRequest();
 }
 
 void Http2Call::UpdateWindow() {
@@ -351,7 +353,7 @@ size_t Http2Call::unsent_bytes() const {
 }
 
 bool Http2Call::HasRoomFor(size_t bytes) const {
-  if (ended_ || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce())) return true;
+  if (ended_ || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce(bytes))) return true;
   producer_paused_ = true;
   return false;
 }

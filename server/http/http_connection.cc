@@ -160,6 +160,11 @@ bool HttpConnection::has_requests() const {
   return http2_ != nullptr ? http2_->has_calls() : http1_ != nullptr && http1_->answers();
 }
 
+bool HttpConnection::IsInUse(int64_t now_micros) const {
+  constexpr int64_t kRecentMicros = 2'000'000;
+  return has_requests() || ((http1_ != nullptr || http2_ != nullptr) && now_micros - heard_micros_ < kRecentMicros);
+}
+
 bool HttpConnection::IsIdle(int64_t now_micros, int64_t idle_micros) const {
   return !is_ended_ && !has_requests() && now_micros - heard_micros_ >= idle_micros;
 }

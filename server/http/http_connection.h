@@ -45,6 +45,8 @@ class HttpConnection final : public ConnectionHandler {
   bool is_ended() const { return is_ended_; }
   // Returns true if the client has a request that has not been answered yet.
   bool has_requests() const;
+  // Returns true if it has one, or has just had one.
+  bool IsInUse(int64_t now_micros) const;
   // Returns when the client was last active.
   int64_t heard_micros() const { return heard_micros_; }
 

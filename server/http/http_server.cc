@@ -65,8 +65,9 @@ void HttpServer::MakeRoomForConnection() {
     if (!connection->is_ended()) open.push_back(connection.get());
   }
   if (open.empty() || open.size() < limit) return;
-  const auto less_active = [](const HttpConnection* a, const HttpConnection* b) {
-    return std::pair(a->has_requests(), a->heard_micros()) < std::pair(b->has_requests(), b->heard_micros());
+  const int64_t now = service_.clock.ReadMonotonic().micros;
+  const auto less_active = [now](const HttpConnection* a, const HttpConnection* b) {
+    return std::pair(a->IsInUse(now), a->heard_micros()) < std::pair(b->IsInUse(now), b->heard_micros());
   };
   // The newest connections, such as that of a health probe, may not have sent their requests yet.
   const auto spared = static_cast<std::ptrdiff_t>(open.size() / 8);

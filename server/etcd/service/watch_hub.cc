@@ -242,11 +242,14 @@ EncodedEvent WatchHub::EncodingOf(const Event& event, bool prev_kv) const {
   return encoded;
 }
 
+uint64_t WatchHub::pool_bytes() const {
+  return options_.memory != nullptr ? options_.memory->limits().total_bytes : UINT64_MAX;
+}
+
 bool WatchHub::is_full() const {
   constexpr uint64_t kSlicesPerPass = 64;
   constexpr uint64_t kPassesInPool = 32;
-  const uint64_t pool_bytes = options_.memory != nullptr ? options_.memory->limits().total_bytes : UINT64_MAX;
-  return pass_->encoded_bytes > std::min({kSlicesPerPass * options_.watch_slice_bytes_max, pool_bytes / kPassesInPool,
+  return pass_->encoded_bytes > std::min({kSlicesPerPass * options_.watch_slice_bytes_max, pool_bytes() / kPassesInPool,
                                           std::max(options_.watch_bytes_max, options_.response_bytes_max / 4) / 4});
 }
 
@@ -266,6 +269,7 @@ void WatchHub::AddEvent(const GroupLink& group, const VersionView& change, Event
   }
   const EncodedEvent& largest = previous > 0 ? event.with_previous : event.plain;
   group->event_bytes += largest != nullptr ? largest->size() : WatchSink::kManyBytes;
+  if (largest != nullptr) pass_->fanned_bytes += largest->size() * group->watches.size();
   group->events->push_back(event);
   keys_->work().Spend(1);
 }
@@ -278,7 +282,9 @@ bool WatchHub::Match(const kvsm::Slice& slice) {
   keys_->ScanChanges(pass_->next, pass_->to, [&](const VersionView& change) {
     const bool begins = change.mod_revision != pass_->next.revision || change.sub == 0;
     if (begins) pass_->last = change.mod_revision - 1;
-    is_enough = begins && (is_full() || (pass_->is_past && pass_->bytes >= options_.watch_slice_bytes_max));
+    // Each watch gets all of a pass at once, and holds that for as long as its client pauses.
+    is_enough = begins && (is_full() || pass_->fanned_bytes > pool_bytes() / 8 ||
+                           (pass_->is_past && pass_->bytes >= options_.watch_slice_bytes_max));
     is_over = !is_enough && slice.is_over();
     if (is_enough || is_over) return false;
     pass_->next = {change.mod_revision, change.sub + 1};

@@ -153,6 +153,7 @@ class WatchHub {
     kvsm::Revision last = 0;        // Matched up to here, all of it.
     uint64_t bytes = 0;             // Matched so far.
     uint64_t encoded_bytes = 0;     // Sums the sizes of the encoded events.
+    uint64_t fanned_bytes = 0;      // Sums the sizes of their copies for all watches.
     uint64_t watch = 0;             // The last one that was gathered, told or released.
     std::deque<GroupLink> touched;  // With events, the first one being told.
     size_t event = 0;               // Of it: what its next watch hears next.
@@ -184,6 +185,7 @@ class WatchHub {
   void AddEvent(const GroupLink& group, const kvsm::VersionView& change, Event& event);
   EncodedEvent Encode(const kvsm::VersionView& change, bool prev_kv) const;
   EncodedEvent EncodingOf(const Event& event, bool prev_kv) const;
+  uint64_t pool_bytes() const;
   // Returns true if the pass may keep no further encoded events.
   bool is_full() const;
   void FallBehind(Watch& watch, kvsm::Revision next);

@@ -299,8 +299,8 @@ bool WatchService::Session::Accepts(uint64_t bytes) const {
   const size_t unsent = call_->unsent_bytes();
   // A client that has read everything gets a few events even while other clients fill the transport's buffers.
   if (unsent == kCongestedBytes && bytes <= kFewEventBytes) return call_->HasRoomFor(2 * kFewEventBytes);
-  return unsent < context_.options.watch_unsent_bytes_max &&
-         (bytes < kManyBytes || call_->HasRoomFor(context_.responses.events_limit()));
+  if (unsent >= context_.options.watch_unsent_bytes_max) return false;
+  return bytes < kManyBytes || call_->HasRoomFor(std::min<size_t>(bytes, context_.responses.events_limit()));
 }
 
 // The events so far go to the transport, which charges them to the connection.
