@@ -158,6 +158,8 @@ class Engine {
   virtual bool CompactSome(Revision revision, const Slice& slice) = 0;
   // Goes on forgetting, for about so many versions. Changes nothing that can be seen; false: there is nothing to do.
   virtual bool Collect(size_t versions_max) = 0;
+  // Makes Collect forget all that is compacted so far, even if waiting would save work.
+  virtual void EndCollectionDelay() {}
   // Keeps all that can be seen from `revision` on, whatever is compacted, until it is unpinned as often as pinned.
   virtual void Pin(Revision revision) = 0;
   virtual size_t pinned_revisions() const = 0;

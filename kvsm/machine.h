@@ -130,6 +130,7 @@ class Machine {
 
   // Forgets what is compacted, some versions at a time. False: there is nothing to do. Changes no state.
   bool Collect(size_t versions_max) { return store_.engine().Collect(versions_max); }
+  void EndCollectionDelay() { store_.engine().EndCollectionDelay(); }
   // ---- Of a machine whose state lasts (Engine::lasts).
   // The state that is kept there. Errors: DataLoss.
   static absl::StatusOr<std::unique_ptr<Machine>> Open(std::unique_ptr<Engine> engine);

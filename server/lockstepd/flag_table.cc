@@ -44,7 +44,8 @@ constexpr auto kFlags = std::to_array<Flag>({
      "Milliseconds for which a leader may be silent before a member starts an election. Each wait is randomized "
      "between 1 and 1.5 times this value."},
     {"snapshot-count", kNumber, "100000",
-     "Take a snapshot and truncate the log after this many entries, unless the log is still small."},
+     "Take a snapshot and truncate the log after this many entries, unless the log is still smaller than the last "
+     "snapshot."},
     {"recording-bytes", kNumber, "268435456",
      "Disk space for the recording that `lockstep replay` reads, in bytes. 0 disables recording."},
     {"record-answers", kSwitch, "false",
@@ -136,7 +137,7 @@ constexpr auto kFlags = std::to_array<Flag>({
     {"feature-gates", kText, "",
      "etcd's feature gates, as NAME=true,NAME=false. InitialCorruptCheck and CompactHashCheck override the two flags "
      "above. The other features are always enabled or do not apply."},
-    {"advertised-version", kText, "3.5.21",
+    {"advertised-version", kText, "3.7.1",
      "The etcd version that is reported to clients. Some clients use it to select features."},
     {"zookeeper-client-port", kText, "",
      "Serve ZooKeeper clients on this port, usually 2181; 0 selects a free one. Only ACLs protect znodes: etcd's users "

@@ -118,7 +118,7 @@ struct Settings {
   int64_t compaction_micros = 0;                     // History older than this is compacted; 0: none.
   int64_t compaction_revisions = 0;                  // All but so many revisions are compacted; 0: none.
   bool has_gateway = true;                           // Calls as JSON.
-  std::string advertised_version = "3.5.21";
+  std::string advertised_version = "3.7.1";
   std::string log_level;
   std::vector<std::string> log_outputs;
   std::optional<LogRotation> log_rotation;

@@ -136,6 +136,8 @@ std::function<void()> KvMachine::Prefetch(std::span<const Command> commands) {
   OnRestored();
   std::vector<kvsm::WantedKey> keys;
   for (const Command& command : commands) kvsm::AddKeysOfCommand(command.bytes, keys);
+  for (kvsm::WantedKey& wanted : keys)
+    wanted.wants_value = wanted.wants_value || (wants_previous_ && wants_previous_(wanted.key));
   return state()->PrefetchForCommands(std::move(keys));
 }
 

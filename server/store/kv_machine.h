@@ -40,9 +40,11 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns how often OnRestored has been called. Callers compare this count to detect that state() was replaced.
   uint64_t restores() const { return restores_; }
 
+  // Returns the size of the keys and their history. It is never zero, because etcd's tools divide by it.
+  int64_t used_bytes() const { return std::max(state_->bytes(), kvsm::BytesOf({})); }
   // Returns the number of bytes that the state occupies in its storage engine, but at least the size that counts
   // against the quota. The disk engine compresses, and etcd's tools compare this number with the quota.
-  int64_t stored_bytes() const { return std::max(storage_->stored_bytes(), state_->bytes()); }
+  int64_t stored_bytes() const { return std::max(storage_->stored_bytes(), used_bytes()); }
 
   // `applied` is called after commands have been applied or a snapshot has been restored. It runs on the node's event
   // loop thread, from within the driver, and must not call the driver. The same rules apply to the callbacks below.
@@ -53,6 +55,11 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `reply_limit` is called before a command is applied, and returns the size limit of its reply
   // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
   void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
+  // `wants_previous` returns true if the value that a write to the key replaces will be read, and so is worth
+  // prefetching.
+  void SetWantsPrevious(std::function<bool(std::string_view key)> wants_previous) {
+    wants_previous_ = std::move(wants_previous);
+  }
   // `replied` is called right after each command has been applied. It may take the reply's contents.
   void SetReplied(std::function<void(const Command&, std::string& reply)> replied) { replied_ = std::move(replied); }
   // `check_applied` is called right after each kCheckState command (corruption_check.h) has been applied, and
@@ -114,6 +121,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   bool is_halted_ = false;
   int64_t history_limit_ = 0;
   std::function<size_t(const Command&)> reply_limit_;
+  std::function<bool(std::string_view)> wants_previous_;
   std::function<void(const Command&, std::string&)> replied_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;

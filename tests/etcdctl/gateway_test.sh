@@ -11,9 +11,10 @@ trap stop_cluster EXIT
 # The shortest lease follows from it, and a busy machine needs it.
 patience=(--heartbeat-interval=100 --election-timeout=1000)
 
-# What differs from run to run, replaced by a word.
+# What differs from run to run, replaced by a word. The fields that etcd 3.6 has added to a status are left out.
 plain() {
-  sed -E -e 's/, (["{])/,\1/g' -e 's/"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|lease)":"[0-9]+"/"\1":"N"/g' \
+  sed -E -e 's/, (["{])/,\1/g' -e 's/,"(storageVersion|dbSizeQuota)":"[0-9.]+"|,"downgradeInfo":\{\}//g' \
+    -e 's/"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|lease)":"[0-9]+"/"\1":"N"/g' \
     -e 's/"version":"3\.[0-9.]+"/"version":"V"/g' -e 's/"hash":[0-9]+/"hash":H/g' -e 's/"blob":"[^"]*"/"blob":"B"/g' \
     -e 's/"ID":"[0-9]{3,}"/"ID":"N"/g' -e 's/http:\/\/127\.[0-9.]+:[0-9]+/URL/g' \
     -e 's/"key":"bG9jay[^"]*"/"key":"LOCK"/g' -e 's/"TTL":"[0-9]+","grantedTTL"/"TTL":"T","grantedTTL"/'

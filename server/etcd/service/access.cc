@@ -94,7 +94,8 @@ const Access::Row& Access::RowOf(std::string_view name) {
       {"/etcdserverpb.Auth/Authenticate", Requirement::kNothing},
       {"/etcdserverpb.Auth/AuthEnable", Requirement::kRoot},
       {"/etcdserverpb.Auth/AuthDisable", Requirement::kRoot},
-      {"/etcdserverpb.Auth/AuthStatus", Requirement::kRoot},
+      // As in etcd 3.7, a client may ask whether it must log in.
+      {"/etcdserverpb.Auth/AuthStatus", Requirement::kNothing},
       {"/etcdserverpb.Auth/UserAdd", Requirement::kRoot},
       // Users may read their own roles and the permissions of those roles.
       {"/etcdserverpb.Auth/UserGet", Requirement::kUser},

@@ -197,7 +197,6 @@ TEST_F(AuthServiceTest, EveryMethodChecksItsCaller) {
       "/etcdserverpb.Maintenance/Downgrade",
       "/etcdserverpb.Auth/AuthEnable",
       "/etcdserverpb.Auth/AuthDisable",
-      "/etcdserverpb.Auth/AuthStatus",
       "/etcdserverpb.Auth/UserAdd",
       "/etcdserverpb.Auth/UserList",
       "/etcdserverpb.Auth/UserDelete",
@@ -212,6 +211,7 @@ TEST_F(AuthServiceTest, EveryMethodChecksItsCaller) {
   };
   Enable();
   cluster.metadata = {};
+  EXPECT_EQ(call("/etcdserverpb.Auth/AuthStatus"), kOk);
   for (const std::string& method : for_users) EXPECT_EQ(call(method), kNobody) << method;
   for (const std::string& method : for_root) EXPECT_EQ(call(method), kNobody) << method;
   ASSERT_EQ(LogIn("ann", "a"), kOk);

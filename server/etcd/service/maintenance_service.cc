@@ -54,7 +54,10 @@ void ComposeStatus(const ServiceContext& context, Draft& draft) {
   etcdserverpb::StatusResponse response;
   response.set_version(context.options.version);
   response.set_dbsize(context.machine.stored_bytes());
-  response.set_dbsizeinuse(keys.bytes());
+  response.set_dbsizeinuse(context.machine.used_bytes());
+  response.set_dbsizequota(context.quota.limit());
+  response.set_storageversion(MinorVersionOf(context.options.version));
+  response.mutable_downgradeinfo();
   response.set_leader(MemberOf(state.leader));
   response.set_raftindex(state.commit_index);
   response.set_raftterm(state.current_term);
@@ -94,6 +97,7 @@ void MaintenanceService::Alarm(std::string_view bytes, Call call) {
 void MaintenanceService::Defragment(std::string_view, Call call) {
   if (call->ended()) return;
   call->OnExecute();
+  context_.machine.state()->EndCollectionDelay();
   // It waits for the collector, which goes at its own pace.
   if (context_.machine.state()->Collect(1)) {
     context_.collection.WakeUp();

@@ -147,12 +147,23 @@ TEST_F(OperatorsTest, StatusIsThatOfTheNodeAsked) {
     EXPECT_TRUE(Ask(node, "Maintenance/Status", etcdserverpb::StatusRequest(), &status).ok());
     EXPECT_EQ(status.leader(), leader);
     EXPECT_EQ(status.header().member_id(), node);
-    EXPECT_TRUE(status.version().starts_with("3.5."));
+    EXPECT_TRUE(status.version().starts_with("3.7."));
     EXPECT_GT(status.raftindex(), 0u);
     EXPECT_GT(status.dbsize(), 0);
     EXPECT_FALSE(status.islearner());
     EXPECT_EQ(status.errors_size(), 0);
   }
+}
+
+// etcdctl 3.6 divides by the size, and prints the other fields.
+TEST_F(OperatorsTest, StatusOfANewMemberHasEveryField) {
+  etcdserverpb::StatusResponse status;
+  ASSERT_TRUE(Ask(leader, "Maintenance/Status", etcdserverpb::StatusRequest(), &status).ok());
+  EXPECT_GT(status.dbsizeinuse(), 0);
+  EXPECT_GE(status.dbsize(), status.dbsizeinuse());
+  EXPECT_EQ(status.dbsizequota(), int64_t{2} << 30);
+  EXPECT_EQ(status.storageversion(), "3.7.0");
+  EXPECT_TRUE(status.has_downgradeinfo());
 }
 
 TEST_F(OperatorsTest, AlarmsAreRaisedListedAndDisarmed) {

@@ -25,6 +25,9 @@ inline int64_t PollMicros(int64_t election_timeout_micros) {
   return std::min<int64_t>(election_timeout_micros, 250'000);
 }
 
+// Returns the first release of the same minor version, which etcd reports for its cluster and its storage.
+inline std::string MinorVersionOf(const std::string& version) { return version.substr(0, version.rfind('.')) + ".0"; }
+
 struct ServiceOptions {
   uint64_t cluster_id = 0;
   NodeId self;
@@ -38,7 +41,7 @@ struct ServiceOptions {
     std::vector<std::string> peer_urls;
   };
   std::vector<Founder> founders;
-  std::string version = "3.5.21";  // What clients decide by what they may ask for.
+  std::string version = "3.7.1";  // What clients decide by what they may ask for.
 
   uint32_t txn_operations_max = 128;
   uint64_t request_bytes_max = 3 << 19;       // 1.5 MiB, as etcd.

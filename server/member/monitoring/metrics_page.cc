@@ -119,7 +119,7 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
                 "The size in use, or that of the disk engine's files if it is larger.",
                 static_cast<double>(from_.machine.stored_bytes()));
   metrics.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Keys and values, versions included.",
-                static_cast<double>(figures.bytes));
+                static_cast<double>(from_.machine.used_bytes()));
   metrics.Gauge("etcd_debugging_mvcc_keys_total", "Keys.", static_cast<double>(figures.keys));
   metrics.Gauge("etcd_debugging_mvcc_current_revision", "The latest revision.", static_cast<double>(figures.revision));
   metrics.Gauge("etcd_debugging_mvcc_compact_revision", "The latest compaction.",

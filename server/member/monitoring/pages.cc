@@ -47,9 +47,10 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
   }
   if (request.path == "/version") {
     const std::string& version = settings_.advertised_version;
-    const std::string minor = version.substr(0, version.rfind('.'));
+    const std::string minor = MinorVersionOf(version);
     return done({.content_type = "application/json",
-                 .body = absl::StrCat(R"({"etcdserver":")", version, R"(","etcdcluster":")", minor, R"(.0"})")});
+                 .body = absl::StrCat(R"({"etcdserver":")", version, R"(","etcdcluster":")", minor, R"(","storage":")",
+                                      minor, R"("})")});
   }
   done({.status = 404, .body = "404 page not found\n"});
 }
