@@ -45,6 +45,9 @@ class Encoded {
   // Appends a response header that holds `revision`. The header is field 1 of every response within a transaction.
   void AppendHeader(Revision revision);
 
+  // Removes the last `bytes` bytes. Requires: they were added by one call of AppendKeyValue.
+  void RemoveSuffix(size_t bytes) { last_.resize(last_.size() - bytes); }
+
   size_t size() const { return sealed_bytes_ + last_.size(); }
   void AppendTo(std::string& to) const;
   std::vector<std::string> Take();

@@ -62,13 +62,36 @@ bool Query::Step(const Slice& slice) {
     response_ = txn_->TakeResponse();
     return false;
   }
-  const bool more = range_->Step(machine_->store_.engine(), slice,
-                                 [this](const VersionView& version) { response_.AppendKeyValue(2, version); });
+  const bool more = range_->Step(machine_->store_.engine(), slice, [this](const VersionView& version) {
+    AppendWithheldPair();
+    AppendPair(version);
+  });
   if (more) return true;
+  AppendWithheldPair();
   response_.AppendNumber(3, range_->more() ? 1 : 0);
   response_.AppendNumber(4, range_->count());
   if (range_->is_too_large() || response_.size() > bytes_max_) error_ = Error::kResponseTooLarge;
   return false;
+}
+
+void Query::AppendPair(const VersionView& version) {
+  const size_t before = response_.size();
+  response_.AppendKeyValue(2, version);
+  if (!holds_) return;
+  last_key_.assign(version.key);
+  last_bytes_ = response_.size() - before;
+}
+
+void Query::AppendWithheldPair() {
+  if (!std::exchange(is_withheld_, false)) return;
+  const auto append = [this](const VersionView& version) { response_.AppendKeyValue(2, version); };
+  range_->AddAgain(machine_->store_.engine(), last_key_, append);
+}
+
+Encoded Query::TakePart() {
+  is_withheld_ = is_withheld_ || last_bytes_ > 0;
+  response_.RemoveSuffix(std::exchange(last_bytes_, 0));
+  return response_.Release();
 }
 
 size_t Query::bytes() const {

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "kvsm/api/kv.pb.h"
@@ -63,6 +64,9 @@ class Query {
   Error error() const { return error_; }
   // Returns the response without its header. For an unfinished range, it returns the part that is ready.
   Encoded TakeResponse() { return response_.Release(); }
+  // Returns the pairs that are ready, except for the last, which follows in a later part. The final response
+  // therefore has a pair if any part has. Requires: the query is an unfinished range, and pins its revision.
+  Encoded TakePart();
   // Returns the bytes of memory that the unfinished response takes.
   size_t bytes() const;
 
@@ -70,6 +74,8 @@ class Query {
   Query(std::shared_ptr<Machine> machine, bool holds, size_t bytes_max);
   // Pins the revision that the request names, or the current one if it names none.
   void Hold(Revision revision);
+  void AppendPair(const VersionView& version);
+  void AppendWithheldPair();
 
   const std::shared_ptr<Machine> machine_;
   const bool holds_;
@@ -80,6 +86,9 @@ class Query {
   std::optional<RangeScan> range_;
   std::optional<TxnRun> txn_;
   Encoded response_{machine_->work()};
+  std::string last_key_;
+  size_t last_bytes_ = 0;     // The pair of `last_key_` takes this many bytes at the end of `response_`.
+  bool is_withheld_ = false;  // That pair is still to be sent. It is read again, so that a paused query holds no value.
 };
 
 }  // namespace lockstep::kvsm

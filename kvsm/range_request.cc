@@ -157,6 +157,14 @@ void RangeScan::AddPair(const Engine& engine, VersionView version, Add add) {
   added_bytes_ += KeyValueBytes(version);
 }
 
+void RangeScan::AddAgain(const Engine& engine, std::string_view key, Add add) const {
+  engine.Scan(KeyRange::One(key).WithValues(!request_.keys_only()), at_, [&](VersionView version) {
+    if (request_.keys_only()) version.value = {};
+    add(version);
+    return true;
+  });
+}
+
 void RangeScan::Keep(const Engine& engine, VersionView version) {
   if (!sorter_.has_value()) sorter_.emplace(request_, limit_, /*copies=*/!engine.keeps_views());
   const bool is_by_value = request_.sort_target() == RangeRequest::VALUE;

@@ -29,6 +29,9 @@ class RangeScan {
   using Add = absl::FunctionRef<void(const VersionView&)>;
   bool Step(const Engine& engine, const Slice& slice, Add add);
 
+  // Passes the pair of `key` to `add` once more. Requires: Step has added it, and the revision is pinned.
+  void AddAgain(const Engine& engine, std::string_view key, Add add) const;
+
   // Returns the memory that holds pairs for sorting.
   size_t sorting_bytes() const { return sorter_.has_value() ? sorter_->bytes() : 0; }
   // Returns true if the pairs added so far and sorting_bytes() together exceed `bytes_max`.

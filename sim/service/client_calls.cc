@@ -175,8 +175,14 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     judge_.CheckResponseSize(method, status.text, calling.mapped().response.size());
     calling.mapped().done(OutcomeOf(status, std::move(calling.mapped().response)));
   };
-  const auto take = [this, id](const std::string& message) {
-    if (calling_.contains(id)) calling_.at(id).response += message;
+  const auto take = [this, id, method](const std::string& message) {
+    if (!calling_.contains(id)) return;
+    std::string& response = calling_.at(id).response;
+    if (!response.empty() && absl::EndsWith(method, "/RangeStream") &&
+        ReadMessage<etcdserverpb::RangeStreamResponse>(message).range_response().kvs().empty()) {
+      judge_.Fail("RangeProp", "RangeStream should end with the message that has its last key, but another follows");
+    }
+    response += message;
   };
   const bool wants_leader = world_.choices.Below(8) == 0;
   calling_[id].done = std::move(done);

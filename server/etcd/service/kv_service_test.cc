@@ -352,6 +352,37 @@ TEST_F(KvServiceTest, ARangeComesInParts) {
   EXPECT_EQ(stream(range, &parts), "RangeStream does not support revision filters");
 }
 
+// Kubernetes stops reading at the message that fills its page.
+TEST_F(KvServiceTest, TheHeaderOfAStreamComesWithItsLastKey) {
+  Begin(1);
+  constexpr int kKeys = 120;
+  for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(Put(leader, "k" + std::to_string(i), std::string(40'000, 'v')).ok());
+  etcdserverpb::RangeRequest range;
+  range.set_key("k");
+  range.set_range_end("l");
+  for (int limit = 1; limit <= kKeys; ++limit) {
+    range.set_limit(limit);
+    const auto call = cluster->Begin(leader, "/etcdserverpb.KV/RangeStream");
+    call->Write(range.SerializeAsString());
+    etcdserverpb::RangeStreamResponse part;
+    int keys = 0;
+    const auto is_page_full = [&] {
+      while (keys < limit) {
+        const auto message = call->Take();
+        if (!message) return false;
+        EXPECT_TRUE(part.ParseFromString(*message));
+        keys += part.range_response().kvs_size();
+      }
+      return true;
+    };
+    cluster->clock().RunUntil(is_page_full, 20'000'000);
+    ASSERT_EQ(keys, limit);
+    ASSERT_EQ(part.range_response().header().revision(), kKeys + 1) << limit;
+    EXPECT_EQ(part.range_response().more(), limit < kKeys);
+    EXPECT_EQ(part.range_response().count(), kKeys);
+  }
+}
+
 TEST_F(KvServiceTest, SerializableReadsDoNotGoBackWhenANodeIsStartedAgain) {
   Begin();
   EXPECT_TRUE(Put(leader, "a", "1").ok());

@@ -83,7 +83,7 @@ bool RangeStream::Step(const kvsm::Slice& slice) {
     Refuse(*call_, query_->error());
     return false;
   }
-  kvsm::Encoded pairs = query_->TakeResponse();
+  kvsm::Encoded pairs = more ? query_->TakePart() : query_->TakeResponse();
   if (!more || pairs.size() > 0) Send(std::move(pairs), !more);
   if (!more) {
     query_ = nullptr;

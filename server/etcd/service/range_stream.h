@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 
 // Each message is an etcdserverpb.RangeStreamResponse. Merged in order, the messages equal the response of KV.Range.
-// All fields other than the key-value pairs come with the last message.
+// All other fields come with the last key-value pair, because Kubernetes stops reading once its page is full.
 class RangeStream final : public RpcStream {
  public:
   RangeStream(ServiceContext& context, std::shared_ptr<ServiceCall> call) : context_(context), call_(std::move(call)) {}
