@@ -278,8 +278,9 @@ void Driver::Do(effect::TakeSnapshot& take) {
     return peer.progress.mode == ProgressMode::kReplicate && peer_activity_.IsResponsive(peer.id) &&
            peer.progress.next_index <= index - std::min(index, state_.options.snapshot_trailing_entries);
   };
-  const bool may_wait = (index - state_.snapshot.last_included.index) / 2 < state_.options.snapshot_interval_entries;
-  if (may_wait && std::ranges::any_of(state_.leading.peers, needs_log))
+  const uint64_t entries = index - state_.snapshot.last_included.index;
+  const bool may_wait = entries / 2 < state_.options.snapshot_interval_entries;
+  if (snapshotter_.IsLogStillSmall(entries) || (may_wait && std::ranges::any_of(state_.leading.peers, needs_log)))
     return Enqueue(input::SnapshotTaken{index, 0, false});
   snapshotter_.Take(take.last_included, take.configuration);
 }

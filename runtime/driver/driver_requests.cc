@@ -262,7 +262,8 @@ void Driver::OnReply(Index index, std::string reply) {
 void Driver::OnApplied(Index last) {
   log_clock_.OnApplied(state_, last);
   Enqueue(input::Applied{last});
-  const bool is_time = options_.snapshot_log_bytes != 0 && applied_bytes_ >= options_.snapshot_log_bytes;
+  const bool is_time = options_.snapshot_log_bytes != 0 && applied_bytes_ >= options_.snapshot_log_bytes &&
+                       !snapshotter_.IsLogStillSmall(last - state_.snapshot.last_included.index);
   if (wants_snapshot_ || is_time) TakeSnapshot();
   snapshotter_.OnApplierIdle();
 }

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 #include "runtime/driver/testing/memory_cluster.h"
 
@@ -380,6 +381,26 @@ TEST_F(DriverTest, ASnapshotIsTakenOnceTheLogHoldsSoMuch) {
   cluster->clock().Advance(1'000'000);
   EXPECT_GT(cluster->driver(leader).state().snapshot.last_included.index, first);
   ExpectAllEqual();
+}
+
+TEST_F(DriverTest, SnapshotsWriteAboutAsMuchAsTheLog) {
+  constexpr int kKeys = 50;
+  for (const bool is_by_count : {false, true}) {
+    cluster = std::make_unique<MemoryCluster>(1);
+    cluster->options.snapshot_log_bytes = is_by_count ? 0 : 100'000;
+    cluster->options.core.snapshot_interval_entries = is_by_count ? 5 : 1'000'000;
+    cluster->StartAll();
+    const uint32_t leader = cluster->AwaitLeader();
+    std::set<Index> snapshots;
+    for (int i = 0; i < 10 * kKeys; ++i) {
+      Put(leader, "k" + std::to_string(i % kKeys), Text(20'000, i));
+      cluster->clock().Advance(100'000);
+      if (i >= 2 * kKeys) snapshots.insert(cluster->driver(leader).state().snapshot.last_included.index);
+    }
+    // Meanwhile the log has grown by eight times the state.
+    EXPECT_GE(snapshots.size(), 7u) << is_by_count;
+    EXPECT_LE(snapshots.size(), 10u) << is_by_count;
+  }
 }
 
 TEST_F(DriverTest, AFollowerFarBehindIsFedFromTheLog) {

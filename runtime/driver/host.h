@@ -54,6 +54,7 @@ struct DriverOptions {
   RequestLimits requests;
   uint64_t payload_cache_bytes = 16 << 20;  // More makes writes no faster: a follower that is far behind reads files.
   // A snapshot is taken once this many bytes of entries are applied since the last; 0: only as the core asks.
+  // In both cases it waits until the log is about as large as the last snapshot.
   uint64_t snapshot_log_bytes = 0;
   // A turn applies about this much before other inputs have their turn.
   uint64_t apply_bytes_max = 1 << 20;

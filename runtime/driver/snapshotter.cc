@@ -153,6 +153,14 @@ void Snapshotter::WriteImage(LogPosition last_included, const ConfigurationEntry
                        }));
 }
 
+bool Snapshotter::IsLogStillSmall(uint64_t entries) const {
+  // A restart takes about as long for an entry, however short, as for this many bytes of an image.
+  constexpr uint64_t kEntryBytes = 1024;
+  const auto& image = host_.snapshots.current();
+  return host_.machine.durable() == nullptr && image.has_value() &&
+         bytes_since_image_ + entries * kEntryBytes < image->bytes;
+}
+
 bool Snapshotter::NeedsLog() const { return is_needed_ && bytes_since_image_ < LogBytesMax(); }
 
 uint64_t Snapshotter::LogBytesMax() const {

@@ -83,6 +83,9 @@ class Snapshotter {
   void StopSending();
   // Entries of so many bytes are being applied.
   void Count(uint64_t bytes) { bytes_since_image_ += bytes; }
+  // Returns true if the log after the last image, which has `entries` entries, is still smaller than that image.
+  // Waiting for it keeps the cost of snapshots proportional to the writes, however large the state is.
+  bool IsLogStillSmall(uint64_t entries) const;
 
   // The node starts: the state machine is restored to the current snapshot. Where that has a thread of its own, this
   // only begins it. Errors: those of the snapshot and of the state machine.

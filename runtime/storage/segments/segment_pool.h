@@ -64,6 +64,7 @@ class SegmentPool {
 
   // Keeps a segment's file for reuse (as a spare), or removes it. A failed removal is retried by the next Release.
   void Release(uint32_t number, uint64_t bytes, bool is_reusable = true);
+  void SetSpareBytesMax(uint64_t bytes) { spare_bytes_max_ = bytes; }
   uint64_t released_segments() const { return released_segments_; }
   void RemoveSpares();
   // Returns the total size of the next segment and of the spares.
@@ -82,7 +83,7 @@ class SegmentPool {
 
   Files& files_;
   const SegmentPaths paths_;
-  const uint64_t spare_bytes_max_;
+  uint64_t spare_bytes_max_;
   const Completion allocated_;
   Segment next_;
   bool is_allocating_ = false;

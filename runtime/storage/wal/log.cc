@@ -263,6 +263,12 @@ void WriteAheadLog::FreeSegments() {
   const bool keeps_spares = !std::exchange(removes_freed_, false);
   uint32_t needed = segments_.rbegin()->first;
   if (!index_.empty()) needed = index_.At(index_.floor().index + 1).payload_at.segment;
+  if (const uint32_t freed = needed - std::min(needed, segments_.begin()->first); freed > 0) {
+    // A log that has twice grown to some length will do so again, and new segments would have to be zeroed.
+    const uint32_t usual = std::min(freed, std::exchange(last_freed_, freed));
+    const uint32_t spares = options_.spare_segments_max == 0 ? 0 : std::max(options_.spare_segments_max, usual);
+    pool_->SetSpareBytesMax(spares * RoundUpToBlock(options_.segment_bytes));
+  }
   while (segments_.begin()->first < needed) {
     auto [number, segment] = std::move(*segments_.begin());
     segments_.erase(segments_.begin());

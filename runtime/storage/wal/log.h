@@ -32,7 +32,8 @@ struct WriteAheadLogOptions {
   std::string directory = "log";
   LogIdentity identity;
   uint64_t segment_bytes = 64 << 20;  // A larger batch gets a larger segment.
-  uint32_t spare_segments_max = 4;    // Segments kept for reuse besides the one made ahead.
+  // Segments kept for reuse besides the one made ahead. Unless it is 0, a log that regularly frees more keeps more.
+  uint32_t spare_segments_max = 4;
 };
 
 // What opening a log found, for the operator's eyes.
@@ -152,6 +153,7 @@ class WriteAheadLog final : public LogStore {
   std::unique_ptr<SegmentPool> pool_;
   std::unique_ptr<File> newest_;  // This file names the newest segment. It is null if a full disk had no room for it.
   bool removes_freed_ = false;    // The next compaction keeps no spares.
+  uint32_t last_freed_ = 0;       // The last compaction that freed any segment freed this many.
 
   End synced_;            // The log is on disk up to here ...
   End end_;               // ... and a mark, which need not be, up to here.

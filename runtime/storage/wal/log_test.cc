@@ -595,6 +595,23 @@ TEST_F(LogTest, SparesCanBeRemoved) {
   }
 }
 
+TEST_F(LogTest, OnlyALengthThatRecursIsKeptAsSpares) {
+  Index last = 0;
+  const auto spares_after = [&](Index entries) {
+    for (const Index end = last + entries; last < end;) {
+      Append(++last, 1, {std::string(500, 'x')});
+      EXPECT_TRUE(Commit().ok());
+    }
+    log->Compact({last, 1}, {0, Members(3)});
+    EXPECT_TRUE(Commit().ok());
+    clock.Advance(1000);
+    return disk.Paths().size() - SegmentFiles();
+  };
+  const size_t usual = spares_after(400);
+  EXPECT_LE(usual, options.spare_segments_max + 2);
+  EXPECT_GT(spares_after(400), 2 * usual);
+}
+
 TEST_F(LogTest, AnothersLogIsRefused) {
   options.identity.cluster = 43;
   EXPECT_EQ(TryOpen().code(), absl::StatusCode::kFailedPrecondition);
