@@ -86,7 +86,12 @@ void AddKeysOfCommand(std::string_view command, std::vector<WantedKey>& keys) {
     if (Parse(decoded->body, request)) AddKeyOfDeletion(request, keys);
   } else if (decoded->kind == CommandKind::kTxn) {
     etcdserverpb::TxnRequest request;
-    if (Parse(decoded->body, request)) AddKeysOf(request, keys);
+    if (!Parse(decoded->body, request)) return;
+    // A guarded update reads the value only if its comparison fails, which is rare.
+    for (RequestOp& operation : *request.mutable_failure()) {
+      if (operation.has_request_range()) operation.mutable_request_range()->set_keys_only(true);
+    }
+    AddKeysOf(request, keys);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <rocksdb/write_batch.h>
 
+#include <utility>
+
 #include "kvsm/disk/key_cache.h"
 #include "kvsm/varint.h"
 
@@ -21,9 +23,9 @@ bool Collector::Load(Revision changes_begin, std::string_view row) {
   return true;
 }
 
-bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
+bool Collector::Collect(Revision horizon, Revision readable, size_t versions_max, Work& work) {
   if (horizon > horizon_) {
-    // The horizon (the oldest revision that must remain readable) has advanced. Process the changes made at the old
+    // The horizon has advanced. Process the changes made at the old
     // horizon again: their deletion markers had to be kept while that revision was readable, and can now be removed.
     if (next_.revision >= horizon_) next_ = {horizon_, 0};
     horizon_ = horizon;
@@ -53,7 +55,7 @@ bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
     }
     const std::string place = VersionPlace(prefix, change.mod_revision, change.sub);
     if (change.is_deletion() && change.mod_revision < horizon_) forget(place);
-    if (!change.is_deletion() && change.mod_revision < horizon_ && !HasLaterVersion(prefix, change)) {
+    if (!change.is_deletion() && change.mod_revision < horizon_ && !HasLaterVersion(prefix, change, readable)) {
       record.clear();
       AppendVersion(change, /*with_value=*/true, record);
       database_.Check(batch_.Put(database_.versions_, place, record));
@@ -71,17 +73,26 @@ bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
   cursor_.reset();
   is_collecting_ = false;
   changes_begin_ = horizon_;
+  // A range tombstone makes RocksDB rewrite the newest changes too. Where collections are delayed, there are many, so
+  // only whole files are dropped (DiskDatabase::Sync).
+  if (horizon_ < readable && database_.options_.is_persistent) return false;
   const std::string begin = ChangePlace(state_, {});
   database_.Check(batch_.DeleteRange(database_.changes_, begin, ChangePlace(state_, {changes_begin_, 0})));
   return false;
 }
 
-bool Collector::HasLaterVersion(const std::string& prefix, const VersionView& version) const {
-  const HeldVersion held(*database_.keys_, prefix);
-  if (held.get() == nullptr) return false;
-  const VersionView& newest = held.get()->view;
-  return newest.mod_revision <= horizon_ && (newest.mod_revision > version.mod_revision ||
-                                             (newest.mod_revision == version.mod_revision && newest.sub > version.sub));
+bool Collector::HasLaterVersion(const std::string& prefix, const VersionView& version, Revision readable) const {
+  const auto is_later = [&version](ChangePosition other) {
+    return std::pair(other.revision, other.sub) > std::pair(version.mod_revision, version.sub);
+  };
+  const HeldVersion held = database_.keys_->Find(prefix);
+  if (const OwnVersion* const newest = held.get(); newest != nullptr && newest->view.mod_revision <= readable)
+    return is_later({newest->view.mod_revision, newest->view.sub});
+  if (version.value.size() <= database_.small_bytes_max()) return false;
+  const std::unique_ptr<rocksdb::Iterator> files = database_.Iterate(database_.versions_, /*is_point=*/true, nullptr);
+  files->Seek(VersionPlace(prefix, readable, kLastSub));
+  database_.Check(files->status());
+  return files->Valid() && is_later(PositionOfVersion(View(files->key())));
 }
 
 // Adds the row that records the collector's progress to the same write batch as the deletions that it covers.

@@ -1,11 +1,11 @@
 // Collector is the garbage collector. It removes compacted versions incrementally, over many loop iterations.
 //
-// The horizon is the oldest revision that must remain readable. Each change up to the horizon makes the key's previous
+// No revision before the horizon has to remain readable. Each change up to the horizon makes the key's previous
 // version obsolete, and a deletion marker before the horizon is obsolete itself.
 //
 // Values are first stored in change records, which form the history of writes in revision order. A collection ends by
 // removing all change records before the horizon, so it first copies their values to the `versions` column family. It
-// skips the copy if the key cache shows that a later version of the key makes the value obsolete.
+// skips the copy if a later version of the key makes the value obsolete.
 #ifndef LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 #define LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 
@@ -36,15 +36,16 @@ class Collector {
 
   // Removes versions that are visible only at revisions before `horizon`, and moves the surviving values from the
   // `changes` column family to `versions`. One call handles about `versions_max` versions, or fewer if the moved values
-  // are large. Returns true if work remains.
-  bool Collect(Revision horizon, size_t versions_max, Work& work);
+  // are large. Returns true if work remains. Requires: no revision before `readable` is ever read again, and it
+  // is at least `horizon`.
+  bool Collect(Revision horizon, Revision readable, size_t versions_max, Work& work);
   // Returns the revision before which all change records have been removed.
   Revision changes_begin() const { return changes_begin_; }
 
  private:
-  // Returns true if the key cache holds a later version that makes `version` obsolete in the current collection. Only
-  // the cache is consulted, so such a version may exist even if the result is false.
-  bool HasLaterVersion(const std::string& prefix, const VersionView& version) const;
+  // Returns true if a later version has replaced `version` by the revision `readable`. For a small value, only the key
+  // cache is consulted, so such a version may exist even if the result is false.
+  bool HasLaterVersion(const std::string& prefix, const VersionView& version, Revision readable) const;
   void WriteRow();
 
   const DiskDatabase& database_;

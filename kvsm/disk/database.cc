@@ -10,6 +10,7 @@
 
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
+#include "kvsm/disk/key_cache.h"
 #include "runtime/rocks/rocksdb_versions.h"
 
 namespace lockstep::kvsm {
@@ -22,15 +23,6 @@ constexpr uint64_t kMemtableDivisor = 4;
 uint64_t KeyCacheBytes(const DiskOptions& options) {
   const uint64_t share = options.cache_bytes / kKeyCacheDivisor;
   return options.thresholds.key_cache_bytes != 0 ? std::min(options.thresholds.key_cache_bytes, share) : share;
-}
-
-// Creates the key cache with RocksDB's metadata accounting disabled, because that accounting asks the allocator for
-// block sizes, which are not deterministic. HeldVersion adds the metadata's size to each entry's charge instead.
-std::shared_ptr<rocksdb::Cache> MakeKeyCache(const DiskOptions& options) {
-  rocksdb::LRUCacheOptions cache;
-  cache.capacity = KeyCacheBytes(options);
-  cache.metadata_charge_policy = rocksdb::kDontChargeCacheMetadata;
-  return rocksdb::NewLRUCache(cache);
 }
 
 // Extracts the prefix that all versions of a key share. The Bloom filters are built on these prefixes.
@@ -69,19 +61,20 @@ absl::StatusOr<std::shared_ptr<DiskDatabase>> DiskDatabase::Open(const DiskOptio
       {{.name = "versions", .has_filter = true, .filtered_part = std::make_shared<KeyOfVersion>(), .is_kept = true},
        {.name = "changes", .is_in_order = true}});
   if (!files.ok()) return files.status();
-  return std::shared_ptr<DiskDatabase>(new DiskDatabase(options, *std::move(files), MakeKeyCache(options)));
+  return std::shared_ptr<DiskDatabase>(new DiskDatabase(options, *std::move(files)));
 }
 
-DiskDatabase::DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files,
-                           std::shared_ptr<rocksdb::Cache> keys)
+DiskDatabase::DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files)
     : options_(options),
       files_(std::move(files)),
-      keys_(std::move(keys)),
+      keys_(std::make_unique<KeyCache>(KeyCacheBytes(options), small_bytes_max())),
       statistics_(files_->statistics()),
       db_(&files_->db()),
       rows_(files_->family(0)),
       versions_(files_->family(1)),
       changes_(files_->family(2)) {}
+
+DiskDatabase::~DiskDatabase() = default;
 
 std::unique_ptr<Engine> DiskDatabase::MakeEngine() {
   return std::make_unique<DiskEngine>(shared_from_this(), files_->MakeState());
@@ -98,7 +91,26 @@ absl::StatusOr<std::unique_ptr<Engine>> DiskDatabase::OpenEngine() {
 }
 
 std::function<absl::Status()> DiskDatabase::Sync() {
-  return [self = shared_from_this()] { return self->files_->Sync(); };
+  const std::lock_guard lock(collected_mutex_);
+  return [self = shared_from_this(), collected = collected_] {
+    absl::Status status = self->files_->Sync();
+    // The values that were moved out of these changes are durable now. RocksDB 7 would keep the files even under a
+    // range tombstone, because it always finds a cheaper compaction in this family.
+    if (status.ok() && collected.state != 0) {
+      self->files_->DropFiles(self->changes_, ChangePlace(collected.state, {}),
+                              ChangePlace(collected.state, {collected.changes_begin, 0}));
+    }
+    return status;
+  };
+}
+
+void DiskDatabase::OnCollected(StateNumber state, Revision changes_begin) {
+  const std::lock_guard lock(collected_mutex_);
+  if (collected_.state == state && collected_.changes_begin == changes_begin) return;
+  // An older view may still read values from those changes.
+  uint64_t views = 0;
+  if (db_->GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &views) && views == 0)
+    collected_ = {state, changes_begin};
 }
 
 Storage::Poll DiskDatabase::Defragment() const {
@@ -124,7 +136,7 @@ absl::StatusOr<std::shared_ptr<Storage>> DiskDatabase::Replace(const runtime::Ch
   auto files = files_->Replace(copy);
   if (!files.ok()) return files.status();
   keys_->SetCapacity(0);
-  return std::shared_ptr<Storage>(new DiskDatabase(options_, *std::move(files), MakeKeyCache(options_)));
+  return std::shared_ptr<Storage>(new DiskDatabase(options_, *std::move(files)));
 }
 
 std::unique_ptr<rocksdb::Iterator> DiskDatabase::Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
@@ -165,7 +177,7 @@ void DiskDatabase::SetCacheBytes(uint64_t bytes) const {
 
 DiskStatistics DiskDatabase::figures() const {
   DiskStatistics figures{files_->figures()};
-  figures.memory_bytes += keys_->GetUsage();
+  figures.memory_bytes += keys_->used_bytes();
   figures.key_hits = statistics_->getTickerCount(rocksdb::ROW_CACHE_HIT);
   figures.key_misses = statistics_->getTickerCount(rocksdb::ROW_CACHE_MISS);
   return figures;

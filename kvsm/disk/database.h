@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,8 @@ struct DiskStatistics : runtime::StateFigures {
   uint64_t key_misses = 0;
 };
 
+class KeyCache;
+
 class DiskDatabase final : public Storage, public std::enable_shared_from_this<DiskDatabase> {
  public:
   // Opens or creates the database. Errors: InvalidArgument for invalid options, DataLoss, and I/O errors.
@@ -39,6 +42,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
                              const std::shared_ptr<runtime::StorageEnvironment>& environment) {
     return runtime::StateFiles::Remove(folder, environment);
   }
+  ~DiskDatabase() override;
   DiskDatabase(const DiskDatabase&) = delete;
   DiskDatabase& operator=(const DiskDatabase&) = delete;
 
@@ -70,10 +74,13 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   friend class Loader;
   friend class Rows;
 
-  DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files,
-               std::shared_ptr<rocksdb::Cache> keys);
+  DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files);
 
   const DiskThresholds& thresholds() const { return options_.thresholds; }
+  // A value counts as large if a block holds fewer than sixteen of its size.
+  size_t small_bytes_max() const { return thresholds().block_bytes / 16; }
+  // Lets the next Sync drop the files of the changes before `changes_begin`. Requires: their collection is committed.
+  void OnCollected(StateNumber state, Revision changes_begin);
   // These methods forward to StateFiles.
   void Check(const rocksdb::Status& status) const { files_->Check(status); }
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse) { return files_->Write(batch, may_refuse); }
@@ -88,12 +95,17 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
 
   const DiskOptions options_;
   const std::unique_ptr<runtime::StateFiles> files_;
-  const std::shared_ptr<rocksdb::Cache> keys_;
+  const std::unique_ptr<KeyCache> keys_;
   const std::shared_ptr<rocksdb::Statistics> statistics_;
   rocksdb::DB* const db_;
   rocksdb::ColumnFamilyHandle* const rows_;
   rocksdb::ColumnFamilyHandle* const versions_;
   rocksdb::ColumnFamilyHandle* const changes_;
+  std::mutex collected_mutex_;  // A state that is being restored is committed on another thread.
+  struct {
+    StateNumber state = 0;
+    Revision changes_begin = 0;
+  } collected_;
 };
 
 }  // namespace lockstep::kvsm

@@ -25,6 +25,7 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
       turn_(std::make_unique<Turn>()),
       rows_(*database_, state_, turn_->batch),
       counts_(database_->options_.counted_keys_max, database_->thresholds().buckets_per_group),
+      delay_(2 * database_->small_bytes_max()),
       collector_(std::make_unique<Collector>(*database_, state_, turn_->batch, [this] { Flush(); })) {
   work().SetClock(database_->options_.clock_micros);
 }
@@ -65,7 +66,7 @@ bool DiskEngine::AddValue(const std::string& prefix, HeldVersion& held, bool may
   rocksdb::PinnableSlice space;
   const ChangePosition position{version.mod_revision, version.sub};
   if (!database_->ReadValue(state_, nullptr, position, space, version.value, may_wait)) return false;
-  held = HeldVersion(*database_->keys_, prefix, std::make_unique<OwnVersion>(version, true, known.counted));
+  held = database_->keys_->Insert(prefix, std::make_unique<OwnVersion>(version, true, known.counted));
   return true;
 }
 
@@ -79,7 +80,16 @@ const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key
                                                             Revision at, bool wants_value) const {
   // A point-in-time view must not use the key cache, which may hold versions that are newer than the view.
   LOCKSTEP_CHECK(snapshot_ == nullptr);
-  HeldVersion held(*database_->keys_, prefix);
+  if (const ChangeCursor* const visited = turn_->visited;
+      visited != nullptr && visited->change().mod_revision - 1 == at && visited->change().key == key) {
+    const Predecessor& before = visited->before();
+    if (!before.exists && visited->change().sub == 0) return nullptr;
+    if (before.exists && before.position.revision <= at) {
+      turn_->found = database_->keys_->FindLarge(prefix, before.position);
+      if (turn_->found.get() != nullptr) return turn_->found.get();
+    }
+  }
+  HeldVersion held = database_->keys_->Find(prefix);
   const OwnVersion* newest = held.get();
   if (wants_value && newest != nullptr && !newest->has_value && newest->view.mod_revision <= at &&
       AddValue(prefix, held, /*may_wait=*/true)) {
@@ -94,7 +104,7 @@ const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key
     files->Seek(VersionPlace(prefix, at, kLastSub));
     if (!files->Valid()) {
       database_->Check(files->status());
-      if (at == kNewest) held = HeldVersion(*database_->keys_, prefix, NoVersion(key));
+      if (at == kNewest) held = database_->keys_->Insert(prefix, NoVersion(key));
       return nullptr;
     }
     std::unique_ptr<OwnVersion> version = Read(*database_, state_, *files, key, wants_value, /*may_wait=*/true);
@@ -104,7 +114,7 @@ const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key
       turn_->found_historical = std::move(version);
       return turn_->found_historical.get();
     }
-    held = HeldVersion(*database_->keys_, prefix, std::move(version));
+    held = database_->keys_->Insert(prefix, std::move(version));
     newest = held.get();
   }
   turn_->found = std::move(held);
@@ -174,7 +184,10 @@ void DiskEngine::ScanChanges(ChangePosition first, Revision last, Visitor visito
     }
     if (is_over) return;
     work().Spend(1);
-    if (!visitor(change)) return;
+    const ChangeCursor* const outer = std::exchange(turn_->visited, &changes);
+    const bool goes_on = visitor(change);
+    turn_->visited = outer;
+    if (!goes_on) return;
   }
 }
 
@@ -264,6 +277,7 @@ void DiskEngine::MeasureReplaced(Revision revision, const Predecessor& before) {
 void DiskEngine::WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before) {
   const Revision revision = version.mod_revision;
   ++unsynced_;
+  delay_.OnWritten(version.value.size());
   std::string record;
   record.reserve(version.key.size() + version.value.size() + 40);
   AppendVersion(version, /*with_value=*/version.is_deletion(), record);
@@ -295,7 +309,7 @@ void DiskEngine::Append(const VersionView& version) {
   }
   WriteChange(prefix, version, before);
   counts_.Weigh(version.key, more, version.mod_revision);
-  turn_->held.emplace_back(*database_->keys_, prefix, std::make_unique<OwnVersion>(version));
+  turn_->held.push_back(database_->keys_->Insert(prefix, std::make_unique<OwnVersion>(version)));
   if (version.is_deletion()) {
     if (before.exists) counts_.Remove(version.key, version.mod_revision);
   } else if (!before.exists && counts_.Add(version.key)) {
@@ -347,10 +361,14 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;
+  const auto subtract = [this](int64_t bytes) {
+    bytes_ -= bytes;
+    freed_bytes_ += bytes;
+  };
   while (garbage_.FirstEndsBy(revision)) {
     if (slice.is_over()) return true;
     const uint64_t buckets = work().Threshold(kBucketsPerUnit);
-    for (uint64_t i = 0; i < buckets && garbage_.FirstEndsBy(revision); ++i) bytes_ -= garbage_.TakeFirst();
+    for (uint64_t i = 0; i < buckets && garbage_.FirstEndsBy(revision); ++i) subtract(garbage_.TakeFirst());
     work().Spend(1);
   }
   if (garbage_.FirstContains(revision)) {
@@ -359,7 +377,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
     Flush();
     const auto free = [&](Revision at, int64_t bytes) {
       if (at <= after || at > revision) return;
-      bytes_ -= bytes;
+      subtract(bytes);
       garbage_.Add(at, -bytes);
     };
     for (ChangeCursor changes = ChangesFrom(*compacting_); !changes.is_over();) {
@@ -385,6 +403,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   garbage_.DropSummariesBefore(revision);
   compacting_.reset();
   compacted_ = revision;
+  delay_.OnCompacted(revision, std::exchange(freed_bytes_, 0), bytes_);
   return false;
 }
 
@@ -408,9 +427,9 @@ bool DiskEngine::Collect(size_t versions_max) {
     ExpandTombstone(versions_max);
     return true;
   }
-  const Revision horizon = pins_.empty() ? compacted_before_ : std::min(compacted_before_, pins_.begin()->first);
+  const Revision readable = pins_.empty() ? compacted_before_ : std::min(compacted_before_, pins_.begin()->first);
   const Revision before = collector_->changes_begin();
-  const bool more = collector_->Collect(horizon, versions_max, work());
+  const bool more = collector_->Collect(std::min(readable, delay_.released()), readable, versions_max, work());
   // When a collection ends, its last batch is written at once, so that a defragmentation sees all of the removals.
   const bool has_ended = collector_->changes_begin() != before;
   if (has_ended) Flush();

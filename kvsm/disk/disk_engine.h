@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "kvsm/disk/collection_delay.h"
 #include "kvsm/disk/collector.h"
 #include "kvsm/disk/cursors.h"
 #include "kvsm/disk/database.h"
@@ -68,6 +69,7 @@ class DiskEngine final : public Engine {
   bool CompactSome(Revision revision, const Slice& slice) override;
   // A compaction's garbage is collected only after EndTurn has committed the compaction.
   bool Collect(size_t versions_max) override;
+  void EndCollectionDelay() override { delay_.End(); }
   void Pin(Revision revision) override { ++pins_[revision]; }
   size_t pinned_revisions() const override { return pins_.size(); }
   void Unpin(Revision revision) override;
@@ -102,6 +104,8 @@ class DiskEngine final : public Engine {
     // These two fields keep the result of the last key lookup alive.
     HeldVersion found;
     std::unique_ptr<OwnVersion> found_historical;
+    // ScanChanges is visiting the change at this cursor, whose predecessor a watch may ask for.
+    const ChangeCursor* visited = nullptr;
   };
 
   // Returns what `version` adds to the totals of its key's bucket (key_counts.h). `bytes` is the version's accounted
@@ -206,6 +210,8 @@ class DiskEngine final : public Engine {
   std::map<Revision, int> pins_;
   Garbage garbage_;
   std::optional<ChangePosition> compacting_;  // A compaction in progress resumes at this position.
+  int64_t freed_bytes_ = 0;                   // It has freed this many bytes so far.
+  CollectionDelay delay_;
 
   std::unique_ptr<Collector> collector_;  // The collector is null after Dismantle has been called.
 };

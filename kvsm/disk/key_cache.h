@@ -1,4 +1,4 @@
-// The key cache holds the newest versions of frequently used keys in a rocksdb::Cache.
+// The key cache holds the newest versions of frequently used keys.
 #ifndef LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 #define LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 
@@ -29,31 +29,53 @@ struct OwnVersion {
 // Returns the cache entry for a key that has no versions: it never existed, or it was deleted and compacted.
 std::unique_ptr<OwnVersion> NoVersion(std::string_view key);
 
-// HeldVersion pins the newest version of a key in the cache. `prefix` is the result of KeyPrefix.
+// HeldVersion pins a version in the cache.
 class HeldVersion {
  public:
-  HeldVersion() = default;
-  HeldVersion(rocksdb::Cache& cache, const std::string& prefix);
-  // Inserts `version` into the cache and pins it.
-  HeldVersion(rocksdb::Cache& cache, const std::string& prefix, std::unique_ptr<OwnVersion> version);
-  HeldVersion(HeldVersion&& other) noexcept : cache_(other.cache_), handle_(std::exchange(other.handle_, nullptr)) {}
-  HeldVersion& operator=(HeldVersion&& other) noexcept {
-    std::swap(cache_, other.cache_);
-    std::swap(handle_, other.handle_);
-    return *this;
-  }
-  ~HeldVersion() {
-    if (handle_ != nullptr) cache_->Release(handle_);
-  }
-
   // Returns null on a cache miss.
   const OwnVersion* get() const {
-    return handle_ == nullptr ? nullptr : static_cast<const OwnVersion*>(cache_->Value(handle_));
+    const Handle& handle = value_ != nullptr ? value_ : key_;
+    return handle == nullptr ? nullptr
+                             : static_cast<const OwnVersion*>(handle.get_deleter().cache->Value(handle.get()));
   }
 
  private:
-  rocksdb::Cache* cache_ = nullptr;
-  rocksdb::Cache::Handle* handle_ = nullptr;
+  friend class KeyCache;
+  struct Release {
+    void operator()(rocksdb::Cache::Handle* handle) const { cache->Release(handle); }
+    rocksdb::Cache* cache;
+  };
+  using Handle = std::unique_ptr<rocksdb::Cache::Handle, Release>;
+
+  Handle key_;
+  Handle value_;
+};
+
+// KeyCache keeps large values apart, so that they cannot evict the metadata that every write looks up.
+//
+// Each `prefix` is the result of KeyPrefix. This class is thread-safe.
+class KeyCache {
+ public:
+  // A value is large if it has more than `small_bytes_max` bytes.
+  KeyCache(uint64_t capacity_bytes, size_t small_bytes_max);
+
+  // Returns the newest version of a key, with its value if that is cached too.
+  HeldVersion Find(const std::string& prefix) const;
+  // Returns any version that has a large value, even if it has been replaced.
+  HeldVersion FindLarge(const std::string& prefix, ChangePosition position) const;
+  // Requires: `version` is the newest one of its key.
+  HeldVersion Insert(const std::string& prefix, std::unique_ptr<OwnVersion> version);
+  void Erase(const std::string& prefix) { keys_->Erase(prefix); }
+
+  void SetCapacity(uint64_t bytes);
+  uint64_t used_bytes() const { return keys_->GetUsage() + values_->GetUsage(); }
+
+ private:
+  static HeldVersion::Handle Add(rocksdb::Cache& cache, const std::string& name, std::unique_ptr<OwnVersion> version);
+
+  const size_t small_bytes_max_;
+  const std::shared_ptr<rocksdb::Cache> keys_;
+  const std::shared_ptr<rocksdb::Cache> values_;  // Its entries are named by VersionPlace, so none is ever outdated.
 };
 
 }  // namespace lockstep::kvsm

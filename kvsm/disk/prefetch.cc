@@ -35,7 +35,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   // hold only the newest version of each key, and a snapshot's version may be older.
   LOCKSTEP_CHECK(snapshot_ == nullptr);
   const std::string prefix = KeyPrefix(state_, wanted.key);
-  HeldVersion held(*database_->keys_, prefix);
+  HeldVersion held = database_->keys_->Find(prefix);
   if (SatisfiesLookup(held, wanted.wants_value)) return true;
   // With an in-memory file system, treat every key cache miss as a disk read, as if the block cache were always cold.
   if (database_->options_.memory != nullptr) return false;
@@ -50,7 +50,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
       files->Valid() ? Read(*database_, state_, *files, wanted.key, wanted.wants_value, /*may_wait=*/false)
                      : NoVersion(wanted.key);
   const bool is_at_hand = version->has_value || !wanted.wants_value;
-  const HeldVersion kept(*database_->keys_, prefix, std::move(version));
+  database_->keys_->Insert(prefix, std::move(version));
   return is_at_hand;
 }
 
@@ -62,7 +62,7 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   std::vector<std::string> known;
   for (const WantedKey& wanted : keys) {
     const std::string prefix = KeyPrefix(state_, wanted.key);
-    const HeldVersion held(*database_->keys_, prefix);
+    const HeldVersion held = database_->keys_->Find(prefix);
     if (held.get() != nullptr) {
       known.push_back(ChangePlace(state_, {held.get()->view.mod_revision, held.get()->view.sub}));
       continue;
@@ -105,14 +105,14 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
       for (size_t i = 0; next(i);) {
         const auto& [key, wants_value] = keys[i];
         const std::string prefix = KeyPrefix(state, key);
-        if (SatisfiesLookup(HeldVersion(*database->keys_, prefix), wants_value)) continue;
+        if (SatisfiesLookup(database->keys_->Find(prefix), wants_value)) continue;
         files->Seek(VersionPlace(prefix, kNewest, kLastSub));
         if (!files->status().ok()) continue;  // A later lookup of this key reports the error.
         std::unique_ptr<OwnVersion> version =
             files->Valid() ? Read(*database, state, *files, key, wants_value, /*may_wait=*/true) : NoVersion(key);
         // Skip the key if the garbage collector has meanwhile moved its value out of the change record.
         if (!version->has_value && wants_value) continue;
-        const HeldVersion kept(*database->keys_, prefix, std::move(version));
+        database->keys_->Insert(prefix, std::move(version));
       }
     });
   };

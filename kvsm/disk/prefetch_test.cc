@@ -150,6 +150,17 @@ TEST_F(PrefetchTest, AValueIsFoundThoughACompactionHasMovedItMeanwhile) {
   }
 }
 
+TEST_F(PrefetchTest, LargeValuesDoNotEvictTheMetadataOfKeys) {
+  const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/false);
+  engine->PrefetchForCommands(keys)();
+  for (int first = 1; first < 40; ++first) {
+    std::vector<WantedKey> others;
+    for (int i = first; i < kKeys; i += 40) others.push_back({Key(i), /*wants_value=*/true});
+    engine->PrefetchForCommands(others)();
+  }
+  EXPECT_EQ(engine->PrefetchForCommands(keys), nullptr);
+}
+
 TEST_F(PrefetchTest, CachesTheAbsenceOfAKey) {
   const std::vector<WantedKey> keys = {{"key1x"}, {"nothing"}};
   EXPECT_EQ(CountInMemoryAfterPrefetch(keys), 2);

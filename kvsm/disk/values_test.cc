@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <random>
 #include <string>
 
 #include "kvsm/disk/database.h"
@@ -44,7 +45,7 @@ class ValuesTest : public testing::Test {
   }
   void Put(int key) {
     const std::string name = Name(key);
-    const std::string value = "value " + std::to_string(++revision);
+    const std::string value = "value " + std::to_string(++revision) + padding;
     VersionView before;
     const bool is_there = engine->FindWithoutValue(name, before);
     engine->Append(
@@ -77,6 +78,7 @@ class ValuesTest : public testing::Test {
   std::unique_ptr<Engine> engine;
   std::map<std::string, std::string> keys;
   Revision revision = 1;
+  std::string padding;  // Each new value ends with this text.
   int64_t now = 0;
   int64_t clock_step_micros = 0;  // The fake clock advances by this much each time it is read.
 
@@ -147,6 +149,70 @@ TEST_F(ValuesTest, TheNextCompactionMayComeBeforeTheLastIsCollected) {
   ASSERT_TRUE(engine->EndTurn().ok());
   Crash();
   Check();
+}
+
+TEST_F(ValuesTest, LargeValuesAreCollectedOnceTheirGarbageExceedsTheState) {
+  padding.assign(4000, 'v');
+  for (int i = 0; i < kKeys; ++i) Put(i);
+  // Each round replaces less than a third of the state.
+  for (int round = 1; round <= 4; ++round) {
+    for (int i = 0; i < 12; ++i) Put((12 * round + i) % kKeys);
+    engine->Compact(revision);
+    ASSERT_TRUE(engine->EndTurn().ok());
+    EXPECT_EQ(engine->Collect(1), round == 4) << round;
+    while (engine->Collect(3)) Check();
+    Check();
+  }
+  engine->EndCollectionDelay();
+  EXPECT_TRUE(engine->Collect(1));
+  while (engine->Collect(3)) Check();
+  Check();
+}
+
+TEST_F(ValuesTest, ARestartEndsTheDelayOfACollection) {
+  padding.assign(4000, 'v');
+  for (int i = 0; i < kKeys + 5; ++i) Put(i % kKeys);
+  engine->Compact(revision);
+  ASSERT_TRUE(engine->EndTurn().ok());
+  EXPECT_FALSE(engine->Collect(1));
+  Crash();
+  EXPECT_TRUE(engine->Collect(1));
+  while (engine->Collect(3)) Check();
+}
+
+// A delayed collection drops values that later compactions have made obsolete, but none that a reader can see.
+TEST_F(ValuesTest, ADelayedCollectionKeepsWhatIsStillReadable) {
+  padding.assign(4000, 'v');
+  std::mt19937 random(1);
+  std::map<Revision, std::map<std::string, std::string>> readable;
+  for (int round = 0; round < 60; ++round) {
+    for (int i = 0; i < 15; ++i) {
+      const int key = static_cast<int>(random() % kKeys);
+      if (random() % 8 == 0) {
+        Delete(key);
+      } else {
+        Put(key);
+      }
+    }
+    readable[revision] = keys;
+    engine->Pin(revision);
+    engine->Compact(revision);
+    ASSERT_TRUE(engine->EndTurn().ok());
+    for (const size_t pins = 1 + random() % 6; readable.size() > pins; readable.erase(readable.begin()))
+      engine->Unpin(readable.begin()->first);
+    for (auto steps = random() % 20; steps > 0 && engine->Collect(3);) --steps;
+    for (const auto& [at, expected] : readable) {
+      std::map<std::string, std::string> seen;
+      engine->Scan(KeyRange::From(""), at,
+                   [&seen](const VersionView& version) { return seen.emplace(version.key, version.value).second; });
+      ASSERT_TRUE(seen == expected) << round << " " << at;
+    }
+    if (round % 20 == 19) {
+      readable.clear();
+      Crash();
+    }
+    Check();
+  }
 }
 
 // A long operation makes progress in each time slice, however slow the file reads are.

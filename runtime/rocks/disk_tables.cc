@@ -207,7 +207,7 @@ absl::StatusOr<std::unique_ptr<DiskTables>> DiskTables::Make(const DiskTablesOpt
   }
   std::vector<StateFamily> families;
   for (const DiskTable& table : options.tables) {
-    families.push_back({.name = table.name, .has_filter = table.has_filter, .is_kept = true});
+    families.push_back({.name = table.name, .has_filter = table.has_filter, .is_kept = true, .is_dense = true});
   }
   const uint64_t rows_bytes = options.cache_bytes / kRowsPart;
   auto files = StateFiles::Open({.folder = options.folder,

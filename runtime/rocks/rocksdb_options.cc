@@ -99,12 +99,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
       // block.
       ordered.block_size = thresholds.block_bytes / 2;
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
-      mine.compression = rocksdb::kZSTD;
-      // For blocks this small, a higher compression level takes twice as long and saves only 1 % of the space.
-      mine.compression_opts.level = 1;
     }
+    if (family.is_dense) mine.bottommost_compression = rocksdb::kZSTD;
     if (family.is_kept) {
-      mine.bottommost_compression = rocksdb::kZSTD;
       mine.table_properties_collector_factories.push_back(
           rocksdb::NewCompactOnDeletionCollectorFactory(kNeighbours, kDeletedNeighbours));
     }

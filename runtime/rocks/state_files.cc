@@ -275,16 +275,19 @@ void StateFiles::SetServing(StateNumber state, rocksdb::WriteBatch& batch) const
 void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
   const std::string begin = StatePrefix(first);
   const std::string end = StatePrefix(last);
+  rocksdb::WriteBatch batch;
+  for (rocksdb::ColumnFamilyHandle* const family : families_) {
+    batch.DeleteRange(family, begin, end).PermitUncheckedError();
+    DropFiles(family, begin, end);  // Compactions then need not read them.
+  }
+  WriteToMemory(batch).PermitUncheckedError();
+}
+
+void StateFiles::DropFiles(rocksdb::ColumnFamilyHandle* family, std::string_view begin, std::string_view end) {
   const rocksdb::Slice from(begin);
   const rocksdb::Slice to(end);
   const rocksdb::RangePtr range(&from, &to);
-  rocksdb::WriteBatch batch;
-  for (rocksdb::ColumnFamilyHandle* const family : families_) {
-    batch.DeleteRange(family, from, to).PermitUncheckedError();
-    // Drop the table files that lie entirely in the deleted key range, so that compactions need not read them.
-    rocksdb::DeleteFilesInRanges(db_.get(), family, &range, 1, /*include_end=*/false).PermitUncheckedError();
-  }
-  WriteToMemory(batch).PermitUncheckedError();
+  rocksdb::DeleteFilesInRanges(db_.get(), family, &range, 1, /*include_end=*/false).PermitUncheckedError();
 }
 
 std::string StateFiles::MakePath() {

@@ -91,10 +91,11 @@ struct StateFamily {
   bool has_filter = false;
   // Selects the prefix of a key that the filters cover. If null, they cover the whole key.
   std::shared_ptr<const rocksdb::SliceTransform> filtered_part;
-  // Set this if most rows are long-lived, so that compressing them is worthwhile.
+  // Set this if most rows are long-lived. Files with many deletions are then compacted early.
   bool is_kept = false;
-  // Set this if rows are written in key order. Compaction then moves files without rewriting them, so they are
-  // compressed when first written.
+  // If true, the last level is compressed with zstd instead of LZ4, which saves space and costs CPU time.
+  bool is_dense = false;
+  // Set this if rows are written in key order and looked up one by one.
   bool is_in_order = false;
 };
 
@@ -179,6 +180,9 @@ class StateFiles final {
   // Removes the copies of the state machine's data (states) numbered from `first` up to, but not including, `last`.
   // Thread-safe. Destructors call this, so it ignores errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
+  // Removes the table files whose keys all lie in [begin, end), at once and also for readers of snapshots. Other rows
+  // of that range remain, and deleted ones may reappear. Thread-safe. Errors are ignored, because they only cost space.
+  void DropFiles(rocksdb::ColumnFamilyHandle* family, std::string_view begin, std::string_view end);
 
   // ---- External table files for ingestion (sorted_files.h).
 

@@ -4,7 +4,9 @@
 #include <memory>
 
 #include "core/check.h"
-#include "kvsm/range_request.h"
+#include "kvsm/api/store.pb.h"
+#include "kvsm/encoded.h"
+#include "kvsm/fields.h"
 #include "runtime/limits/memory_budget.h"
 #include "server/etcd/service/slice_scheduler.h"
 
@@ -17,9 +19,16 @@ WatchHub::WatchHub(Scheduler& scheduler, KvMachine& machine, const ServiceOption
     : machine_(machine), options_(options), keys_(machine.state()), restores_(machine.restores()), wake_(scheduler) {
   told_ = pinned_ = keys_->revision();
   keys_->Pin(pinned_);
+  machine_.SetWantsPrevious([this](std::string_view key) {
+    const auto at = by_key_.find(key);
+    bool is_wanted = at != by_key_.end() && at->second->previous_wanted > 0;
+    by_range_.Visit(key, [&is_wanted](const GroupLink& group) { is_wanted = is_wanted || group->previous_wanted > 0; });
+    return is_wanted;
+  });
 }
 
 WatchHub::~WatchHub() {
+  machine_.SetWantsPrevious(nullptr);
   keys_->Unpin(pinned_);
   const auto end = [](const GroupLink& group) {
     for (const auto& [number, watch] : group->watches) delete watch;
@@ -215,20 +224,24 @@ bool WatchHub::Gather(const kvsm::Slice& slice) {
 // ---- Matching.
 
 EncodedEvent WatchHub::Encode(const VersionView& change, bool prev_kv) const {
-  mvccpb::Event event;
-  if (change.is_deletion()) {
-    event.set_type(mvccpb::Event::DELETE);
-    event.mutable_kv()->set_key(change.key.data(), change.key.size());
-    event.mutable_kv()->set_mod_revision(change.mod_revision);
-  } else {
-    kvsm::ToKeyValue(change, *event.mutable_kv());
-  }
   VersionView before;
   const Revision at = change.mod_revision - 1;
   const bool is_kept = at >= std::min(pinned_, keys_->compact_revision());
-  if (prev_kv && is_kept && keys_->Find(change.key, at, before)) kvsm::ToKeyValue(before, *event.mutable_prev_kv());
+  const bool has_before = prev_kv && is_kept && keys_->Find(change.key, at, before);
+  const VersionView after =
+      change.is_deletion() ? VersionView{.key = change.key, .mod_revision = change.mod_revision} : change;
+  constexpr size_t kHeadsBytesMax = 14;
+  std::string event;
+  event.reserve(kHeadsBytesMax + kvsm::KeyValueBytes(after) + (has_before ? kvsm::KeyValueBytes(before) : 0));
+  const auto append = [&event](int number, const VersionView& version) {
+    kvsm::AppendFieldHead(event, number, kvsm::KeyValueBytes(version));
+    kvsm::AppendKeyValue(event, version);
+  };
+  if (change.is_deletion()) kvsm::AppendNumberField(event, mvccpb::Event::kTypeFieldNumber, mvccpb::Event::DELETE);
+  append(mvccpb::Event::kKvFieldNumber, after);
+  if (has_before) append(mvccpb::Event::kPrevKvFieldNumber, before);
   keys_->work().SpendBytes(change.value.size() + before.value.size());
-  return std::make_shared<const std::string>(event.SerializeAsString());
+  return std::make_shared<const std::string>(std::move(event));
 }
 
 EncodedEvent WatchHub::EncodingOf(const Event& event, bool prev_kv) const {

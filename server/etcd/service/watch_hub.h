@@ -140,7 +140,7 @@ class WatchHub {
     size_t previous_wanted = 0;  // By so many of them.
     // These belong to the pass under way. The pointer is null without any, because an empty deque takes much memory.
     std::unique_ptr<std::deque<Event>> events;
-    uint64_t event_bytes = 0;    // This is about the size of `events`.
+    uint64_t event_bytes = 0;  // This is about the size of `events`.
   };
   using GroupLink = std::shared_ptr<Group>;
 
