@@ -3,7 +3,7 @@
 #
 #   bench.sh [--only=put,range,kubernetes,fanout,memory,failover,check,large,join,overload] [--tls] [--engines=memory,disk]
 #           [--rounds=N] [--turns=N] [--seconds=N] [--beside=PROGRAM] [--generators=go,lean]
-#           [--million=KEYS] [--large=KEYS] [--objects=KEYS] [--watchers=N]
+#           [--million=KEYS] [--large=KEYS] [--objects=KEYS] [--passes=N] [--watchers=N]
 #
 # --tls uses mutual TLS for clients and peers, which kubernetes always does. large and join always use the disk engine.
 # Each round of put, range or fanout starts new clusters, and loads them alternately: each --turns times, for --seconds.
@@ -17,7 +17,7 @@ source "$here/../support/cluster.sh"
 source "$here/../etcdctl/certificates.sh"
 
 rounds=2 turns=1 seconds=4 only=put,range,kubernetes,fanout,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
-engines=memory,disk objects=100000 watchers=10000 wants_tls=false
+engines=memory,disk objects=100000 passes=3 watchers=10000 wants_tls=false
 for argument in "$@"; do
   case "$argument" in
     --rounds=*) rounds="${argument#*=}" ;;
@@ -28,6 +28,7 @@ for argument in "$@"; do
     --engines=memory | --engines=disk | --engines=memory,disk) engines="${argument#*=}" ;;
     --tls) wants_tls=true ;;
     --objects=*) objects="${argument#*=}" ;;
+    --passes=*) passes="${argument#*=}" ;;
     --watchers=*) watchers="${argument#*=}" ;;
     --million=*) million="${argument#*=}" ;;
     --large=*) large="${argument#*=}" ;;
@@ -187,17 +188,31 @@ compare() {
   for generator in ${generators//,/ }; do report "$what" "$clients" "$generator"; done
 }
 
-# One cluster runs at a time, because its compactions and snapshots outlast the load.
+# PIDS...: prints the largest memory without mapped files that one of them has had, in MiB, once a second.
+follow_peak_mib() {
+  local peak=0 files=("${@/#//proc/}")
+  while peak="$(awk -v peak="$peak" '/^RssAnon/ && $2 / 1024 > peak { peak = int($2 / 1024) } END { print peak }' \
+    "${files[@]/%//status}" 2>/dev/null)"; do
+    echo "$peak"
+    sleep 1
+  done
+}
+
+# One cluster runs at a time, because its compactions and snapshots outlast the load. The flags are kubeadm's, and a quota.
 compare_kubernetes() {
-  local clients=64 round system line order pid mib
+  local clients=64 history=$((objects < 100000 ? objects * 3 / 10 : 30000)) round system line order mib
   declare -A results=()
   IFS=, read -ra order <<<"other,$engines"
   use_tls
   for ((round = 0; round < rounds; round++)); do
     for system in "${order[@]}"; do
-      begin "$system" kubernetes --quota-backend-bytes=8589934592
-      line="$(measure go "${member_pid[*]}" -endpoints "$ENDPOINTS" -do kubernetes -keys "$objects" -clients "$clients" -seconds "$seconds")"
-      mib="$(for pid in "${member_pid[@]}"; do awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$pid/status"; done | sort -n | tail -n 1)"
+      begin "$system" kubernetes --quota-backend-bytes=8589934592 --snapshot-count=10000 \
+        --experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s
+      follow_peak_mib "${member_pid[@]}" >"$work/peak" &
+      line="$(measure go "${member_pid[*]}" -endpoints "$ENDPOINTS" -do kubernetes -keys "$objects" -clients "$clients" \
+        -history "$history" -passes "$passes")"
+      kill $!
+      mib="$(tail -n 1 "$work/peak")"
       echo "  $system: $line mib=$mib" # A run takes minutes, and a later one may fail.
       record "go-$system" "$line mib=$mib"
       discard_cluster

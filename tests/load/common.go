@@ -63,8 +63,8 @@ func watch(client *clientv3.Client, key string, options ...clientv3.OpOption) cl
 }
 
 // failIfStuck ends the program ten minutes after it should have finished.
-func failIfStuck() {
-	time.AfterFunc(duration()+10*time.Minute, func() { require(false, "a response or an event has not arrived") })
+func failIfStuck(expected time.Duration) {
+	time.AfterFunc(expected+10*time.Minute, func() { require(false, "a response or an event has not arrived") })
 }
 
 func duration() time.Duration { return time.Duration(*seconds * float64(time.Second)) }
@@ -89,7 +89,7 @@ func inParallel(count int, work func(index int)) {
 	wait.Wait()
 }
 
-// A randomText supplies values that compress no better than real ones.
+// A randomText supplies values, which are parts of it at random offsets.
 type randomText string
 
 const textOffsets = 1 << 20

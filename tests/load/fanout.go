@@ -13,7 +13,7 @@ import (
 
 func runFanout() {
 	const watched = "fanout"
-	failIfStuck()
+	failIfStuck(duration())
 	pool := connect(*connections)
 	writer := connect(1)[0]
 	first, err := writer.Put(context.Background(), watched, "")

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"hash/maphash"
 	"math/rand"
@@ -28,8 +29,12 @@ const (
 	eventBytes         = 500
 	eventsPerLease     = 100
 	leaseSeconds       = 5
-	listsPerCompaction = 2
-	compactionsMin     = 5 // A run thus has an update for every second object, or more.
+	listsPerPass       = 20
+)
+
+var (
+	history = flag.Int("history", 30000, "kubernetes: the updates between two compactions; the default is five minutes at 100 a second")
+	passes  = flag.Int("passes", 3, "kubernetes: the measured updates for each object")
 )
 
 // A version identifies what a key held at some time.
@@ -60,7 +65,10 @@ type kubernetes struct {
 	inFlight    sync.WaitGroup // Counts the updates whose events have not arrived.
 	difference  atomic.Uint64  // This is the digest of the updates less that of their events.
 	watchedUpTo [resources]atomic.Int64
-	listIsDue   chan struct{}
+	chores      chan func() // Lists and compactions run one at a time.
+	updates     atomic.Int64
+	marked      int64 // The next compaction is up to this revision, which was the newest at the previous one.
+	compacted   int64
 
 	leaseMutex sync.Mutex
 	lease      clientv3.LeaseID
@@ -69,6 +77,25 @@ type kubernetes struct {
 
 	latencies, delays  sample
 	lists, compactions atomic.Int64
+}
+
+// newObjectText returns text whose parts compress like pods: it mixes recurring field names with unique identifiers.
+func newObjectText() randomText {
+	const names, nameBytesMin, nameBytesMax, identifierBytes, namesPerIdentifier = 130, 6, 28, 24, 10
+	random, letters := rand.New(rand.NewSource(1)), newRandomText(nameBytesMax)
+	var vocabulary [names]string
+	for i := range vocabulary {
+		vocabulary[i] = strings.ToLower(letters.value(random, nameBytesMin+random.Intn(nameBytesMax-nameBytesMin)))
+	}
+	var text strings.Builder
+	for text.Len() < textOffsets+objectBytesMax {
+		if random.Intn(namesPerIdentifier) == 0 {
+			text.WriteString(letters.value(random, identifierBytes))
+		} else {
+			text.WriteString(vocabulary[random.Intn(names)])
+		}
+	}
+	return randomText(text.String())
 }
 
 // newValue returns a value that begins with the current time.
@@ -140,7 +167,8 @@ func (k *kubernetes) update(client *clientv3.Client, number int, random *rand.Ra
 	response, err := guardedPut(client, key, before.revision, value)
 	check(err, "update")
 	require(response.Succeeded, "an update with the current revision was refused")
-	updates := k.latencies.add(time.Since(sent))
+	k.latencies.add(time.Since(sent))
+	updates := int(k.updates.Add(1))
 	k.written[number] = version{response.Header.Revision, maphash.String(hashSeed, value)}
 	k.difference.Add(k.written[number].digest())
 
@@ -154,8 +182,11 @@ func (k *kubernetes) update(client *clientv3.Client, number int, random *rand.Ra
 	if updates%updatesPerEvent == 0 {
 		k.createEvent(client, fmt.Sprintf("/registry/events/%d", response.Header.Revision), k.text.value(random, eventBytes))
 	}
-	if updates%(*keys/20) == 0 {
-		k.listIsDue <- struct{}{}
+	if updates%(*keys/listsPerPass) == 0 {
+		k.chores <- func() { k.list(int(k.lists.Add(1)%resources), func(int, *mvccpb.KeyValue) {}) }
+	}
+	if updates%*history == 0 {
+		k.chores <- func() { k.compact(response.Header.Revision) }
 	}
 }
 
@@ -205,34 +236,57 @@ func (k *kubernetes) list(resource int, visit func(number int, kv *mvccpb.KeyVal
 	return revision
 }
 
-// listAndCompact compacts up to the revision of the previous list, but spares what a watch has yet to receive.
-func (k *kubernetes) listAndCompact(compacted int64) {
-	var listed int64
-	for range k.listIsDue {
-		next := listed
-		listed = k.list(int(k.lists.Load()%resources), func(int, *mvccpb.KeyValue) {})
-		if k.lists.Add(1)%listsPerCompaction != 0 {
-			continue
-		}
-		for resource := range k.watchedUpTo {
-			if received := k.watchedUpTo[resource].Load(); received < next {
-				next = received
-			}
-		}
-		if next > compacted {
-			_, err := k.pool[0].Compact(context.Background(), next)
-			check(err, "compact")
-			k.compactions.Add(1)
-			compacted = next
+// compact keeps the history since its previous call, as the API server does, and what a watch has yet to receive.
+func (k *kubernetes) compact(newest int64) {
+	next := k.marked
+	k.marked = newest
+	for resource := range k.watchedUpTo {
+		if received := k.watchedUpTo[resource].Load(); received < next {
+			next = received
 		}
 	}
+	if next > k.compacted {
+		_, err := k.pool[0].Compact(context.Background(), next)
+		check(err, "compact")
+		k.compactions.Add(1)
+		k.compacted = next
+	}
+}
+
+// run makes count updates, and returns when their events have arrived and their chores are done.
+func (k *kubernetes) run(count int) {
+	k.latencies, k.delays, k.chores = sample{}, sample{}, make(chan func())
+	var begun atomic.Int64
+	seed := k.updates.Load()
+	go func() {
+		inParallel(*clients, func(client int) {
+			random := rand.New(rand.NewSource(seed + int64(client+1)))
+			owned := (*keys - client + *clients - 1) / *clients
+			for begun.Add(1) <= int64(count) {
+				k.update(k.pool[client%len(k.pool)], client+*clients*random.Intn(owned), random)
+			}
+		})
+		close(k.chores)
+	}()
+	for chore := range k.chores {
+		chore()
+	}
+	k.inFlight.Wait()
 }
 
 func runKubernetes() {
 	require(*clients > 0 && *keys >= *clients && *keys >= 1000, "-keys must be at least 1000, and at least -clients")
-	failIfStuck()
-	k := kubernetes{pool: connect(strings.Count(*endpoints, ",") + 1), text: newRandomText(objectBytesMax), begun: time.Now(),
-		written: make([]version, *keys), watched: make([]version, *keys), listIsDue: make(chan struct{})}
+	require(*history > 0 && *passes > 0, "-history and -passes must be positive")
+	// The history has its usual length from the second compaction on. A store may put off the collection of
+	// garbage until that is as large as the objects and their history, or has reached 1 GiB.
+	warmUp := *keys + 2**history
+	if updatesPerGiB := (1 << 30) / ((objectBytesMin + objectBytesMax) / 2); warmUp > updatesPerGiB {
+		warmUp = updatesPerGiB
+	}
+	warmUp += 2 * *history
+	failIfStuck(time.Duration(*keys*(*passes+1)+warmUp) * 10 * time.Millisecond)
+	k := kubernetes{pool: connect(strings.Count(*endpoints, ",") + 1), text: newObjectText(), begun: time.Now(),
+		written: make([]version, *keys), watched: make([]version, *keys)}
 	filled := k.fill()
 	// The first compaction covers all objects, so it does not belong to the steady state.
 	_, err := k.pool[0].Compact(context.Background(), filled, clientv3.WithCompactPhysical())
@@ -244,20 +298,11 @@ func runKubernetes() {
 	}
 
 	shell(*restCommand)
+	k.marked, k.compacted = filled, filled
+	k.run(warmUp)
 	probe()
 	begun := time.Now()
-	go func() {
-		inParallel(*clients, func(client int) {
-			random := rand.New(rand.NewSource(int64(client + 1)))
-			owned := (*keys - client + *clients - 1) / *clients
-			for time.Since(begun) < duration() || k.compactions.Load() < compactionsMin {
-				k.update(k.pool[client%len(k.pool)], client+*clients*random.Intn(owned), random)
-			}
-		})
-		close(k.listIsDue)
-	}()
-	k.listAndCompact(filled)
-	k.inFlight.Wait()
+	k.run(*passes * *keys)
 	elapsed := time.Since(begun)
 	probe()
 
