@@ -48,8 +48,8 @@ size_t CallsThatFit(const MemoryBudget& memory) {
 
 // Returns a window with which several thousand streams fit into the account for requests, if that is large enough.
 int32_t StreamWindowBytes(const MemoryBudget& memory) {
-  return static_cast<int32_t>(std::clamp<size_t>(memory.scale(Account::kRequests) / 8192,
-                                                 MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
+  return static_cast<int32_t>(
+      std::clamp<size_t>(memory.scale(Account::kRequests) / 8192, MemoryBudget::kAllowanceBytes, kStreamWindowBytes));
 }
 
 uint8_t* Bytes(std::string_view text) {
@@ -507,8 +507,8 @@ size_t Http2Session::SendWindow(const Http2Call& call) const {
 const std::shared_ptr<MemoryHolder>& Http2Session::uploads() {
   if (uploads_ != nullptr && !uploads_->is_evicted()) return uploads_;
   return uploads_ = std::make_shared<MemoryHolder>(holder_, [this] {
-    for (const auto& [id, call] : calls_) call->RefuseUpload();
-  });
+           for (const auto& [id, call] : calls_) call->RefuseUpload();
+         });
 }
 
 void Http2Session::Interleave(Http2Call& call) {

@@ -121,9 +121,9 @@ class Http2Session {
   const std::function<void()> wants_send_;
   nghttp2_session* session_ = nullptr;
   MemoryCharge state_charge_;
-  MemoryCharge charge_;          // What nghttp2 holds beyond initial_bytes_.
-  size_t library_bytes_ = 0;     // What nghttp2 has allocated for this session.
-  size_t initial_bytes_ = 0;     // The same when the session was new.
+  MemoryCharge charge_;           // What nghttp2 holds beyond initial_bytes_.
+  size_t library_bytes_ = 0;      // What nghttp2 has allocated for this session.
+  size_t initial_bytes_ = 0;      // The same when the session was new.
   std::optional<size_t> window_;  // The client may have this many calls open beside the lasting ones.
   int lasting_ = 0;
   int delivered_ = 0;

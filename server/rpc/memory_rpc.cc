@@ -43,9 +43,7 @@ void MemoryRpc::HalfClose() {
   ReleaseStream();
 }
 
-void MemoryRpc::Cancel() {
-  ended() ? ReleaseStream() : Abort({RpcCode::kCancelled, "context canceled"});
-}
+void MemoryRpc::Cancel() { ended() ? ReleaseStream() : Abort({RpcCode::kCancelled, "context canceled"}); }
 
 void MemoryRpc::Evict() {
   const std::shared_ptr<MemoryRpc> self = shared_from_this();

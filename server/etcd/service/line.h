@@ -77,7 +77,7 @@ class Line {
   uint64_t last_waiter_ = 0;
   bool dismisses_ = false;
   const std::shared_ptr<void> presence_ = std::make_shared<bool>();  // Each Waiter has a copy of this pointer.
-  Timer look_;  // For calls that have ended.
+  Timer look_;                                                       // For calls that have ended.
 };
 
 }  // namespace lockstep::runtime

@@ -105,7 +105,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
     call_->Finish(Overloaded("this member needs the memory of these watches for its data"));
   });
   MemoryCharge charge_{holder_, Account::kWatches};  // This covers `watches_` and `deferred_`.
-  size_t ending_ = 0;   // Counts the pending cancellations of watches that have skipped events.
+  size_t ending_ = 0;  // Counts the pending cancellations of watches that have skipped events.
   bool closed_ = false;
   // Clients lose fragments if another response comes between them. So other responses wait while this watch has sent
   // only some of its fragments.
