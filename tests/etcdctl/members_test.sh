@@ -125,7 +125,7 @@ alarm() { # ACTION
 alarm ACTIVATE
 expect 'data that are not to be trusted' '[-]data_corruption failed' curl -s "${client_url[1]}/readyz"
 alarm DEACTIVATE
-expect 'version' '"etcdserver":"3.5.' curl -s "${client_url[1]}/version"
+expect 'version' '"etcdserver":"3.7.' curl -s "${client_url[1]}/version"
 expect 'metrics' 'etcd_server_has_leader 1' curl -s "${client_url[1]}/metrics"
 
 # ---- What etcd's alerts and dashboards ask for is there. Some of it only a leader knows, some only whoever has lost a member.

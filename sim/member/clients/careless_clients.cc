@@ -29,7 +29,7 @@ bool IsAmong(const google::protobuf::MethodDescriptor& method, std::initializer_
 // Returns true if `method` may succeed for a user other than root while authentication is enabled. No such user has a
 // permission for the generated keys, so a transaction must be empty, and a watch is cancelled.
 bool IsOpenTo(const google::protobuf::MethodDescriptor& method, const std::string& user) {
-  if (IsAmong(method, {"Authenticate", "Watch"})) return true;
+  if (IsAmong(method, {"Authenticate", "AuthStatus", "Watch"})) return true;
   return !user.empty() && (method.service()->name() == "Lease" || IsAmong(method, {"Txn", "MemberList", "Status"}));
 }
 
