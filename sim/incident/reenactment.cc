@@ -42,6 +42,13 @@ bool StandsFor(const Message& a, const Message& b) {
   return true;
 }
 
+// Returns true if a server has kept its term after a request for its vote. It does so for a while after a restart,
+// which takes no time in a scenario.
+bool WasIgnored(const Message& message, const Standing& after) {
+  const auto* request = std::get_if<RequestVote>(&message.body);
+  return request != nullptr && !request->pre_vote && message.term > after.term;
+}
+
 template <typename Body>
 Wanted OfTerm(Term term) {
   return [term](const Message& message) { return message.term == term && std::holds_alternative<Body>(message.body); };
@@ -69,7 +76,7 @@ class Reenactment {
     // The shrinker expects this line first, and removes it if no write has to wait.
     Do(ScenarioLine(Verb::kDisk, 0, 0, "manual"));
     Open();
-    for (const Cue& cue : cast_.cues) Follow(cue);
+    while (next_cue_ < cast_.cues.size()) Follow(cast_.cues[next_cue_++]);
     return std::move(lines_);
   }
 
@@ -152,7 +159,7 @@ class Reenactment {
     const uint32_t node = cue.node.number;
     if (cue.kind == Cue::Kind::kRestart) Restart(cue);
     recorded_.insert(node);
-    if (cue.message.has_value()) Receive(*cue.message);
+    if (cue.message.has_value() && !WasIgnored(*cue.message, cue.standing)) Receive(*cue.message);
     for (const Directive& line : cue.lines) Do(line);
     Match(node, cue.standing);
     if (cue.is_last) recorded_.erase(node);
@@ -165,6 +172,7 @@ class Reenactment {
     if (!is_wiped) {
       const Standing& durable = cue.standing;
       Learn(node, durable);
+      if (state(node).role == Role::kLeader) ReplicateToUnrecorded(state(node).current_term);
       while ((state(node).storage.durable_term < durable.term ||
               state(node).storage.durable_vote.number != durable.voted_for ||
               state(node).storage.durable_index < durable.last.index) &&
@@ -177,6 +185,16 @@ class Reenactment {
     while (cue.node.incarnation > stage_.node(node).id().incarnation && Do(Verb::kWipe, node)) {
     }
     Do(Verb::kRestart, node);
+  }
+
+  // Gives each unrecorded server the entries of `term` that it has when its recording continues.
+  void ReplicateToUnrecorded(Term term) {
+    std::set<uint32_t> seen = recorded_;
+    for (size_t at = next_cue_; at < cast_.cues.size() && seen.size() < stage_.servers(); ++at) {
+      const Cue& cue = cast_.cues[at];
+      if (seen.insert(cue.node.number).second && cue.standing.last.term == term)
+        Replicate(cue.node.number, term, cue.standing.last);
+    }
   }
 
   void Receive(const Message& message) {
@@ -384,6 +402,7 @@ class Reenactment {
   Stage stage_;
   const Cast& cast_;
   std::set<uint32_t> recorded_;  // Lists the servers whose recordings cover the present moment.
+  size_t next_cue_ = 0;
   std::vector<Directive> lines_;
   uint64_t values_ = 0;
 };
