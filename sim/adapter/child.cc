@@ -114,14 +114,17 @@ absl::StatusOr<std::unique_ptr<Child>> Child::Start(const std::string& command, 
   make_pipe(child->input_reader_, child->input_, child->input_);
   make_pipe(child->output_reader_, output_writer, child->output_reader_);
   make_pipe(child->errors_reader_, errors_writer, child->errors_reader_);
-  // A crash is an ordinary result here, so it must not fill the disk with core files.
+  // The shell waits for a line until the keeper knows of it, so that it cannot outlive this program. A crash is an
+  // ordinary result here, so it must not fill the disk with core files.
   if (error == 0) {
-    error = SpawnShell("ulimit -c 0; " + command, {child->input_reader_, output_writer, errors_writer}, child->pid_);
+    error = SpawnShell("read -r _ || exit; ulimit -c 0; " + command,
+                       {child->input_reader_, output_writer, errors_writer}, child->pid_);
   }
   CloseOnce(output_writer);
   CloseOnce(errors_writer);
   if (error != 0) return absl::ResourceExhaustedError(absl::StrCat("cannot be started: ", std::strerror(error)));
   GroupKeeper::Get().Set(child->pid_, true);
+  if (write(child->input_, "\n", 1) != 1) return absl::ErrnoToStatus(errno, "cannot be started");
   return child;
 }
 
