@@ -64,7 +64,9 @@ absl::Status DiskEngine::EndTurn() {
   Flush();
   is_active_ = true;
   compacted_before_ = compacted_;
-  database_->OnCollected(state_, collector_->changes_begin());
+  if (const Revision begin = collector_->changes_begin();
+      begin != released_ && database_->ReleaseChanges(state_, begin))
+    released_ = begin;
   if (is_persistent() && unsynced_ >= database_->thresholds().unsynced_changes) {
     unsynced_ = 0;
     database_->files_->BeginSync();

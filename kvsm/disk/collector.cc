@@ -74,7 +74,7 @@ bool Collector::Collect(Revision horizon, Revision readable, size_t versions_max
   is_collecting_ = false;
   changes_begin_ = horizon_;
   // A range tombstone makes RocksDB rewrite the newest changes too. Where collections are delayed, there are many, so
-  // only whole files are dropped (DiskDatabase::Sync).
+  // only whole files are dropped (DiskDatabase::ReleaseChanges).
   if (horizon_ < readable && database_.options_.is_persistent) return false;
   const std::string begin = ChangePlace(state_, {});
   database_.Check(batch_.DeleteRange(database_.changes_, begin, ChangePlace(state_, {changes_begin_, 0})));

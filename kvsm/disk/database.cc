@@ -91,26 +91,16 @@ absl::StatusOr<std::unique_ptr<Engine>> DiskDatabase::OpenEngine() {
 }
 
 std::function<absl::Status()> DiskDatabase::Sync() {
-  const std::lock_guard lock(collected_mutex_);
-  return [self = shared_from_this(), collected = collected_] {
-    absl::Status status = self->files_->Sync();
-    // The values that were moved out of these changes are durable now. RocksDB 7 would keep the files even under a
-    // range tombstone, because it always finds a cheaper compaction in this family.
-    if (status.ok() && collected.state != 0) {
-      self->files_->DropFiles(self->changes_, ChangePlace(collected.state, {}),
-                              ChangePlace(collected.state, {collected.changes_begin, 0}));
-    }
-    return status;
-  };
+  return [self = shared_from_this()] { return self->files_->Sync(); };
 }
 
-void DiskDatabase::OnCollected(StateNumber state, Revision changes_begin) {
-  const std::lock_guard lock(collected_mutex_);
-  if (collected_.state == state && collected_.changes_begin == changes_begin) return;
-  // An older view may still read values from those changes.
+// RocksDB 7 would keep these files even under a range tombstone, because it always finds a cheaper compaction in their
+// family.
+bool DiskDatabase::ReleaseChanges(StateNumber state, Revision changes_begin) {
   uint64_t views = 0;
-  if (db_->GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &views) && views == 0)
-    collected_ = {state, changes_begin};
+  if (!db_->GetIntProperty(rocksdb::DB::Properties::kNumSnapshots, &views) || views > 0) return false;
+  files_->DropAtNextSync({changes_, ChangePlace(state, {}), ChangePlace(state, {changes_begin, 0})});
+  return true;
 }
 
 Storage::Poll DiskDatabase::Defragment() const {

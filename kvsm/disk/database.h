@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -80,7 +79,8 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   // A value counts as large if a block holds fewer than sixteen of its size.
   size_t small_bytes_max() const { return thresholds().block_bytes / 16; }
   // Lets the next Sync drop the files of the changes before `changes_begin`. Requires: their collection is committed.
-  void OnCollected(StateNumber state, Revision changes_begin);
+  // Returns false instead while a frozen view may still read them.
+  bool ReleaseChanges(StateNumber state, Revision changes_begin);
   // These methods forward to StateFiles.
   void Check(const rocksdb::Status& status) const { files_->Check(status); }
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse) { return files_->Write(batch, may_refuse); }
@@ -101,11 +101,6 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   rocksdb::ColumnFamilyHandle* const rows_;
   rocksdb::ColumnFamilyHandle* const versions_;
   rocksdb::ColumnFamilyHandle* const changes_;
-  std::mutex collected_mutex_;  // A state that is being restored is committed on another thread.
-  struct {
-    StateNumber state = 0;
-    Revision changes_begin = 0;
-  } collected_;
 };
 
 }  // namespace lockstep::kvsm

@@ -278,16 +278,21 @@ void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
   rocksdb::WriteBatch batch;
   for (rocksdb::ColumnFamilyHandle* const family : families_) {
     batch.DeleteRange(family, begin, end).PermitUncheckedError();
-    DropFiles(family, begin, end);  // Compactions then need not read them.
+    DropFiles({family, begin, end});  // Compactions then need not read them.
   }
   WriteToMemory(batch).PermitUncheckedError();
 }
 
-void StateFiles::DropFiles(rocksdb::ColumnFamilyHandle* family, std::string_view begin, std::string_view end) {
-  const rocksdb::Slice from(begin);
-  const rocksdb::Slice to(end);
-  const rocksdb::RangePtr range(&from, &to);
-  rocksdb::DeleteFilesInRanges(db_.get(), family, &range, 1, /*include_end=*/false).PermitUncheckedError();
+void StateFiles::DropAtNextSync(RowRange range) {
+  const std::lock_guard lock(droppable_mutex_);
+  droppable_ = std::move(range);
+}
+
+void StateFiles::DropFiles(const RowRange& range) {
+  const rocksdb::Slice from(range.begin);
+  const rocksdb::Slice to(range.end);
+  const rocksdb::RangePtr bounds(&from, &to);
+  rocksdb::DeleteFilesInRanges(db_.get(), range.family, &bounds, 1, /*include_end=*/false).PermitUncheckedError();
 }
 
 std::string StateFiles::MakePath() {

@@ -180,9 +180,16 @@ class StateFiles final {
   // Removes the copies of the state machine's data (states) numbered from `first` up to, but not including, `last`.
   // Thread-safe. Destructors call this, so it ignores errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
-  // Removes the table files whose keys all lie in [begin, end), at once and also for readers of snapshots. Other rows
-  // of that range remain, and deleted ones may reappear. Thread-safe. Errors are ignored, because they only cost space.
-  void DropFiles(rocksdb::ColumnFamilyHandle* family, std::string_view begin, std::string_view end);
+  // A RowRange is the rows of `family` from `begin` up to, but not including, `end`.
+  struct RowRange {
+    rocksdb::ColumnFamilyHandle* family = nullptr;
+    std::string begin;
+    std::string end;
+  };
+  // Once a Sync has made all earlier writes durable, it removes the table files that lie entirely in `range`, also for
+  // readers of snapshots. Other rows of the range remain, and deleted ones may reappear. A later call replaces this
+  // one. Thread-safe.
+  void DropAtNextSync(RowRange range);
 
   // ---- External table files for ingestion (sorted_files.h).
 
@@ -223,6 +230,8 @@ class StateFiles final {
   // earlier processes.
   void Accept();
   absl::Status Flush();
+  // Ignores errors, because they only cost space.
+  void DropFiles(const RowRange& range);
   // Blocks until all earlier writes are in table files, even while the disk is full.
   rocksdb::Status FlushMemtables();
   // Returns the `status` of a flush if it is OK or reports a full disk, and otherwise ends the process. Any other flush
@@ -250,6 +259,8 @@ class StateFiles final {
   std::atomic<bool> is_changed_ = false;   // If true, the state differs from the one that Open found.
   std::atomic<bool> is_replaced_ = false;  // If true, the destructor removes the files.
   std::atomic<uint64_t> last_copy_ = 0;
+  std::mutex droppable_mutex_;  // Guards `droppable_`.
+  RowRange droppable_;
   std::shared_ptr<rocksdb::Cache> blocks_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::unique_ptr<rocksdb::DB> db_;

@@ -25,7 +25,14 @@ constexpr int64_t kPollMicros = 1000;
 
 absl::Status StateFiles::Sync() {
   Check(background_->scrub->Poll());
-  if (is_changed_) return CheckFlushed(Flush());
+  if (is_changed_) {
+    std::unique_lock lock(droppable_mutex_);
+    const RowRange droppable = droppable_;
+    lock.unlock();
+    absl::Status status = CheckFlushed(Flush());
+    if (status.ok() && droppable.family != nullptr) DropFiles(droppable);
+    return status;
+  }
   // Nothing has changed since Open, so the files hold the state already. A full disk is therefore not an error here,
   // which lets a node start without free space.
   Accept();
