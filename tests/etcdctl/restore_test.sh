@@ -154,6 +154,10 @@ flags() {
   start 1
   [[ $(header 1 revision) == $((revision + 1000000000)) ]] || fail "the revision is $(header 1 revision)"
   ctl 1 get '' --prefix -w fields | sed -n '/"Key"/,$p' | diff "$top/keys" - || fail 'the bump changed the keys'
+  if [[ $1 == etcd ]]; then
+    ctl 1 snapshot save "$top/bumped" >/dev/null 2>&1
+    expect 'a backup has the bump' ", $((revision + 1000000000)), " etcdctl snapshot status "$top/bumped"
+  fi
   expect 'a watch from the old cluster fails' 'has been compacted' \
     timeout 120 etcdctl --endpoints="${client_url[1]}" watch a --rev=$((revision + 100))
   ctl 1 lease revoke "$lease" >/dev/null

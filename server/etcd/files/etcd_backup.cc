@@ -145,9 +145,11 @@ void EtcdBackup::Step() {
       const bool more = ForChanges(slice, [this](const kvsm::VersionView& version) {
         keys_.Plan(etcd::VersionPlace(version.mod_revision, version.sub, version.is_deletion()),
                    kvsm::KeyValueBytes(RecordOf(version)));
+        newest_ = version.mod_revision;
       });
-      if (!more) WriteFront();
-      return;
+      if (more) return;
+      if (newest_ < last_) keys_.Plan(etcd::VersionPlace(last_, 0), 0);
+      return WriteFront();
     }
     case Part::kWriteLeases:
       if (ForLeases(slice, [this](auto key, auto value) { leases_.Write(key, value, next_); })) return;
@@ -171,7 +173,10 @@ void EtcdBackup::Step() {
         machine_->work().SpendBytes(record_.size());
         keys_.Write(etcd::VersionPlace(version.mod_revision, version.sub, version.is_deletion()), record_, next_);
       });
-      if (!more) part_ = Part::kWriteBranches;
+      if (more) return;
+      // etcdutl takes the revision from the last record, so a revision that a restore has raised gets an empty one.
+      if (newest_ < last_) keys_.Write(etcd::VersionPlace(last_, 0), "", next_);
+      part_ = Part::kWriteBranches;
       return;
     }
     case Part::kWriteBranches:

@@ -143,7 +143,8 @@ class EtcdBackup final : public SnapshotSource {
   Part after_window_ = Part::kPlanBase;
   size_t next_base_ = 0;
   kvsm::ChangePosition next_change_;
-  std::string record_;  // This buffer is reused to avoid allocations.
+  kvsm::Revision newest_ = 1;  // Holds the revision of the last change, or that of an empty store.
+  std::string record_;         // This buffer is reused to avoid allocations.
   std::string next_;
 };
 
