@@ -113,6 +113,19 @@ TEST(DisturbancesTest, AUsefulElectionDoesNotLengthenTheTimeout) {
   EXPECT_EQ(cluster.timeout(cluster.After(cluster.After(first))), kSecond);
 }
 
+TEST(DisturbancesTest, TheRefusalsOfARestartedLeaderDoNotLengthenTheTimeout) {
+  DisturbedCluster cluster;
+  const uint32_t leader = cluster.Settle();
+  const uint32_t follower = cluster.After(leader);
+  cluster.Stop(leader);
+  ASSERT_TRUE(cluster.Start(leader).ok());
+  for (const int64_t micros : {kSecond * 3 / 4, kSecond / 20}) {
+    ASSERT_TRUE(cluster.driver(follower).Read("key", ReadLevel::kLinearizable, [](const Answer&) {}).ok());
+    cluster.clock().Advance(micros);
+  }
+  EXPECT_EQ(cluster.timeout(follower), kSecond);
+}
+
 TEST(DisturbancesTest, EvidenceOfACrashBringsASuccessorWithinAQuarterOfTheTimeout) {
   for (const uint32_t size : {3, 5}) {
     DisturbedCluster cluster(size);

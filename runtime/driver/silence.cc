@@ -15,6 +15,12 @@ bool SpeaksFor(NodeId source, NodeId leader, const State& state) {
   return source != kNoNode && (source == leader || (leader == state.id && state.configuration().IsVoter(source)));
 }
 
+// Returns true if the message says that its sender does not lead, as after a restart.
+bool DeniesLeading(const Message& message) {
+  const auto* const reply = std::get_if<ReadReply>(&message.body);
+  return (reply != nullptr && !reply->accepted) || std::holds_alternative<RequestVote>(message.body);
+}
+
 }  // namespace
 
 void Silence::OnStep(const Input& input, const State& state) {
@@ -42,6 +48,7 @@ void Silence::OnStep(const Input& input, const State& state) {
     Count(gap_, now, /*may_be_long=*/std::exchange(has_given_up_, false) || state.role == Role::kLeader);
     // A former leader that leads no more has no reason to keep talking.
     gap_ = {state.leader, now};
+    gap_.is_crash = source == state.leader && receive != nullptr && DeniesLeading(receive->message);
   } else if (source != kNoNode && source == former_gap_.leader) {
     Count(std::exchange(former_gap_, {}), now, /*may_be_long=*/false);
   }
