@@ -163,6 +163,8 @@ void TryWatchLimit(Trial& trial) {
 void TryConnectionLimit(Trial& trial) {
   const int64_t limit = trial.context.world.choices.Between(3, 8);
   trial.Configure([=](runtime::Settings& settings) { settings.client_connections_max = limit; });
+  // Another client's connection counts as being in use for two seconds after its last call.
+  trial.Sleep(2'000'000);
   const Host& host = trial.AnyMember();
   std::list<Stream> streams;
   for (int64_t count = 1; count <= limit + 2; ++count) {
