@@ -17,7 +17,8 @@ OBJECTS_MAX = 300  # Each writer deletes its oldest object once it has this many
 PAGE_OBJECTS = 100
 WRITERS = 2
 # etcd's client does not repeat a write whose connection breaks, and the API server reports that as this error.
-BROKEN_CONNECTION = re.compile(r"code = Unavailable desc = .*(error reading from server|transport is closing|write tcp)")
+BROKEN_CONNECTION = re.compile(
+    r"code = Unavailable desc = .*(error reading from server|transport is closing|write tcp)")
 
 
 class Event(NamedTuple):

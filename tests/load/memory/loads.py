@@ -10,7 +10,8 @@ from collections.abc import Callable
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(TESTS / 'http'), str(TESTS / 'support')]
 import servers  # noqa: E402
-from clients import DATA, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, Http2, frame, grpc_message, proto  # noqa: E402
+from clients import (  # noqa: E402
+    DATA, END_STREAM, HEADERS, PING, RST_STREAM, SETTINGS, Http2, frame, grpc_message, proto)
 
 ACK = 1
 WINDOW_BYTES = 1 << 16
