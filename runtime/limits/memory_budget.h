@@ -177,6 +177,9 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   MemoryHolder& operator=(const MemoryHolder&) = delete;
   ~MemoryHolder() { Close(); }
 
+  // Marks a holder that has no socket to take the beginning of a response. While the pool has room, it is ended only if
+  // it stalls, because it would otherwise lose each response that exceeds a cap before it could read any of it.
+  void SetInProcess() { is_in_process_ = true; }
   // Records that the holder has sent or received `bytes`.
   void RecordTransfer(size_t bytes) { transferred_ += bytes; }
   // Returns true if the holder must not add to `account` until it holds less.
@@ -213,6 +216,7 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   std::function<void()> evict_;               // The function is null once the holder is ending.
   std::optional<std::list<MemoryHolder*>::iterator> position_;
   bool is_evicted_ = false;  // The holder's bytes count as free.
+  bool is_in_process_ = false;
   PerAccount<size_t> held_{};
   PerAccount<size_t> of_streams_{};
   size_t receiving_ = 0;

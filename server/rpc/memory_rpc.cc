@@ -122,6 +122,7 @@ size_t MemoryRpc::unsent_bytes() const { return received_bytes_ > window_bytes ?
 void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
   if (holder_ == nullptr && unsent_bytes() > 0) {
     holder_ = std::make_shared<MemoryHolder>(budget, [this] { Evict(); });
+    holder_->SetInProcess();
     charge_ = MemoryCharge(holder_, Account::kResponses);
   }
   charge_.Set(unsent_bytes());
