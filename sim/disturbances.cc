@@ -318,8 +318,9 @@ std::string Disturbances::FindLag() {
 void Disturbances::AwaitRecovery() {
   const int64_t start = world_.now;
   const bool has_struck = disturbance_.micros != 0;
-  const int64_t bound =
-      is_predicted_ ? kPredictedRecovery * disturbance_.timeout_micros_max : world_.scenario.liveness_bound_micros;
+  int64_t deadline = start + (is_predicted_ ? kPredictedRecovery * disturbance_.timeout_micros_max
+                                            : world_.scenario.liveness_bound_micros);
+  const char* property = "RecoversUnderLoad";
   if (has_struck) Wait((is_predicted_ ? 1 : kAftermath) * timeout_micros_);
   const Counters& calls = world_.counters;
   const uint64_t served = calls.operations_ok;
@@ -329,11 +330,16 @@ void Disturbances::AwaitRecovery() {
     // Clients make no calls if an operator has left them only idle groups.
     const bool has_calls = calls.operations_invoked != ended && !world_.scenario.application_stack;
     if (lag.empty() && has_calls && calls.operations_ok == served) lag = "no call succeeds";
+    if (lag.empty() && stack_.find_imbalance != nullptr) {
+      // The cluster has recovered in time. The transfers that follow have the bound of liveness.
+      lag = stack_.find_imbalance();
+      deadline = std::max(deadline, start + world_.scenario.liveness_bound_micros);
+      property = "LeadersBalanced";
+    }
     if (lag.empty()) break;
-    has_given_up_ = world_.now > start + bound;
+    has_given_up_ = world_.now > deadline;
     if (has_given_up_)
-      FailPromise(world_, "RecoversUnderLoad", 0,
-                  absl::StrCat("after ", (world_.now - start) / 1000, " ms of quiet, ", lag));
+      FailPromise(world_, property, 0, absl::StrCat("after ", (world_.now - start) / 1000, " ms of quiet, ", lag));
   }
   if (!has_struck || !world_.scenario.full_stack) return;
   // A member's timeout is 3/2 of the worst silence, but the first one counts for no more than a timeout. After a cut

@@ -41,6 +41,9 @@ class Disturbances {
     std::function<std::vector<Member>()> members;
     // Does an operator's chores, and returns what else must still happen in a quiet period, or an empty string.
     std::function<std::string()> tend;
+    // If this is set, it returns what the product's balancer has yet to even out, or an empty string. Balancing has a
+    // pace of its own, and delays no call.
+    std::function<std::string()> find_imbalance;
     // If this is set, it returns a hash of the state on `server`, or nothing if that is not to be had just now.
     std::function<std::optional<uint64_t>(uint32_t server)> hash;
     // If this is set, it runs the stack's own checks of a quiet period. It returns false if no disturbance may follow.

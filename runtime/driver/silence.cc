@@ -48,7 +48,7 @@ void Silence::OnStep(const Input& input, const State& state) {
     Count(gap_, now, /*may_be_long=*/std::exchange(has_given_up_, false) || state.role == Role::kLeader);
     // A former leader that leads no more has no reason to keep talking.
     gap_ = {state.leader, now};
-    gap_.is_crash = source == state.leader && receive != nullptr && DeniesLeading(receive->message);
+    gap_.is_leader_gone = source == state.leader && receive != nullptr && DeniesLeading(receive->message);
   } else if (source != kNoNode && source == former_gap_.leader) {
     Count(std::exchange(former_gap_, {}), now, /*may_be_long=*/false);
   }
@@ -57,7 +57,7 @@ void Silence::OnStep(const Input& input, const State& state) {
 
 void Silence::Count(const Gap& gap, int64_t now_micros, bool may_be_long) {
   const int64_t micros = now_micros - gap.since_micros;
-  if (gap.is_crash || micros > kTimeoutsPerOutage * floor_micros_) return;
+  if (gap.is_leader_gone || micros > kTimeoutsPerOutage * floor_micros_) return;
   if (!may_be_long && micros > 2 * timeout_micros()) return;
   const int64_t grown = gap.has_broken_connection ? 0 : kGapGrowthMax * worst_micros();
   worst_micros_ = std::max(worst_micros_, std::min(micros, std::max(floor_micros_, grown)));

@@ -28,7 +28,7 @@ class Silence {
   // Call this after each step of the core, with the new state.
   void OnStep(const Input& input, const State& state);
   // Takes the evidence that the node's leader has crashed.
-  void OnLeaderGone() { gap_.is_crash = true; }
+  void OnLeaderGone() { gap_.is_leader_gone = true; }
 
   int64_t worst_micros() const { return std::max(worst_micros_, earlier_worst_micros_); }
   // Returns the election timeout in force.
@@ -40,7 +40,7 @@ class Silence {
     NodeId leader;
     int64_t since_micros = 0;
     bool has_broken_connection = false;
-    bool is_crash = false;
+    bool is_leader_gone = false;  // The leader has crashed, or denies that it leads.
   };
 
   void Count(const Gap& gap, int64_t now_micros, bool may_be_long);

@@ -27,8 +27,9 @@ void Recovery::RunDisturbances() {
   };
   stack.tend = [this]() -> std::string {
     if (std::ranges::any_of(hosts_, &Host::is_damaged)) return "mishandled files have not been put back";
-    return operator_.DescribePending().value_or(context_.tuning.placement.balances_leaders ? FindImbalance() : "");
+    return operator_.DescribePending().value_or("");
   };
+  if (context_.tuning.placement.balances_leaders) stack.find_imbalance = [this] { return FindImbalance(); };
   stack.hand_over = [this](GroupId group, uint32_t leader) { Nemesis::HandOver(hosts_[leader - 1], group); };
   stack.moves_leaders = context_.tuning.placement.balances_leaders;
   Disturbances(world_, context_.wires, std::move(stack)).Run();
