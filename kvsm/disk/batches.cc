@@ -65,8 +65,8 @@ absl::Status DiskEngine::EndTurn() {
   is_active_ = true;
   compacted_before_ = compacted_;
   if (const Revision begin = collector_->changes_begin();
-      begin != released_ && database_->ReleaseChanges(state_, begin))
-    released_ = begin;
+      begin != droppable_before_ && database_->ReleaseChanges(state_, begin))
+    droppable_before_ = begin;
   if (is_persistent() && unsynced_ >= database_->thresholds().unsynced_changes) {
     unsynced_ = 0;
     database_->files_->BeginSync();
@@ -156,7 +156,7 @@ absl::Status DiskEngine::Load() {
   Flush();
   if (!LoadRows()) return absl::DataLossError(folder + ": the metadata rows are damaged");
   RemoveUnended();
-  delay_.OnCompacted(compacted_, /*freed_bytes=*/0, bytes_);  // Nothing has been written, so nothing is delayed.
+  delay_.OnCompacted(compacted_, bytes_);  // Nothing has been written, so nothing is delayed.
   // The format row is read again, because rolling back an uncommitted batch may have changed it.
   ScanRows(kFormatRow, [this](std::string_view, std::string_view row) {
     has_bulk_rows_ = row == kFormatWithBulkRows || row == kFormatWithBulkAndDroppedRows;

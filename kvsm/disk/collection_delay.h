@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <utility>
 
 #include "kvsm/engine.h"
 
@@ -25,10 +26,13 @@ class CollectionDelay {
 
   void OnWritten(size_t value_bytes) { excess_bytes_ += static_cast<int64_t>(value_bytes) - small_bytes_max_; }
 
-  // Records a compaction up to `revision`, which has freed `freed_bytes` and left a state of `state_bytes`.
-  void OnCompacted(Revision revision, int64_t freed_bytes, int64_t state_bytes) {
-    delayed_.push_back({revision, freed_bytes});
-    garbage_bytes_ += freed_bytes;
+  // Records that the compaction in progress has freed `bytes` more.
+  void OnFreed(int64_t bytes) { freed_bytes_ += bytes; }
+
+  // Records the end of a compaction up to `revision`, which has left a state of `state_bytes`.
+  void OnCompacted(Revision revision, int64_t state_bytes) {
+    delayed_.push_back({revision, freed_bytes_});
+    garbage_bytes_ += std::exchange(freed_bytes_, 0);
     if (excess_bytes_ <= 0) End();
     excess_bytes_ = 0;
     while (garbage_bytes_ > std::min(state_bytes, kGarbageBytesMax) || delayed_.size() > kCompactionsMax) Release();
@@ -56,6 +60,7 @@ class CollectionDelay {
 
   const int64_t small_bytes_max_;
   int64_t excess_bytes_ = 0;  // The values since the last compaction exceed small ones by this many bytes.
+  int64_t freed_bytes_ = 0;
   std::deque<Compaction> delayed_;
   int64_t garbage_bytes_ = 0;
   Revision released_ = 0;

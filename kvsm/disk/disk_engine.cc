@@ -363,7 +363,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   if (revision == compacted_) return false;
   const auto subtract = [this](int64_t bytes) {
     bytes_ -= bytes;
-    freed_bytes_ += bytes;
+    delay_.OnFreed(bytes);
   };
   while (garbage_.FirstEndsBy(revision)) {
     if (slice.is_over()) return true;
@@ -403,7 +403,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   garbage_.DropSummariesBefore(revision);
   compacting_.reset();
   compacted_ = revision;
-  delay_.OnCompacted(revision, std::exchange(freed_bytes_, 0), bytes_);
+  delay_.OnCompacted(revision, bytes_);
   return false;
 }
 

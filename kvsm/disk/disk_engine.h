@@ -210,9 +210,8 @@ class DiskEngine final : public Engine {
   std::map<Revision, int> pins_;
   Garbage garbage_;
   std::optional<ChangePosition> compacting_;  // A compaction in progress resumes at this position.
-  int64_t freed_bytes_ = 0;                   // It has freed this many bytes so far.
   CollectionDelay delay_;
-  Revision released_ = 0;  // The files of the changes before this revision may be dropped.
+  Revision droppable_before_ = 0;  // The files of the changes before this revision may be dropped.
 
   std::unique_ptr<Collector> collector_;  // The collector is null after Dismantle has been called.
 };

@@ -404,6 +404,7 @@ absl::Status Group::ServeClients(Network& network, const std::string& address, c
   };
   const auto get_state = [this]() -> const State& { return state(); };
   member.state = get_state;
+  const auto report = [this](const absl::Status& why) { relay_->OnTrouble("a client", why); };
   auto port =
       std::make_unique<ClientPort>(host_.scheduler, network, std::move(member),
                                    ClientPortOptions{.cluster = options_.cluster,
@@ -411,7 +412,8 @@ absl::Status Group::ServeClients(Network& network, const std::string& address, c
                                                      .listen_address = address,
                                                      .command_bytes_max = CommandBytesMax(options_),
                                                      .clock = &host_.clock,
-                                                     .election_timeout_micros = FirstElectionMicros(options_.driver)});
+                                                     .election_timeout_micros = FirstElectionMicros(options_.driver),
+                                                     .on_eviction = report});
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   client_port_ = std::move(port);
   client_addresses_ = std::make_unique<ClientAddresses>(
@@ -420,6 +422,8 @@ absl::Status Group::ServeClients(Network& network, const std::string& address, c
   client_addresses_->SetOwn(announced.empty() ? client_port_->address() : announced);
   return absl::OkStatus();
 }
+
+uint64_t Group::client_evictions() const { return client_port_ == nullptr ? 0 : client_port_->evictions(); }
 
 std::string Group::client_address() const { return client_port_ == nullptr ? "" : client_port_->address(); }
 

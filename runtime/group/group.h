@@ -168,6 +168,8 @@ class Group final : public Consensus {
   Consensus& encoded_requests();
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
+  // Returns the number of clients that have been disconnected for lack of memory. The observer gets OnTrouble for each.
+  uint64_t client_evictions() const;
   // Returns the members' client addresses that this node knows and passes on to its clients.
   std::vector<std::string> member_client_addresses() const;
 

@@ -40,6 +40,8 @@ class AdmissionQueue {
     bool is_ordered = false;
     // The request starts only while at most this many bytes are in flight. When its turn has come, the others wait too.
     size_t bytes_ahead_max = SIZE_MAX;
+    // The queue keeps a copy while the request waits or has a Place, so that one of its users can count its own.
+    std::shared_ptr<const void> tag = nullptr;
   };
 
   // A Place keeps a request in flight until Finish is called or the place is destroyed. It may outlive the queue.

@@ -221,9 +221,7 @@ void MemoryBudget::EvictSoonIfOverdrawn() {
 }
 
 void MemoryBudget::EvictOverdrawn() {
-  const auto unread_bytes = [this](const MemoryHolder& holder) {
-    return holder.is_in_process_ && total_ <= limits_.total_bytes ? 0 : holder.Owed(Account::kResponses);
-  };
+  const auto unread_bytes = [](const MemoryHolder& holder) { return holder.Owed(Account::kResponses); };
   Evict(Account::kResponses, unread_bytes, [this] { return is_overdrawn(); });
   const auto all_bytes = [](const MemoryHolder& holder) {
     return std::accumulate(holder.held_.begin(), holder.held_.end(), size_t{0});

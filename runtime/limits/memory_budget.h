@@ -177,9 +177,6 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   MemoryHolder& operator=(const MemoryHolder&) = delete;
   ~MemoryHolder() { Close(); }
 
-  // Marks a holder that has no socket to take the beginning of a response. While the pool has room, it is ended only if
-  // it stalls, because it would otherwise lose each response that exceeds a cap before it could read any of it.
-  void SetInProcess() { is_in_process_ = true; }
   // Records that the holder has sent or received `bytes`.
   void RecordTransfer(size_t bytes) { transferred_ += bytes; }
   // Returns true if the holder must not add to `account` until it holds less.
@@ -216,7 +213,6 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   std::function<void()> evict_;               // The function is null once the holder is ending.
   std::optional<std::list<MemoryHolder*>::iterator> position_;
   bool is_evicted_ = false;  // The holder's bytes count as free.
-  bool is_in_process_ = false;
   PerAccount<size_t> held_{};
   PerAccount<size_t> of_streams_{};
   size_t receiving_ = 0;
@@ -244,7 +240,7 @@ class MemoryCharge {
   // Returns true if the buffer may grow by `bytes` that cannot wait. The owner must refuse them otherwise.
   bool Admits(size_t bytes);
 
-  // The next three methods may wait.
+  // The next four methods may wait.
 
   // Charges `bytes` more and returns true if it is this buffer's turn. They count as reserved until they are freed.
   bool Reserve(size_t bytes);
@@ -252,6 +248,8 @@ class MemoryCharge {
   bool MayStart() { return Await(Wish::kStart); }
   // Returns true if the owner may build a large response, or another message of a stream, of about `bytes`.
   bool MayProduce(size_t bytes = 0) { return Await(Wish::kProduce, bytes); }
+  // Returns true if the owner may add a message of about `bytes`. A small one waits only for its own connection.
+  bool MayAdd(size_t bytes) { return bytes <= MemoryBudget::kAllowanceBytes ? MayStart() : MayProduce(bytes); }
 
   // Records that the client has sent all that was reserved. Until then it must keep sending.
   void OnReceived();

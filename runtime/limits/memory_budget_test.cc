@@ -145,17 +145,6 @@ TEST_F(MemoryPoolTest, AMessageThatWouldOverdrawThePoolWaitsForTheOthersToLeave)
   EXPECT_EQ(watcher.wakes, 1);
 }
 
-TEST_F(MemoryBudgetTest, AClientInTheProcessMayExceedTheCapButNotThePool) {
-  Client& reader = Connect();
-  reader.holder->SetInProcess();
-  reader.output.Set(400 * kMiB);
-  clock.Advance(1000);
-  EXPECT_FALSE(reader.is_evicted);
-  reader.output.Set(500 * kMiB);
-  clock.Advance(1000);
-  EXPECT_TRUE(reader.is_evicted);
-}
-
 TEST_F(MemoryPoolTest, AnEvictionOfSmallStalledStreamsMakesRoomForManyWaiters) {
   Client& proxy = Connect();
   while (!budget->is_short(Account::kResponses)) clients.emplace_back(proxy.holder).output.Set(kMiB / 4);

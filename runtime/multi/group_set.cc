@@ -270,6 +270,9 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
   // The port refuses only commands that are too large for any group to replicate.
   DriverOptions any_group = impl.options.replica.driver;
   any_group.requests.command_bytes_max = 0;
+  const auto report = [observer = impl.environment.peers_observer](const absl::Status& why) {
+    if (observer != nullptr) observer->OnTrouble("a client", why);
+  };
   auto port = std::make_unique<ClientPort>(
       impl.environment.scheduler, network,
       ClientPort::FindGroup([&impl](uint64_t group) { return impl.FindForClients(group); }),
@@ -279,7 +282,8 @@ absl::Status GroupSet::ServeClients(Network& network, const std::string& address
                         .command_bytes_max = CommandBytesMax(any_group, {.send_bytes_max = options().send_bytes_max}),
                         .buffer_bytes_max = impl.options.client_buffer_bytes,
                         .clock = &impl.environment.clock,
-                        .election_timeout_micros = any_group.election_timeout_micros});
+                        .election_timeout_micros = any_group.election_timeout_micros,
+                        .on_eviction = report});
   port->SetAccess(impl.MakeAccess());
   if (absl::Status status = port->Listen(); !status.ok()) return status;
   impl.client_port = std::move(port);
@@ -291,6 +295,10 @@ size_t GroupSet::client_calls() const { return impl_->client_port == nullptr ? 0
 
 size_t GroupSet::client_buffer_bytes() const {
   return impl_->client_port == nullptr ? 0 : impl_->client_port->buffer_bytes();
+}
+
+uint64_t GroupSet::client_evictions() const {
+  return impl_->client_port == nullptr ? 0 : impl_->client_port->evictions();
 }
 
 std::string GroupSet::client_address() const {

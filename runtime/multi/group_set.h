@@ -171,6 +171,8 @@ class GroupSet final {
   // These return the number of the clients' unanswered calls, and the bytes that are buffered for clients.
   size_t client_calls() const;
   size_t client_buffer_bytes() const;
+  // Returns the number of clients that have been disconnected for lack of memory.
+  uint64_t client_evictions() const;
   // Passes the administrative requests of clients to `administer` (admin/admin_service.h). While it is null, they are
   // refused. `client` is the common name of the client's certificate.
   using Administer = std::function<void(const std::string& client, std::string_view request, AnswerDone done)>;

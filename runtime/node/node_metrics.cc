@@ -81,12 +81,18 @@ void AddTrafficMetrics(PrometheusText& page, const std::map<NodeId, PeerTraffic>
   }
 }
 
+void AddClientMetrics(PrometheusText& page, uint64_t evictions) {
+  page.Counter("lockstep_client_buffer_evictions_total", "The clients that were disconnected to free memory.");
+  page.Value(static_cast<double>(evictions), {});
+}
+
 std::string MetricsOf(const Group& group) {
   const NodeStatus status = group.status();
   const LabelledStatus member{.labels = {}, .status = &status};
   PrometheusText page;
   AddStatusMetrics(page, std::span(&member, 1));
   AddTrafficMetrics(page, group.traffic());
+  AddClientMetrics(page, group.client_evictions());
   return page.text();
 }
 

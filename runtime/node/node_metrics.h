@@ -25,6 +25,8 @@ struct LabelledStatus {
 // Adds the metrics that describe a member of a group, with one sample for each of `members`.
 void AddStatusMetrics(PrometheusText& page, std::span<const LabelledStatus> members);
 void AddTrafficMetrics(PrometheusText& page, const std::map<NodeId, PeerTraffic>& traffic);
+// Adds the number of clients that the client port has disconnected for lack of memory.
+void AddClientMetrics(PrometheusText& page, uint64_t evictions);
 
 // Returns the metrics that docs/api.md lists.
 std::string MetricsOf(const Group& group);

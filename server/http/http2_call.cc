@@ -353,7 +353,7 @@ size_t Http2Call::unsent_bytes() const {
 }
 
 bool Http2Call::HasRoomFor(size_t bytes) const {
-  if (ended_ || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce(bytes))) return true;
+  if (ended_ || output_.MayAdd(bytes)) return true;
   producer_paused_ = true;
   return false;
 }

@@ -89,6 +89,7 @@ void HttpConnection::WantSend() {
 
 void HttpConnection::Send() {
   asked_ = false;
+  if (has_requests()) used_micros_ = service_.clock.ReadMonotonic().micros;
   while (!is_ended_ && connection_->unsent_bytes() < service_.options.unsent_bytes_max) {
     std::string out;
     if (http2_ != nullptr) {
@@ -162,7 +163,7 @@ bool HttpConnection::has_requests() const {
 
 bool HttpConnection::IsInUse(int64_t now_micros) const {
   constexpr int64_t kRecentMicros = 2'000'000;
-  return has_requests() || ((http1_ != nullptr || http2_ != nullptr) && now_micros - heard_micros_ < kRecentMicros);
+  return has_requests() || (used_micros_.has_value() && now_micros - *used_micros_ < kRecentMicros);
 }
 
 bool HttpConnection::IsIdle(int64_t now_micros, int64_t idle_micros) const {

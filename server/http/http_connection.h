@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -45,7 +46,8 @@ class HttpConnection final : public ConnectionHandler {
   bool is_ended() const { return is_ended_; }
   // Returns true if the client has a request that has not been answered yet.
   bool has_requests() const;
-  // Returns true if it has one, or has just had one.
+  // Returns true if it has one, or has just had one. The next call of a busy client may be on its way, and would fail
+  // with an unknown outcome if the connection were closed, whereas a quiet watch resumes. Pings do not count.
   bool IsInUse(int64_t now_micros) const;
   // Returns when the client was last active.
   int64_t heard_micros() const { return heard_micros_; }
@@ -88,6 +90,8 @@ class HttpConnection final : public ConnectionHandler {
   absl::Status broken_;        // What arrived made no sense: to be closed once that is said.
   int64_t heard_micros_ = 0;   // Unless HTTP/2 is spoken, what the client took counts, too.
   int64_t pinged_micros_ = 0;  // 0: no ping is out.
+  // The connection last had a request at this time.
+  std::optional<int64_t> used_micros_;
 };
 
 }  // namespace lockstep::runtime

@@ -395,6 +395,37 @@ TEST_F(HttpServerTest, IdleConnectionsMakeRoomForOthers) {
   EXPECT_TRUE(silent.closed());
 }
 
+TEST_F(HttpServerTest, AtTheLimitAConnectionThatOnlyPingsGoesFirstAndABusyOneLast) {
+  HttpService limited{.clock = clock,
+                      .scheduler = clock,
+                      .methods = methods,
+                      .pages = service.pages,
+                      .options = {.connections_max = 3},
+                      .counters = {}};
+  HttpServer small(limited);
+  TestClient watches(small);
+  TestClient pings(small);
+  TestClient busy(small);
+  watches.Call("/test.Echo/Later", "");
+  Run(watches);
+  pings.Call("/test.Echo/Once", "");
+  Run(pings);
+  clock.Advance(3'000'000);
+  busy.Call("/test.Echo/Once", "");
+  Run(busy);
+  pings.Ping();
+  Run(pings);
+  TestClient second(small);
+  second.Call("/test.Echo/Later", "");
+  Run(second);
+  EXPECT_TRUE(pings.pipe().closed());
+  EXPECT_FALSE(watches.pipe().closed());
+  TestClient third(small);
+  Run(third);
+  EXPECT_TRUE(watches.pipe().closed());
+  EXPECT_FALSE(busy.pipe().closed());
+}
+
 TEST_F(HttpServerTest, ShutdownLetsCallsEndAndTakesNoMore) {
   TestClient client(server);
   TestClient idle(server);

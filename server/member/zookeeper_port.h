@@ -61,6 +61,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   zookeeper::ReplicaStatus status() const override;
   zookeeper::ReplicaHealth health() const override;
   void Submit(std::string batch, std::function<void(bool is_applied)> done) override;
+  AdmissionQueue* writes() override { return &member_.store.writes(); }
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
   void RunAside(std::function<void()> work, std::function<void()> done) override;
   void ConfirmLeader(std::function<void(bool is_confirmed)> done) override;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/check.h"
+#include "server/rpc/congestion.h"
 
 namespace lockstep::runtime {
 
@@ -80,19 +81,23 @@ std::optional<std::string> MemoryRpc::Take() {
 std::optional<std::vector<std::string>> MemoryRpc::TakePieces() {
   ReleaseStream();
   if (received_.empty()) return std::nullopt;
-  const size_t before = unsent_bytes();
+  const size_t before = backlog_bytes();
   std::vector<std::string> pieces = std::move(received_.front());
   received_.pop_front();
   for (const std::string& piece : pieces) received_bytes_ -= piece.size();
-  if (holder_ != nullptr) holder_->RecordTransfer(before - unsent_bytes());
-  charge_.Set(unsent_bytes());
-  if (before > 0 && unsent_bytes() == 0 && stream_ != nullptr && !ended()) {
-    ++in_stream_;
-    stream_->OnProgress();
-    --in_stream_;
-    ReleaseStream();
-  }
+  if (holder_ != nullptr) holder_->RecordTransfer(before - backlog_bytes());
+  charge_.Set(backlog_bytes());
+  if (before > 0 && backlog_bytes() == 0) ReportProgress();
   return pieces;
+}
+
+void MemoryRpc::ReportProgress() {
+  if (stream_ == nullptr || ended()) return;
+  const std::shared_ptr<MemoryRpc> self = shared_from_this();
+  ++in_stream_;
+  stream_->OnProgress();
+  --in_stream_;
+  ReleaseStream();
 }
 
 std::optional<RpcStatus> MemoryRpc::status() const { return received_.empty() ? status_ : std::nullopt; }
@@ -117,15 +122,18 @@ void MemoryRpc::Finish(RpcStatus status) {
   if (notify_) notify_();
 }
 
-size_t MemoryRpc::unsent_bytes() const { return received_bytes_ > window_bytes ? received_bytes_ - window_bytes : 0; }
+size_t MemoryRpc::unsent_bytes() const {
+  return backlog_bytes() + (ended() || charge_.MayProduce() ? 0 : kCongestedBytes);
+}
+
+bool MemoryRpc::HasRoomFor(size_t bytes) const { return ended() || charge_.MayAdd(bytes); }
 
 void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
-  if (holder_ == nullptr && unsent_bytes() > 0) {
+  if (holder_ == nullptr && backlog_bytes() > 0) {
     holder_ = std::make_shared<MemoryHolder>(budget, [this] { Evict(); });
-    holder_->SetInProcess();
-    charge_ = MemoryCharge(holder_, Account::kResponses);
+    charge_ = MemoryCharge(holder_, Account::kResponses, [this] { ReportProgress(); });
   }
-  charge_.Set(unsent_bytes());
+  charge_.Set(backlog_bytes());
 }
 
 // The stream's object ends once the call has, and nothing of it runs.

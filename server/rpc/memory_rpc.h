@@ -52,10 +52,14 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   void SendPieces(std::vector<std::string> pieces) override;
   void Finish(RpcStatus status) override;
   size_t unsent_bytes() const override;
+  bool HasRoomFor(size_t bytes) const override;
   void ChargeTo(const std::shared_ptr<MemoryBudget>& budget) override;
 
  private:
   explicit MemoryRpc(RpcMetadata metadata) : metadata_(std::move(metadata)) {}
+  // Returns the bytes beyond the window, which count against the budget.
+  size_t backlog_bytes() const { return received_bytes_ > window_bytes ? received_bytes_ - window_bytes : 0; }
+  void ReportProgress();
   void Evict();
   void Abort(RpcStatus status);
   void ReleaseStream();
@@ -67,7 +71,7 @@ class MemoryRpc final : public RpcCall, public std::enable_shared_from_this<Memo
   std::deque<std::vector<std::string>> received_;
   uint64_t received_bytes_ = 0;
   std::shared_ptr<MemoryHolder> holder_;  // The pointer is null until some bytes have been unsent.
-  MemoryCharge charge_;
+  mutable MemoryCharge charge_;
   std::optional<RpcStatus> status_;
   std::function<void()> notify_;
 };

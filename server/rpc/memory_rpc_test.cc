@@ -5,6 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "runtime/memory/memory_clock.h"
+#include "server/rpc/congestion.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -96,6 +99,25 @@ TEST_F(MemoryRpcTest, ASlowClientShowsInTheUnsentBytes) {
   EXPECT_EQ(log, std::vector<std::string>{"progress"});
   call->Cancel();
   EXPECT_EQ(log, (std::vector<std::string>{"progress", "ended", "gone"}));
+}
+
+TEST_F(MemoryRpcTest, AStreamPausesBeforeItOverdrawsTheBudgetAndResumesWhenItsClientReads) {
+  MemoryClock clock;
+  const auto budget = std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(1 << 20, 1000));
+  const auto call = MemoryRpc::Begin(methods, "/test.Echo/Many");
+  call->window_bytes = 0;
+  for (int i = 0; i < 100 && call->unsent_bytes() < kCongestedBytes; ++i) {
+    call->Write(std::string(10'000, 'x'));
+    call->ChargeTo(budget);
+    clock.Advance(1000);
+  }
+  EXPECT_FALSE(call->ended());
+  EXPECT_FALSE(call->HasRoomFor(100'000));
+  while (call->Take().has_value()) clock.Advance(1000);
+  EXPECT_EQ(call->unsent_bytes(), 0u);
+  ASSERT_FALSE(log.empty());
+  EXPECT_EQ(log.back(), "progress");
+  EXPECT_EQ(budget->evictions(), 0u);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "runtime/limits/admission_queue.h"
 #include "runtime/limits/memory_budget.h"
 
 namespace lockstep::runtime {
@@ -25,6 +26,8 @@ class ReplicatedStore {
   virtual void SetLeaderChanged(std::function<void()> changed) = 0;
   // Returns the budget that all of the member's ports share.
   virtual const std::shared_ptr<MemoryBudget>& memory() const = 0;
+  // Returns the queue in which the writes of all ports wait. A source is the number of a connection's MemoryHolder.
+  virtual AdmissionQueue& writes() = 0;
   // Returns the quota that is in force.
   virtual int64_t quota_bytes() const = 0;
 };

@@ -59,6 +59,8 @@ class Channel final : public runtime::ConnectionHandler, public runtime::HalfClo
   size_t unsent_bytes() const { return output_.size() + (connection_ != nullptr ? connection_->unsent_bytes() : 0); }
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;
+  // Returns a number that no other connection of the member has.
+  uint64_t number() const { return holder_->number(); }
   // Returns true if every connection should hold as little of `account` as it can.
   bool is_short(runtime::Account account) const { return holder_->budget().is_short(account); }
   size_t charged_bytes() const { return input_charge_.bytes() + output_charge_.bytes(); }

@@ -281,11 +281,12 @@ runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& 
     return nullptr;
   }
   if (turn_ != nullptr || awaits_turn_) return std::exchange(turn_, nullptr);
-  const runtime::AdmissionQueue::Request request{.source = static_cast<uint64_t>(id_),
+  const runtime::AdmissionQueue::Request request{.source = channel_.number(),
                                                  .bytes = bytes,
                                                  .timeout_micros = int64_t{session_.timeout_millis} * 1000,
                                                  .is_patient = true,
-                                                 .bytes_ahead_max = is_large ? bytes_ahead_max : SIZE_MAX};
+                                                 .bytes_ahead_max = is_large ? bytes_ahead_max : SIZE_MAX,
+                                                 .tag = context_.write_tag};
   if (runtime::AdmissionQueue::Turn turn = context_.writes.TryEnter(request)) return turn;
   awaits_turn_ = true;
   context_.writes.Wait(request, [this, is_alive = lifetime_.alive()](const runtime::AdmissionQueue::Turn& turn) {
@@ -324,8 +325,7 @@ bool ClientConnection::HasRoomFor(const QueuedRequest& queued, const znodes::Req
 bool ClientConnection::is_local_session() const { return is_read_only() && session_.password == kReadOnlyPassword; }
 
 Requester ClientConnection::requester() const {
-  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(),
-          context_.options.response_bytes_max};
+  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(), context_.response_bytes_max()};
 }
 
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {

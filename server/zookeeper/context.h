@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
@@ -54,6 +55,14 @@ class ConnectionOwner {
 };
 
 struct Context {
+  // Returns the size of the largest response. Without a cap on responses, it follows the size of the pool.
+  size_t response_bytes_max() const {
+    const runtime::MemoryLimits& limits = memory->limits();
+    if (limits.caps[runtime::Account::kResponses] < runtime::MemoryLimits::kNone) return options.response_bytes_max;
+    // The largest znode stays readable.
+    return std::min(options.response_bytes_max, std::max(limits.total_bytes / 12, options.request_bytes_max + 1024));
+  }
+
   ConnectionOwner& owner;
   runtime::Clock& clock;
   runtime::Entropy& entropy;
@@ -62,7 +71,8 @@ struct Context {
   Batcher batcher;
   SilenceReporter reporter;
   const std::shared_ptr<runtime::MemoryBudget> memory;
-  runtime::AdmissionQueue writes;
+  runtime::AdmissionQueue& writes;
+  const std::shared_ptr<const void> write_tag = std::make_shared<bool>();  // It marks this port's share of `writes`.
   WatchTable watches;
   EventBatcher events;
   std::vector<char> read_space;

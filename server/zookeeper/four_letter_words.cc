@@ -54,7 +54,7 @@ class Report {
     const znodes::Id super{"super", ""};
     std::string config;
     state_->Read({.op = znodes::OpCode::kGetData, .path = znodes::kConfigPath}, 0, {&super, 1},
-                 options.response_bytes_max, config);
+                 context_.response_bytes_max(), config);
     StrAppend(&out_, "membership: \n", std::string(znodes::JuteReader(config).String()));
   }
 
@@ -137,9 +137,9 @@ class Report {
  private:
   // Appends `text` unless the listing has reached the response size limit. A truncated listing ends with a notice.
   void AppendBounded(std::string& listing, const std::string& text) const {
-    if (listing.size() > context_.options.response_bytes_max) return;
+    if (listing.size() > context_.response_bytes_max()) return;
     listing += text;
-    if (listing.size() > context_.options.response_bytes_max) listing += "(truncated at the response size limit)\n";
+    if (listing.size() > context_.response_bytes_max()) listing += "(truncated at the response size limit)\n";
   }
 
   // Escapes the path, because watched paths are not validated, and a client could use one to forge output lines.

@@ -11,6 +11,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "kvsm/znodes/state.h"
+#include "runtime/limits/admission_queue.h"
 
 namespace lockstep::zookeeper {
 
@@ -64,6 +65,10 @@ class Replica {
   // a small one should not overtake a large one, which would then be proposed again.
   // `done` receives true if the leader has applied the batch, and false if it was refused or its outcome is unknown.
   virtual void Submit(std::string batch, std::function<void(bool is_applied)> done) = 0;
+
+  // Returns the queue in which the writes of the member's other ports wait, or null if the server needs its own. A
+  // source in it is the number of a MemoryHolder.
+  virtual runtime::AdmissionQueue* writes() { return nullptr; }
 
   // Calls `done` with true once state() includes every command that was committed before this call, or with false after
   // a timeout.

@@ -59,6 +59,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
       : replica_(replica),
         report_(std::move(report)),
         started_micros_(clock.ReadMonotonic().micros),
+        own_writes_(clock, scheduler, ToMicros(options.cut_off_millis) / kAdmissionPeriodsPerCutOff,
+                    static_cast<int64_t>(ShareBytes(options) / kShareBytesPerWrite)),
         context_{.owner = *this,
                  .clock = clock,
                  .entropy = entropy,
@@ -70,9 +72,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
                                     [this](int64_t sequence) { OnBatchesLost(sequence); }),
                  .reporter = SilenceReporter(ToMicros(options.lease_millis)),
                  .memory = memory,
-                 .writes = runtime::AdmissionQueue(clock, scheduler,
-                                                   int64_t{options.cut_off_millis} * 1000 / kAdmissionPeriodsPerCutOff,
-                                                   static_cast<int64_t>(ShareBytes(options) / kShareBytesPerWrite)),
+                 .writes = replica.writes() != nullptr ? *replica.writes() : own_writes_,
                  .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max, memory,
                                        [this](ConnectionId id) { EvictWatcher(id); }),
                  .events = EventBatcher(scheduler, [this](ConnectionId id) { return Find(id); }),
@@ -145,6 +145,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   Replica& replica_;
   const DropReporter report_;
   const int64_t started_micros_;
+  runtime::AdmissionQueue own_writes_;  // This queue stands in if the replica has none.
   Context context_;
   OwnedSessions sessions_;
   ReportedSessions reported_;
@@ -578,15 +579,14 @@ Overview Server::Parts::TakeOverview() {
 }
 
 ServerStatistics Server::Parts::statistics() const {
-  ServerStatistics statistics{
-      .connections = static_cast<int64_t>(connections_.size()),
-      .watches = static_cast<int64_t>(context_.watches.watch_count()),
-      .writes_admitted = static_cast<int64_t>(context_.writes.waiting() + context_.writes.in_flight()),
-      .packets_received = context_.traffic.packets_received,
-      .packets_sent = context_.traffic.packets_sent,
-      .connections_dropped = connections_dropped_,
-      .sessions_expired = sessions_expired_,
-      .is_shut_down = is_shut_down_};
+  ServerStatistics statistics{.connections = static_cast<int64_t>(connections_.size()),
+                              .watches = static_cast<int64_t>(context_.watches.watch_count()),
+                              .writes_admitted = context_.write_tag.use_count() - 1,
+                              .packets_received = context_.traffic.packets_received,
+                              .packets_sent = context_.traffic.packets_sent,
+                              .connections_dropped = connections_dropped_,
+                              .sessions_expired = sessions_expired_,
+                              .is_shut_down = is_shut_down_};
   for (const auto& [id, connection] : connections_) {
     statistics.buffer_bytes += static_cast<int64_t>(connection->buffer_bytes());
     statistics.requests_in_flight += static_cast<int64_t>(connection->requests_in_flight());

@@ -791,6 +791,36 @@ TEST(ZooKeeperServerTest, AQuietClientsWriteWaitsForOnlyAPartOfAFlood) {
   EXPECT_EQ(test.tree.zxid(), before + 901);
 }
 
+TEST(ZooKeeperServerTest, WritesWaitInTheQueueOfTheMembersOtherPorts) {
+  TestServer test({}, 1, /*pool_bytes=*/64 << 20);
+  const auto client = test.Open();
+  runtime::AdmissionQueue::Turn other = test.shared_writes.TryEnter({.source = UINT64_MAX, .bytes = 1 << 20});
+  client->Send(Make(OpCode::kCreate, "/a"));
+  test.Run(10);
+  EXPECT_EQ(client->TakeResponses().size(), 0u);
+  EXPECT_EQ(test.server.statistics().writes_admitted, 1);
+  other.reset();
+  test.Run(10);
+  EXPECT_EQ(client->TakeResponses().size(), 1u);
+  EXPECT_EQ(test.server.statistics().writes_admitted, 0);
+}
+
+TEST(ZooKeeperServerTest, TheLimitOnResponsesFollowsThePool) {
+  TestServer test({.request_bytes_max = 100'000}, 1, /*pool_bytes=*/2 << 20);
+  const auto client = test.Open();
+  for (int i = 0; i < 50; ++i) {
+    client->Send(Make(OpCode::kCreate, "/" + std::to_string(i) + std::string(5000, 'p')));
+    test.Run();
+  }
+  ASSERT_EQ(client->TakeResponses().size(), 50u);
+  for (const znodes::Error error : {znodes::Error::kMarshallingError, znodes::Error::kOk}) {
+    client->Send(Make(OpCode::kGetChildren, "/"));
+    test.Run();
+    EXPECT_EQ(client->TakeResponses().at(0).error, error);
+    test.pool->Resize(8 << 20);
+  }
+}
+
 TEST(ZooKeeperServerTest, ClosesConnectionsThatExceedALimit) {
   TestServer test({.response_bytes_max = 100'000,
                    .buffer_bytes_max = 1 << 20,

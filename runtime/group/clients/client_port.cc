@@ -160,7 +160,10 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     if (is_retired_) return;
     size_t bytes = 0;
     for (const SharedBytes& part : parts) bytes += part.size();
-    if (connection_->unsent_bytes() > port_.options_.unsent_bytes_max) return Retire(0);
+    if (connection_->unsent_bytes() > port_.options_.unsent_bytes_max) {
+      port_.budget_->Count(MemoryStrike::kEviction, Account::kResponses);
+      return Retire(0);
+    }
     unsent_bytes_ += bytes;
     ++unsent_messages_;
     has_sent_ = true;
@@ -232,6 +235,13 @@ ClientPort::ClientPort(Scheduler& scheduler, Network& network, Member member, Cl
       options_(std::move(options)),
       budget_(std::make_shared<MemoryBudget>(scheduler, LimitsOf(options_))),
       announce_timer_(scheduler) {
+  // A client whose watch is refused is disconnected too.
+  budget_->SetObserver([on_eviction = options_.on_eviction](MemoryStrike, Account account) {
+    if (on_eviction == nullptr) return;
+    on_eviction(absl::ResourceExhaustedError(
+        absl::StrCat("it was closed, because the clients' ", std::string(kAccountNames[static_cast<size_t>(account)]),
+                     " take too much memory: let clients read their replies, and keep fewer calls and watches open")));
+  });
   if (options_.clock == nullptr) return;
   admission_ = std::make_unique<CallAdmission>(
       *options_.clock, scheduler, options_.election_timeout_micros,
@@ -258,6 +268,8 @@ size_t ClientPort::open_calls() const { return admission_ != nullptr ? admission
 size_t ClientPort::buffer_bytes() const {
   return budget_->used(Account::kRequests) + budget_->used(Account::kResponses);
 }
+
+uint64_t ClientPort::evictions() const { return budget_->evictions() + budget_->refusals(); }
 
 void ClientPort::Accept(std::unique_ptr<Connection> connection) {
   const uint64_t number = next_client_++;

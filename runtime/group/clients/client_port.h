@@ -48,6 +48,8 @@ struct ClientPortOptions {
   // The port measures queueing delays on this clock, which must outlive it. Without one, every call starts at once.
   const Clock* clock = nullptr;
   int64_t election_timeout_micros = 250'000;  // The port's target latency follows from this.
+  // If this is set, it is told whenever a client is disconnected for lack of memory, with the remedy.
+  std::function<void(const absl::Status& why)> on_eviction = nullptr;
 };
 
 class ClientPort {
@@ -93,6 +95,8 @@ class ClientPort {
   // These return the number of unanswered calls, and the bytes of calls and replies that the port buffers.
   size_t open_calls() const;
   size_t buffer_bytes() const;
+  // Returns the number of clients that have been disconnected for lack of memory.
+  uint64_t evictions() const;
 
  private:
   class ClientConnection;

@@ -36,7 +36,8 @@ TEST(ClientPortTest, AllocatesNoLargeFrameBeforeTheHello) {
 }
 
 TEST(ClientPortTest, UnfinishedCallsOfAllClientsShareOneBudget) {
-  TestPort port({.buffer_bytes_max = 64 * kMiB});
+  int reports = 0;
+  TestPort port({.buffer_bytes_max = 64 * kMiB, .on_eviction = [&reports](const absl::Status&) { ++reports; }});
   std::vector<std::shared_ptr<TestPeer>> peers;
   for (int i = 0; i < 100; ++i) {
     peers.push_back(OpenAndGreet(port));
@@ -52,6 +53,7 @@ TEST(ClientPortTest, UnfinishedCallsOfAllClientsShareOneBudget) {
     rest.remove_prefix(sender->Send(rest));
   }
   EXPECT_EQ(port.calls(), 1) << "stalled clients make room";
+  EXPECT_EQ(reports, std::ranges::count_if(peers, [](const auto& peer) { return peer->handler == nullptr; }));
 }
 
 TEST(ClientPortTest, ManyClientsWithLargeCallsTakeTurns) {

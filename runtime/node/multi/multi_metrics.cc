@@ -89,6 +89,7 @@ std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const W
   AddLogMetrics(page, groups.log().stats());
   AddTransportMetrics(page, groups.transport().statistics());
   AddTrafficMetrics(page, groups.transport().peers().traffic());
+  AddClientMetrics(page, groups.client_evictions());
   AddCounter(page, "lockstep_balanced_leaders_total", "The leaderships given away for balance.",
              placement.leaders_given);
   AddCounter(page, "lockstep_moved_replicas_total", "The moves that this process completed.",

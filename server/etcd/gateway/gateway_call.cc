@@ -191,7 +191,7 @@ size_t GatewayCall::unsent_bytes() const {
 }
 
 bool GatewayCall::HasRoomFor(size_t bytes) const {
-  if (ended() || (bytes <= MemoryBudget::kAllowanceBytes ? output_.MayStart() : output_.MayProduce(bytes))) return true;
+  if (ended() || output_.MayAdd(bytes)) return true;
   owes_progress_ = true;
   return false;
 }

@@ -258,6 +258,8 @@ const std::map<uint64_t, etcdserverpb::Member>& Services::members() const {
 
 const std::shared_ptr<MemoryBudget>& Services::memory() const { return parts_->context.options.memory; }
 
+AdmissionQueue& Services::writes() { return parts_->context.submitter.admission(); }
+
 int64_t Services::quota_bytes() const { return parts_->context.quota.limit(); }
 
 ServiceFigures Services::figures() const {

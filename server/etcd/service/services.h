@@ -80,6 +80,7 @@ class Services final : public ReplicatedStore {
   void SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done) override;
   void AwaitFresh(std::function<void(bool is_fresh)> done) override;
   bool is_open() const override;
+  AdmissionQueue& writes() override;
   void SetLeaderChanged(std::function<void()> changed) override;
   const std::shared_ptr<MemoryBudget>& memory() const override;
   int64_t quota_bytes() const override;

@@ -79,6 +79,7 @@ class Submitter final : private RequestRouter::Protocol {
   void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
   bool MayAwait(const Command& command) const;
+  AdmissionQueue& admission() { return admission_; }
   const AdmissionQueue& admission() const { return admission_; }
   size_t open() const { return router_.open(); }
   uint64_t failed() const { return router_.failed(); }

@@ -102,10 +102,14 @@ void TestClient::StartReading() {
   if (handler != nullptr) handler->OnProgress();
 }
 
-TestServer::TestServer(const Options& options, uint64_t seed)
-    : entropy(seed), server(clock, clock, entropy, *this, options, [this](std::string_view, const absl::Status& why) {
-        drops.push_back(why);
-      }) {}
+TestServer::TestServer(const Options& options, uint64_t seed, size_t pool_bytes)
+    : entropy(seed),
+      pool(pool_bytes == 0
+               ? nullptr
+               : std::make_shared<runtime::MemoryBudget>(clock, runtime::MemoryLimits{.total_bytes = pool_bytes})),
+      server(
+          clock, clock, entropy, *this, options,
+          [this](std::string_view, const absl::Status& why) { drops.push_back(why); }, pool) {}
 
 std::shared_ptr<TestClient> TestServer::Connect(std::shared_ptr<TestClient> client) {
   if (client == nullptr) client = std::make_shared<TestClient>();

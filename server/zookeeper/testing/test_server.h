@@ -63,8 +63,9 @@ class TestServer final : private Replica {
     int64_t log_millis = 0;
   };
 
-  // Servers that apply one log need different seeds.
-  explicit TestServer(const Options& options = {}, uint64_t seed = 1);
+  // Servers that apply one log need different seeds. If `pool_bytes` is not 0, the server shares `pool` and
+  // `shared_writes` with the test, as it would with the other ports of a member.
+  explicit TestServer(const Options& options = {}, uint64_t seed = 1, size_t pool_bytes = 0);
 
   // Accepts a connection from `client`, or from a new client if it is null.
   std::shared_ptr<TestClient> Connect(std::shared_ptr<TestClient> client = nullptr);
@@ -93,12 +94,15 @@ class TestServer final : private Replica {
   std::function<void()> between_slices;
   std::vector<absl::Status> drops;
   runtime::MemoryEntropy entropy;
+  const std::shared_ptr<runtime::MemoryBudget> pool;
+  runtime::AdmissionQueue shared_writes{clock, clock, 250'000, /*usual_window=*/4, /*is_fixed=*/true};
   Server server;
 
  private:
   const znodes::State* state() const override { return &tree; }
   ReplicaStatus status() const override { return replica_status; }
   void Submit(std::string batch, std::function<void(bool)> done) override;
+  runtime::AdmissionQueue* writes() override { return pool != nullptr ? &shared_writes : nullptr; }
   void AwaitFresh(std::function<void(bool)> done) override { awaiting_fresh.push_back(std::move(done)); }
   void RunAside(std::function<void()> work, std::function<void()> done) override {
     aside.emplace_back([work = std::move(work), done = std::move(done)] {

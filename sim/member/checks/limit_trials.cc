@@ -163,7 +163,7 @@ void TryWatchLimit(Trial& trial) {
 void TryConnectionLimit(Trial& trial) {
   const int64_t limit = trial.context.world.choices.Between(3, 8);
   trial.Configure([=](runtime::Settings& settings) { settings.client_connections_max = limit; });
-  // Another client's connection counts as being in use for two seconds after its last call.
+  // The trial's earlier connections fall idle, so they must make room first, although they answer pings.
   trial.Sleep(2'000'000);
   const Host& host = trial.AnyMember();
   std::list<Stream> streams;
