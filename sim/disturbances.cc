@@ -88,7 +88,11 @@ Disturbances::Groups Disturbances::Survey() const {
 void Disturbances::Wait(int64_t micros) {
   for (const int64_t end = world_.now + micros; world_.now < end && !is_over();) {
     const int64_t next = std::min(end, world_.now + 1 + timeout_micros_ / kSurveysPerTimeout);
-    while (world_.now < next && !is_over()) stack_.step();
+    while (world_.now < next && !is_over()) {
+      const bool was_mixed = disturbance_.is_mixed;
+      stack_.step();
+      if (disturbance_.is_mixed && !was_mixed) WithdrawForecasts();
+    }
     if (!is_over() && !watched_.empty()) CheckForecasts();
   }
 }
@@ -236,6 +240,15 @@ void Disturbances::AssignDuties() {
   }
 }
 
+void Disturbances::WithdrawForecasts() {
+  if (std::exchange(is_predicted_, false)) Take(world_, Excuse::kNoForecast);
+  watched_.clear();
+  survivors_ = 0;
+  disturbance_.duties = {};
+  disturbance_.is_outage = true;
+  ++disturbance_.outages;
+}
+
 void Disturbances::HandOverBesideStall() {
   Wait(timeout_micros_);
   Groups earlier = Survey();
@@ -259,7 +272,8 @@ void Disturbances::HandOverBesideStall() {
       Wait(timeout_micros_ / 2);
       Exercise(world_, "handover beside a stall");
       const uint32_t leader = Survey()[member.group].lineup.leader;
-      if (is_over() || (leader != 0 && leader != member.server && leader != before)) continue;
+      if (is_over() || disturbance_.is_mixed) return;
+      if (leader != 0 && leader != member.server && leader != before) continue;
       FailPromise(world_, "SuccessorServes", before,
                   absl::StrCat(InGroup(member.group), "HandOver should choose a voter other than server ",
                                member.server, ", whose state machine hangs, but the leader is now server ", leader));
@@ -272,7 +286,7 @@ void Disturbances::AwaitAdaptation() {
   Wait(kBurstsToAdapt * disturbance_.burst_micros);
   const Groups adapted = Survey();
   Wait(disturbance_.begin_micros + disturbance_.micros - world_.now);
-  if (is_over() || stack_.moves_leaders || has_lasting_fault_) return;
+  if (is_over() || stack_.moves_leaders || has_lasting_fault_ || disturbance_.is_mixed) return;
   Exercise(world_, "long bursts");
   for (const Member& member : stack_.members()) {
     if (member.state == nullptr || member.estimates.timeout_micros > disturbance_.burst_micros) continue;

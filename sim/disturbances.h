@@ -83,6 +83,8 @@ class Disturbances {
   void DrawDuration();
   void Strike();
   void AssignDuties();
+  // A fault of another kind, such as that of a repetition (rare_moments.h), has joined the disturbance.
+  void WithdrawForecasts();
   void HandOverBesideStall();
   void AwaitAdaptation();
 
