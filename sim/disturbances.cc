@@ -116,12 +116,16 @@ void Disturbances::CheckForecasts() {
     }
     if (now.serves && now.term > before.term) return true;
     Term elections = 1;
+    bool has_yielded = false;
     for (const Member& member : stack_.members()) {
-      if (member.group == id && member.state != nullptr && member.state->current_term > before.term)
+      if (member.group != id || member.state == nullptr) continue;
+      has_yielded |= before.forecast.has_deaf_rival && member.state->deferred_term > before.term;
+      if (member.state->current_term > before.term)
         elections =
             std::max(elections, member.state->current_term - before.term +
                                     (member.state->role == Role::kCandidate && now.term <= before.term ? 1 : 0));
     }
+    if (has_yielded) ++elections;
     const int64_t repeated = static_cast<int64_t>(std::min(elections, kElectionsPerFailoverMax) - 1);
     const int64_t micros_max =
         before.unaware_micros + before.forecast.failover_micros + repeated * 2 * disturbance_.timeout_micros_max;

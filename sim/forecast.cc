@@ -76,6 +76,7 @@ Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbanc
   if (harm == Harm::kStall) return within(4 * timeout, "stalled leader");
   Forecast forecast =
       harm == Harm::kCut && is_heard ? within(4 * timeout, "deaf leader") : within(2 * timeout, "silent leader");
+  forecast.has_deaf_rival = harm == Harm::kCut && is_heard;
   // The heartbeats that a cut has held back begin the timers again, even if their sender has stepped down.
   if (harm == Harm::kCut && disturbance.micros < forecast.failover_micros)
     forecast.failover_micros += disturbance.micros;

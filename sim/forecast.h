@@ -32,6 +32,8 @@ struct Forecast {
   ServerSet survivors = 0;        // Calls through these servers succeed, and wait only for a leader.
   ServerSet delayed = 0;          // Calls through these succeed too, but may wait until the disturbance has ended.
   const char* witness = nullptr;  // This names the promise that the forecast puts to the test (promises.h).
+  // The former leader asks for pre-votes, but hears no answer. Yielding to it wastes a round, as a split vote does.
+  bool has_deaf_rival = false;
 };
 
 // Returns true if a disturbance of this kind is one event, after which no random fault may strike.
