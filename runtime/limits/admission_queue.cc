@@ -69,11 +69,12 @@ AdmissionQueue::Turn AdmissionQueue::TryEnter(const Request& request) {
   if (is_idle() && now - last_finish_micros_ >= election_timeout_micros_) {
     window_ = proven_window_ = usual_window_;
     wasted_in_a_row_ = 0;
+    earned_bytes_ = 0;
   }
   // Sources without waiting requests may use an eighth of the window out of turn.
   const bool overtakes = !lines_.empty() && overtaking_ + CostOf(request) <= window_ / 8 &&
                          !lines_.contains(request.source) && request.bytes_ahead_max == SIZE_MAX;
-  const bool is_full = in_flight_ >= window_ || bytes_in_turn_ > request.bytes_ahead_max;
+  const bool is_full = in_flight_ >= window_ || HasTooMuchAhead(request);
   if (!overtakes && (is_full || !lines_.empty())) return nullptr;
   const bool is_probe = lines_.empty() && places_ < kRequestsMin;
   Turn turn = std::make_shared<Place>(*this, request, now + request.timeout_micros, now);
@@ -98,6 +99,10 @@ void AdmissionQueue::Wait(const Request& request, Resume resume) {
   expiry_timer_.Set(target_micros(), [this] { Expire(); });
 }
 
+bool AdmissionQueue::HasTooMuchAhead(const Request& request) const {
+  return bytes_in_turn_ > earned_bytes_ && bytes_in_turn_ - earned_bytes_ > request.bytes_ahead_max;
+}
+
 void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
   const int64_t cost = place.cost_;
   const int64_t now = last_finish_micros_ = this->now();
@@ -110,6 +115,13 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
     SetIdleLatency(std::min(latency, place.is_probe_ ? 2 * idle_latency_micros_ + 1000 : idle_latency_micros_));
   } else {
     CountLoss(place.request_.source);
+  }
+  if (const Request& request = place.request_; request.bytes_ahead_max != SIZE_MAX) {
+    if (!is_delivered || latency > request.prompt_micros) {
+      earned_bytes_ -= std::min(earned_bytes_, request.bytes / 2);
+    } else if (!lines_.empty()) {
+      earned_bytes_ = std::min(earned_bytes_ + request.bytes, static_cast<size_t>(window_));
+    }
   }
   const bool is_slow = latency > 3 * idle_latency_micros_ + target_micros();
   if (is_delivered && !is_slow) {
@@ -178,7 +190,7 @@ void AdmissionQueue::ResumeWaiters() {
     const bool has_expired = HasExpired(next->second, now);
     if (!has_expired) {
       // The next request that finishes resumes the waiters.
-      if (bytes_in_turn_ > next->second.request.bytes_ahead_max) return;
+      if (HasTooMuchAhead(next->second.request)) return;
       auto rank = ranks_.extract(line.rank);
       rank.key() += CostOf(next->second.request);
       line.rank = ranks_.insert(std::move(rank));

@@ -40,6 +40,8 @@ class AdmissionQueue {
     bool is_ordered = false;
     // The request starts only while at most this many bytes are in flight. When its turn has come, the others wait too.
     size_t bytes_ahead_max = SIZE_MAX;
+    // While such requests finish within this time and others wait, that bound doubles with each round trip.
+    int64_t prompt_micros = 0;
     // The queue keeps a copy while the request waits or has a Place, so that one of its users can count its own.
     std::shared_ptr<const void> tag = nullptr;
   };
@@ -106,6 +108,7 @@ class AdmissionQueue {
   int64_t now() const { return clock_.ReadMonotonic().micros; }
   int64_t target_micros() const;
   int64_t CostOf(const Request& request) const;
+  bool HasTooMuchAhead(const Request& request) const;
   void Finish(const Place& place, bool is_delivered);
   void CountLoss(uint64_t source);
   void ResumeWaitersSoon();
@@ -126,6 +129,7 @@ class AdmissionQueue {
   int64_t in_flight_ = 0;
   int64_t overtaking_ = 0;    // This part of `in_flight_` has overtaken waiting requests.
   size_t bytes_in_turn_ = 0;  // The requests in flight that have not overtaken any have this size.
+  size_t earned_bytes_ = 0;   // Prompt answers have raised each Request::bytes_ahead_max by this much.
   size_t places_ = 0;
   size_t waiting_ = 0;
   int64_t last_finish_micros_ = 0;

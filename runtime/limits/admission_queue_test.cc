@@ -196,6 +196,31 @@ TEST(AdmissionQueueTest, ServesAfterTheClockHasSteppedBack) {
   EXPECT_EQ(node.Burst(10, /*latency_micros=*/1000), 10);
 }
 
+TEST(AdmissionQueueTest, LargeRequestsShareTheSyncsOfASlowDiskButDoNotFillASlowLink) {
+  for (const bool is_link_slow : {false, true}) {
+    Node node;
+    int64_t latency_max = 0;
+    const auto link = node.Log(10);
+    node.finish_micros = [&] {
+      const int64_t micros = is_link_slow ? link() : node.clock.now_micros() + 200'000;
+      latency_max = std::max(latency_max, micros - node.clock.now_micros());
+      return micros;
+    };
+    const int64_t begun = node.clock.now_micros();
+    for (uint64_t source = 1; source <= 100; ++source) {
+      node.Ask({.source = source,
+                .bytes = 300'000,
+                .is_patient = true,
+                .bytes_ahead_max = 200'000,
+                .prompt_micros = 500'000});
+    }
+    ASSERT_TRUE(node.clock.RunUntil([&node] { return node.queue.is_idle(); }, 60 * kTimeoutMicros));
+    EXPECT_EQ(node.answered.size(), 100U);
+    EXPECT_LE(latency_max, 1'100'000);
+    EXPECT_LE(node.clock.now_micros() - begun, is_link_slow ? 10'100'000 : 3'000'000);
+  }
+}
+
 TEST(AdmissionQueueTest, ARequestThatNeedsAShortLogGetsItsTurnInAFlood) {
   Node node;
   node.finish_micros = node.Log(10'000);

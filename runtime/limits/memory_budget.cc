@@ -129,6 +129,7 @@ bool MemoryBudget::is_overcommitted() const {
 
 void MemoryBudget::Book(MemoryHolder* holder, Account account, size_t growth) {
   if (holder != nullptr) {
+    if (account == Account::kResponses && holder->held_[account] == 0) holder->last_transfer_ = transfers_;
     allowed_ -= holder->allowed_bytes();
     holder->held_[account] += growth;
     allowed_ += holder->allowed_bytes();
@@ -221,8 +222,11 @@ void MemoryBudget::EvictSoonIfOverdrawn() {
 }
 
 void MemoryBudget::EvictOverdrawn() {
-  const auto unread_bytes = [](const MemoryHolder& holder) { return holder.Owed(Account::kResponses); };
-  Evict(Account::kResponses, unread_bytes, [this] { return is_overdrawn(); });
+  static constexpr uint64_t kAgeMax = 1 << 20;
+  const auto unread_weight = [this](const MemoryHolder& holder) {
+    return holder.Owed(Account::kResponses) * (1 + std::min(transfers_ - holder.last_transfer_, kAgeMax));
+  };
+  Evict(Account::kResponses, unread_weight, [this] { return is_overdrawn(); });
   const auto all_bytes = [](const MemoryHolder& holder) {
     return std::accumulate(holder.held_.begin(), holder.held_.end(), size_t{0});
   };

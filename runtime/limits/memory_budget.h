@@ -10,7 +10,8 @@
 // 2. While something waits, the holders that have stalled are ended, the largest first.
 // 3. Whatever cannot wait is refused once it would leave too little for the others.
 //
-// The data and a response that exists cannot be refused. If they overdraw the pool, the largest holder is ended.
+// The data and a response that exists cannot be refused. If they overdraw the pool, holders are ended: first those
+// that have left the most unread for the longest, and then the largest.
 //
 // All calls must come from the event loop's thread. Holders and charges keep the budget alive.
 #ifndef LOCKSTEP_RUNTIME_LIMITS_MEMORY_BUDGET_H_
@@ -157,6 +158,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   size_t total_ = 0;
   std::list<MemoryHolder*> holders_;
   uint64_t last_holder_ = 0;
+  uint64_t transfers_ = 0;  // This count stands in for a clock.
   uint64_t refusals_ = 0;
   uint64_t evictions_ = 0;
   bool will_wake_ = false;
@@ -178,7 +180,10 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   ~MemoryHolder() { Close(); }
 
   // Records that the holder has sent or received `bytes`.
-  void RecordTransfer(size_t bytes) { transferred_ += bytes; }
+  void RecordTransfer(size_t bytes) {
+    transferred_ += bytes;
+    last_transfer_ = ++budget_->transfers_;
+  }
   // Returns true if the holder must not add to `account` until it holds less.
   bool is_congested(Account account) const {
     return held(account) > MemoryBudget::kAllowanceBytes && budget_->is_short(account);
@@ -218,6 +223,7 @@ class MemoryHolder : public std::enable_shared_from_this<MemoryHolder> {
   size_t receiving_ = 0;
   size_t transferred_ = 0;  // Counts the bytes since `stalled_ticks_` was 0.
   int stalled_ticks_ = 0;
+  uint64_t last_transfer_ = 0;  // The budget had counted this many when the holder last transferred, or began to owe.
 };
 
 // A MemoryCharge counts one buffer against an account until it is destroyed. Without a budget, it allows everything.

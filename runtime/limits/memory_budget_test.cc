@@ -173,6 +173,15 @@ TEST_F(MemoryPoolTest, GrowingDataOrAShrinkingPoolTakesBackFromTheLargestHolderA
   EXPECT_EQ(strikes, std::vector(2, Account::kData));
 }
 
+TEST_F(MemoryPoolTest, AShrinkingPoolSparesTheClientThatReads) {
+  for (int i = 0; i < 3; ++i) Connect().output.Set((100 - i) * kMiB);
+  clients[0].holder->RecordTransfer(1000);
+  budget->Resize(150 * kMiB);
+  clock.Advance(0);
+  EXPECT_FALSE(clients[0].is_evicted);
+  EXPECT_TRUE(clients[1].is_evicted && clients[2].is_evicted);
+}
+
 TEST_F(MemoryBudgetTest, AnUnreadStreamHoldsBackOnlyItselfUntilItDrains) {
   Client& slow = Connect();
   slow.output.Set(8 * kMiB);

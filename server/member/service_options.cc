@@ -24,9 +24,9 @@ bool QuotaFollowsMemory(const Settings& settings) {
 }
 
 const char* RemedyForLargeStore(const Settings& settings) {
-  return settings.keeps_on_disk
-             ? "give this member more memory, or delete znodes and leases"
-             : "give this member three times the store's size and 100 MiB, or start it with --storage-engine=disk";
+  return settings.keeps_on_disk ? "give this member more memory, or delete znodes and leases"
+                                : "give this member three times the store's size and 100 MiB, or start it with "
+                                  "--storage-engine=disk, which moves etcd's keys to the disk";
 }
 
 absl::Status CannotHoldStore(const Settings& settings) {

@@ -273,7 +273,8 @@ void ClientConnection::SubmitWrites() {
 
 runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
   // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
-  // lease. So it waits until the lease is being renewed, and few bytes are ahead of it.
+  // lease. So it waits until the lease is being renewed, and no more is ahead of it than has lately been carried in a
+  // fraction of the lease.
   const bool is_large = write.body.size() > kLargeBytes;
   const size_t bytes_ahead_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
   if (is_large && !context_.batcher.lease().is_renewing()) {
@@ -286,6 +287,7 @@ runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& 
                                                  .timeout_micros = int64_t{session_.timeout_millis} * 1000,
                                                  .is_patient = true,
                                                  .bytes_ahead_max = is_large ? bytes_ahead_max : SIZE_MAX,
+                                                 .prompt_micros = int64_t{context_.options.lease_millis} * 1000 / 3,
                                                  .tag = context_.write_tag};
   if (runtime::AdmissionQueue::Turn turn = context_.writes.TryEnter(request)) return turn;
   awaits_turn_ = true;
@@ -325,7 +327,8 @@ bool ClientConnection::HasRoomFor(const QueuedRequest& queued, const znodes::Req
 bool ClientConnection::is_local_session() const { return is_read_only() && session_.password == kReadOnlyPassword; }
 
 Requester ClientConnection::requester() const {
-  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(), context_.response_bytes_max()};
+  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(), context_.response_bytes_max(),
+          context_.is_response_limit_for_memory() ? context_.memory.get() : nullptr};
 }
 
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
@@ -547,8 +550,9 @@ void ClientConnection::CheckDeadline(int64_t now_micros) {
   }
   AwaitFresh();
   channel_.Reapportion();
-  // The client's pings are behind a frame that the server does not read yet.
-  if (channel_.awaits_room()) is_active_ = true;
+  // The client's pings are behind a frame that the server does not read yet, or behind writes that it has yet to serve.
+  const bool awaits_write = is_read_paused_ && !queue_.empty() && queue_.front().is_write();
+  if (channel_.awaits_room() || (awaits_write && !channel_.is_backed_up())) is_active_ = true;
   if (stage_ == Stage::kServing && is_read_only()) {
     if (is_active_) deadline_micros_ = now_micros + int64_t{session_.timeout_millis} * 1000;
     if (now_micros >= deadline_micros_) return Close(absl::OkStatus());

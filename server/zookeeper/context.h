@@ -55,13 +55,13 @@ class ConnectionOwner {
 };
 
 struct Context {
-  // Returns the size of the largest response. Without a cap on responses, it follows the size of the pool.
+  // Returns the size of the largest response. Building one takes up to three times its size. The largest znode always
+  // stays readable.
   size_t response_bytes_max() const {
-    const runtime::MemoryLimits& limits = memory->limits();
-    if (limits.caps[runtime::Account::kResponses] < runtime::MemoryLimits::kNone) return options.response_bytes_max;
-    // The largest znode stays readable.
-    return std::min(options.response_bytes_max, std::max(limits.total_bytes / 12, options.request_bytes_max + 1024));
+    const size_t of_pool = std::max(memory->scale(runtime::Account::kResponses), options.request_bytes_max + 1024);
+    return std::min(options.response_bytes_max, of_pool);
   }
+  bool is_response_limit_for_memory() const { return response_bytes_max() < options.response_bytes_max; }
 
   ConnectionOwner& owner;
   runtime::Clock& clock;

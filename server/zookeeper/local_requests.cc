@@ -46,6 +46,8 @@ class Execution {
     const size_t response = BeginResponse(xid, state_.zxid(), out_);
     const Error error = AppendBody(request);
     if (error != Error::kOk) rest_.clear();
+    if (error == Error::kMarshallingError && requester_.short_budget != nullptr)
+      requester_.short_budget->Count(runtime::MemoryStrike::kRefusal, runtime::Account::kResponses);
     size_t rest_bytes = 0;
     for (const std::string& block : rest_) rest_bytes += block.size();
     EndResponse(response, error, out_, rest_bytes);

@@ -20,6 +20,7 @@ struct Requester {
   znodes::SessionId session = 0;
   znodes::Identities identities;
   size_t response_bytes_max = 0;
+  runtime::MemoryBudget* short_budget = nullptr;  // If this is set, it counts a larger response as its refusal.
 };
 
 // Executes `request`, and appends its response. For a setWatches, the events that fire at once precede the response.

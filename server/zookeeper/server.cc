@@ -204,7 +204,7 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection, bool
 
 void Server::Parts::EvictWatcher(ConnectionId id) {
   if (ClientConnection* const connection = Find(id))
-    connection->Close(absl::ResourceExhaustedError("the data needed the memory of the client's watches; add memory"));
+    connection->Close(absl::ResourceExhaustedError("the pool no longer has room for the client's watches; add memory"));
 }
 
 ClientConnection* Server::Parts::Find(ConnectionId id) const {

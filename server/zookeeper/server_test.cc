@@ -805,8 +805,34 @@ TEST(ZooKeeperServerTest, WritesWaitInTheQueueOfTheMembersOtherPorts) {
   EXPECT_EQ(test.server.statistics().writes_admitted, 0);
 }
 
+TEST(ZooKeeperServerTest, ASessionLastsWhileItsPingsAreBehindAWriteThatWaitsForItsTurn) {
+  TestServer test({.buffer_bytes_max = 4 << 20}, 1, /*pool_bytes=*/64 << 20);
+  const auto client = test.Open({.timeout_millis = 4000});
+  runtime::AdmissionQueue::Turn other = test.shared_writes.TryEnter({.source = UINT64_MAX, .bytes = 1 << 20});
+  client->Send(Make(OpCode::kSetData, "/", std::string(500'000, 'x')));
+  test.Run(10'000);
+  ASSERT_TRUE(client->is_read_paused);
+  other.reset();
+  test.Run(10);
+  EXPECT_EQ(client->TakeResponses().size(), 1u);
+  EXPECT_EQ(test.server.statistics().sessions_expired, 0);
+}
+
+TEST(ZooKeeperServerTest, ThePoolIsChargedOnceForAPathThatManyClientsWatch) {
+  TestServer test({}, 1, /*pool_bytes=*/64 << 20);
+  const std::string path = "/" + std::string(5000, 'p');
+  for (int i = 0; i < 20; ++i) test.Open()->Send(Watching(OpCode::kExists, path));
+  test.Run();
+  EXPECT_EQ(test.server.statistics().watches, 20);
+  EXPECT_GT(test.pool->used(runtime::Account::kWatches), path.size());
+  EXPECT_LT(test.pool->used(runtime::Account::kWatches), 2 * path.size());
+  test.Open()->Send(Make(OpCode::kCreate, path));
+  test.Run();
+  EXPECT_EQ(test.pool->used(runtime::Account::kWatches), 0u);
+}
+
 TEST(ZooKeeperServerTest, TheLimitOnResponsesFollowsThePool) {
-  TestServer test({.request_bytes_max = 100'000}, 1, /*pool_bytes=*/2 << 20);
+  TestServer test({.request_bytes_max = 100'000}, 1, /*pool_bytes=*/800'000);
   const auto client = test.Open();
   for (int i = 0; i < 50; ++i) {
     client->Send(Make(OpCode::kCreate, "/" + std::to_string(i) + std::string(5000, 'p')));
@@ -817,6 +843,7 @@ TEST(ZooKeeperServerTest, TheLimitOnResponsesFollowsThePool) {
     client->Send(Make(OpCode::kGetChildren, "/"));
     test.Run();
     EXPECT_EQ(client->TakeResponses().at(0).error, error);
+    EXPECT_EQ(test.pool->refusals(), 1u);
     test.pool->Resize(8 << 20);
   }
 }

@@ -9,10 +9,14 @@ namespace {
 
 using znodes::EventType;
 
-// This estimates the bytes of memory that one watch uses: three map nodes, if its path has no other watcher.
-constexpr size_t kBytesPerWatch = 240;
+// A watch takes two map nodes, and a watched path a third.
+constexpr size_t kBytesPerWatch = 96;
+constexpr size_t kBytesPerPath = 144;
 
-size_t BytesOf(std::string_view path) { return kBytesPerWatch + path.size(); }
+size_t PathBytes(std::string_view path) { return kBytesPerPath + path.size(); }
+
+// The table's own limits count each watch as if its path had no other, so that they do not depend on other clients.
+size_t BytesOf(std::string_view path) { return kBytesPerWatch + PathBytes(path); }
 
 WatchModes ModesFiredBy(EventType type) {
   if (type == EventType::kDeleted) return kWatchAny;
@@ -30,14 +34,16 @@ bool WatchTable::Add(ConnectionId connection, std::string_view path, WatchModes 
       const auto holder = std::make_shared<runtime::MemoryHolder>(memory_, [this, connection] { evict_(connection); });
       watcher.charge = runtime::MemoryCharge(holder, runtime::Account::kWatches);
     }
-    const size_t own_bytes = watcher.charge.bytes() + BytesOf(path);
-    if (own_bytes > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max_ ||
-        !watcher.charge.Admits(BytesOf(path))) {
+    const size_t path_bytes = paths_.contains(path) ? 0 : PathBytes(path);
+    if (watcher.bytes + BytesOf(path) > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max_ ||
+        !watcher.charge.Admits(kBytesPerWatch + path_bytes)) {
       if (is_new) watchers_.erase(at);
       return false;
     }
     watcher.paths.insert(paths_.try_emplace(std::string(path)).first->first);
-    watcher.charge.Set(own_bytes);
+    watcher.charge.Set(watcher.paths.size() * kBytesPerWatch);
+    paths_charge_.Set(paths_charge_.bytes() + path_bytes);
+    watcher.bytes += BytesOf(path);
     bytes_ += BytesOf(path);
     ++watch_count_;
   }
@@ -69,7 +75,8 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
 
   const auto watcher = watchers_.find(connection);
   watcher->second.paths.erase(path);
-  watcher->second.charge.Set(watcher->second.charge.bytes() - BytesOf(path));
+  watcher->second.charge.Set(watcher->second.paths.size() * kBytesPerWatch);
+  watcher->second.bytes -= BytesOf(path);
   if (watcher->second.paths.empty()) watchers_.erase(watcher);
   bytes_ -= BytesOf(path);
   --watch_count_;
@@ -77,6 +84,7 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
   watched->second.erase(watch);
   if (!watched->second.empty()) return;
   if (std::ranges::count(ancestors_, &*watched) > 0) ancestors_.clear();
+  paths_charge_.Set(paths_charge_.bytes() - PathBytes(path));
   paths_.erase(watched);
 }
 

@@ -64,6 +64,7 @@ class WatchTable {
   struct Watcher {
     std::set<std::string_view> paths;  // The views point into the keys of `paths_`.
     runtime::MemoryCharge charge;
+    size_t bytes = 0;  // This much counts against the limit of the connection.
   };
 
   // Returns, in order, the connections that have a recursive watch on an ancestor of `path`.
@@ -74,6 +75,7 @@ class WatchTable {
   const std::shared_ptr<runtime::MemoryBudget> memory_;
   const std::function<void(ConnectionId)> evict_;
   Paths paths_;
+  runtime::MemoryCharge paths_charge_{memory_, runtime::Account::kWatches};
   std::map<ConnectionId, Watcher> watchers_;
   size_t bytes_ = 0;
   size_t watch_count_ = 0;
