@@ -158,6 +158,8 @@ class Engine {
   virtual bool CompactSome(Revision revision, const Slice& slice) = 0;
   // Goes on forgetting, for about so many versions. Changes nothing that can be seen; false: there is nothing to do.
   virtual bool Collect(size_t versions_max) = 0;
+  // Returns true while the commands may be those that a start applies again. Their caller should not call Collect then.
+  virtual bool may_be_replaying() const { return false; }
   // Makes Collect forget all that is compacted so far, even if waiting would save work.
   virtual void EndCollectionDelay() {}
   // Keeps all that can be seen from `revision` on, whatever is compacted, until it is unpinned as often as pinned.

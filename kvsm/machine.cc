@@ -218,7 +218,7 @@ bool Machine::ApplySome(std::string_view bytes, const Slice& slice, std::string&
   } else {
     std::copy(head.begin(), head.end(), reply.begin() + static_cast<ptrdiff_t>(at));
   }
-  Collect(kCollectedPerCommand);
+  CollectWithCommands(kCollectedPerCommand);
   return false;
 }
 

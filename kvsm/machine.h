@@ -130,6 +130,10 @@ class Machine {
 
   // Forgets what is compacted, some versions at a time. False: there is nothing to do. Changes no state.
   bool Collect(size_t versions_max) { return store_.engine().Collect(versions_max); }
+  // Does the same to keep pace with commands, except with those whose replay a restart waits for.
+  void CollectWithCommands(size_t versions_max) {
+    if (!store_.engine().may_be_replaying()) Collect(versions_max);
+  }
   void EndCollectionDelay() { store_.engine().EndCollectionDelay(); }
   // ---- Of a machine whose state lasts (Engine::lasts).
   // The state that is kept there. Errors: DataLoss.

@@ -69,6 +69,7 @@ absl::Status DiskEngine::EndTurn() {
     droppable_before_ = begin;
   if (is_persistent() && unsynced_ >= database_->thresholds().unsynced_changes) {
     unsynced_ = 0;
+    may_be_replaying_ = false;
     database_->files_->BeginSync();
   }
   return absl::OkStatus();
@@ -163,6 +164,7 @@ absl::Status DiskEngine::Load() {
   });
   rows_.LoadDropped();
   if (format == "2") WeighAll();
+  may_be_replaying_ = true;
   return absl::OkStatus();
 }
 

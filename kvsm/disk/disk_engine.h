@@ -69,6 +69,7 @@ class DiskEngine final : public Engine {
   bool CompactSome(Revision revision, const Slice& slice) override;
   // A compaction's garbage is collected only after EndTurn has committed the compaction.
   bool Collect(size_t versions_max) override;
+  bool may_be_replaying() const override { return may_be_replaying_; }
   void EndCollectionDelay() override { delay_.End(); }
   void Pin(Revision revision) override { ++pins_[revision]; }
   size_t pinned_revisions() const override { return pins_.size(); }
@@ -195,6 +196,8 @@ class DiskEngine final : public Engine {
   int64_t bytes_ = 0;
   ChangePosition last_change_;
   int64_t unsynced_ = 0;  // Counts the changes since the last sync was started.
+  // The state has been loaded, and no sync has been started since. A crash loses about the changes between two syncs.
+  bool may_be_replaying_ = false;
 
   Tombstones tombstones_;
   // Holds the unspent work budget for expanding a range tombstone into per-key deletions. The budget accumulates over

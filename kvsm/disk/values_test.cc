@@ -169,6 +169,17 @@ TEST_F(ValuesTest, LargeValuesAreCollectedOnceTheirGarbageExceedsTheState) {
   Check();
 }
 
+TEST_F(ValuesTest, OnlyALoadedStateMayBeReplaying) {
+  Put(0);
+  ASSERT_TRUE(engine->EndTurn().ok());
+  EXPECT_FALSE(engine->may_be_replaying());
+  Crash();
+  EXPECT_TRUE(engine->may_be_replaying());
+  for (int64_t i = 0; i < DiskThresholds().unsynced_changes; ++i) Put(i % kKeys);
+  ASSERT_TRUE(engine->EndTurn().ok());
+  EXPECT_FALSE(engine->may_be_replaying());
+}
+
 TEST_F(ValuesTest, ARestartEndsTheDelayOfACollection) {
   padding.assign(4000, 'v');
   for (int i = 0; i < kKeys + 5; ++i) Put(i % kKeys);

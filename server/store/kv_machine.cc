@@ -122,7 +122,7 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
     machine.Collect(std::min(kCollectedPerBatch, machine.work().slice()));
   } else if (const uint64_t units = machine.work().done() - begun; applied > 0 && units > kUnitsOfFewKeys) {
     // On disk a version takes as long to forget as to write: the collector keeps pace with the commands, no more.
-    machine.Collect(std::min(units, machine.work().slice()));
+    machine.CollectWithCommands(std::min(units, machine.work().slice()));
   }
   // What waits for the disk goes with the next turn.
   if (!storage_->is_persistent()) machine.EndTurn().IgnoreError();
