@@ -45,10 +45,11 @@ void Silence::OnStep(const Input& input, const State& state) {
     former_gap_ = std::exchange(gap_, {state.leader, now});
     has_given_up_ = false;
   } else if (state.role == Role::kLeader ? is_confirmed : SpeaksFor(source, gap_.leader, state)) {
+    // A former leader that leads no more has had no reason to talk, and has none to keep talking.
+    const bool denies = source == gap_.leader && receive != nullptr && DeniesLeading(receive->message);
+    gap_.is_leader_gone |= denies;
     Count(gap_, now, /*may_be_long=*/std::exchange(has_given_up_, false) || state.role == Role::kLeader);
-    // A former leader that leads no more has no reason to keep talking.
-    gap_ = {state.leader, now};
-    gap_.is_leader_gone = source == state.leader && receive != nullptr && DeniesLeading(receive->message);
+    gap_ = {.leader = state.leader, .since_micros = now, .is_leader_gone = denies};
   } else if (source != kNoNode && source == former_gap_.leader) {
     Count(std::exchange(former_gap_, {}), now, /*may_be_long=*/false);
   }

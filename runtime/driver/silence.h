@@ -5,7 +5,7 @@
 //
 //   the gap                                                          counts for at most
 //   is a crash, or has lasted over 10 configured timeouts            nothing: that is an outage
-//   follows a message by which the leader denies that it leads       nothing: it has no reason to send more
+//   begins or ends with the leader's denial that it leads            nothing: it had no reason to send more
 //   is a pause of this node itself                                   nothing
 //   has lasted over 2 timeouts in force, and another leader serves   nothing: the election was useful
 //   has broken a connection                                          the configured timeout
