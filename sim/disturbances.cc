@@ -356,7 +356,7 @@ void Disturbances::AwaitRecovery() {
     }
     if (lag.empty()) break;
     has_given_up_ = world_.now > deadline;
-    if (has_given_up_)
+    if (has_given_up_ && (stack_.has_lost_quorum == nullptr || !stack_.has_lost_quorum()))
       FailPromise(world_, property, 0, absl::StrCat("after ", (world_.now - start) / 1000, " ms of quiet, ", lag));
   }
   if (!has_struck || !world_.scenario.full_stack) return;

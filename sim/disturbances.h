@@ -44,6 +44,9 @@ class Disturbances {
     // If this is set, it returns what the product's balancer has yet to even out, or an empty string. Balancing has a
     // pace of its own, and delays no call.
     std::function<std::string()> find_imbalance;
+    // If this is set, it returns true if the members have been changed so that no majority is left. The checks at the
+    // end of the run then decide whether the change should have been refused.
+    std::function<bool()> has_lost_quorum;
     // If this is set, it returns a hash of the state on `server`, or nothing if that is not to be had just now.
     std::function<std::optional<uint64_t>(uint32_t server)> hash;
     // If this is set, it runs the stack's own checks of a quiet period. It returns false if no disturbance may follow.

@@ -185,9 +185,7 @@ void Simulation::CheckProgress() {
   }
   if (phase_ != Phase::kCalm && world_.now < deadline_) return ScheduleProgressCheck();
   phase_ = Phase::kOver;
-  // A change of the members can be accepted before the loss of a disk shows, and then leave no majority.
-  const bool changes_freely = world_.scenario.by_members || servers_.plans() != nullptr;
-  if (changes_freely && !HasQuorumInLogs(servers_, healthy_, world_.committed_configuration_index())) {
+  if (HasLostQuorum()) {
     missing = lost_voters_.FindWrongChange();
     if (Take(world_, Excuse::kNoQuorumLeft, missing.empty())) return;
   }
@@ -217,6 +215,12 @@ std::string Simulation::Missing() {
 }
 
 // ---- What a healthy cluster does not do by itself, and what it does when asked.
+
+// A change of the members can be accepted before the loss of a disk shows, and then leave no majority.
+bool Simulation::HasLostQuorum() const {
+  const bool changes_freely = world_.scenario.by_members || servers_.plans() != nullptr;
+  return changes_freely && !HasQuorumInLogs(servers_, healthy_, world_.committed_configuration_index());
+}
 
 void Simulation::BeginCalm() {
   phase_ = Phase::kCalm;

@@ -25,6 +25,7 @@ void Simulation::RunDisturbances() {
       .repair = [this] { Repair(); },
       .members = members,
       .tend = [this] { return Tend(); },
+      .has_lost_quorum = [this] { return HasLostQuorum(); },
       .hand_over = [this](uint64_t, uint32_t leader) { servers_[leader - 1].Operate(input::TransferLeadership{}); },
       .has_forecasts = !world_.scenario.adapter_stack};
   // The simulator applies an adapter's commands itself, and compares each of them.

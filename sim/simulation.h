@@ -41,6 +41,7 @@ class Simulation {
   void Repair();
   // Starts the servers that have stopped, as a supervisor would. Returns what must still happen, or an empty string.
   std::string Tend();
+  bool HasLostQuorum() const;
   // Returns the servers that have their files, and that may run without deposing every leader.
   ServerSet IntactServers() const;
 

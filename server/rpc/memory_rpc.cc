@@ -62,6 +62,7 @@ void MemoryRpc::Evict() {
 
 void MemoryRpc::Abort(RpcStatus status) {
   status_ = std::move(status);
+  charge_.StopWaiting();
   if (stream_ != nullptr) {
     ++in_stream_;
     stream_->OnEnded();
@@ -119,6 +120,7 @@ void MemoryRpc::SendPieces(std::vector<std::string> pieces) {
 void MemoryRpc::Finish(RpcStatus status) {
   if (ended()) return;
   status_ = std::move(status);
+  charge_.StopWaiting();
   if (notify_) notify_();
 }
 

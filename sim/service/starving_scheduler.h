@@ -27,6 +27,8 @@ class StarvingScheduler final : public runtime::Scheduler, public std::enable_sh
   bool is_idle() const { return ready_.empty(); }
 
   runtime::TaskId RunAfter(int64_t delay_micros, runtime::Task task) override {
+    // Destroying the last tasks may free memory for which another one waits.
+    if (weak_from_this().expired()) return ++last_id_;
     if (delay_micros > 0) {
       return inner_.RunAfter(delay_micros, [held = std::pair(shared_from_this(), std::move(task))] { held.second(); });
     }
