@@ -11,7 +11,8 @@ namespace lockstep::runtime {
 namespace {
 
 // A token bucket limits the time spent on hashing the state. The budget grows by 1/64 of the elapsed time, up to half a
-// second. So hashing takes less than 2 % of any two minutes.
+// second. While the hasher keeps compacted history in memory, it does not wait for the budget, and the next periodic
+// check does instead. So hashing takes less than 2 % of the time in the long run.
 constexpr int64_t kElapsedPerCredit = 64;
 constexpr int64_t kCreditMicrosMax = 500'000;
 // One hashing step deducts at most this much from the time budget for hashing. If a step took longer, the process was
@@ -70,7 +71,8 @@ void CorruptionCheck::SchedulePeriodicCheck() {
     const bool is_peer_hashing = std::any_of(reports_.begin(), reports_.end(), [recently](const auto& entry) {
       return !entry.second.state.is_complete() && entry.second.received_micros > recently;
     });
-    if (context_.leads() && IsPossible() && !hasher_.has_value() && !is_peer_hashing) Propose();
+    const bool is_due = !hasher_.has_value() && !is_peer_hashing && now_micros() >= rest_until_micros_;
+    if (context_.leads() && IsPossible() && is_due) Propose();
   });
 }
 
@@ -81,6 +83,7 @@ void CorruptionCheck::OnCheckApplied(Index index) {
   if (!context_.reads.caught_up() || !IsPossible()) return;
   hashed_ = context_.machine.state();
   hasher_.emplace(hashed_);
+  hashed_from_ = hashed_->compact_revision();
   own_.Clear();
   own_.set_index(index);
   own_.set_summary(hasher_->summary());
@@ -92,12 +95,16 @@ void CorruptionCheck::OnCheckApplied(Index index) {
   ScheduleSlice();
 }
 
+bool CorruptionCheck::HoldsGarbage() const {
+  return hashed_ != nullptr && hashed_->is_in_memory() && hashed_->compact_revision() > hashed_from_;
+}
+
 void CorruptionCheck::ScheduleSlice() {
   if (std::exchange(is_slice_queued_, true)) return;
   slice_.Set(std::max<int64_t>(0, -credit_micros_) * kElapsedPerCredit, [this] {
     context_.turns.Later(hashed_, [this, hashed = hashed_.get()](const kvsm::Slice& slice) {
       if (hashed == hashed_.get()) HashSlice(slice);
-      if (hashed == hashed_.get() && credit_micros_ > 0) return true;
+      if (hashed == hashed_.get() && (credit_micros_ > 0 || HoldsGarbage())) return true;
       is_slice_queued_ = false;
       if (hasher_.has_value()) ScheduleSlice();
       return false;
@@ -111,7 +118,12 @@ void CorruptionCheck::HashSlice(const kvsm::Slice& slice) {
   const int64_t earned = (begun - credited_at_micros_) / kElapsedPerCredit;
   credited_at_micros_ += earned * kElapsedPerCredit;
   credit_micros_ = std::min(kCreditMicrosMax, credit_micros_ + earned);
-  credit_micros_ -= std::min(kChargeMicrosMax, now_micros() - begun);
+  const int64_t spent_micros = std::min(kChargeMicrosMax, now_micros() - begun);
+  if (credit_micros_ <= 0 && HoldsGarbage()) {
+    rest_until_micros_ = std::max(rest_until_micros_, begun) + spent_micros * kElapsedPerCredit;
+  } else {
+    credit_micros_ -= spent_micros;
+  }
   if (has_more) return;
   own_.set_is_complete(true);
   own_.set_hash(hasher_->hash());

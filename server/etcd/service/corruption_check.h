@@ -51,6 +51,8 @@ class CorruptionCheck {
   void Propose(int retries = 0);
   void SchedulePeriodicCheck();
 
+  // Returns true if a compaction cannot free its memory until the hasher has finished.
+  bool HoldsGarbage() const;
   void ScheduleSlice();
   void HashSlice(const kvsm::Slice& slice);
   void SendReport();
@@ -65,11 +67,12 @@ class CorruptionCheck {
 
   ServiceContext& context_;
 
-  // The next five fields describe the corruption check started by the last kCheckState command that this member
+  // The next six fields describe the corruption check started by the last kCheckState command that this member
   // applied.
   proto::StateReport own_;
   std::optional<kvsm::StateHasher> hasher_;  // Hashes this member's state, and is empty once it has finished.
   std::shared_ptr<kvsm::Machine> hashed_;
+  kvsm::Revision hashed_from_ = 0;  // The hasher keeps the history from this revision on.
   std::set<uint64_t> accused_;
   bool has_passed_ = false;
 
@@ -78,6 +81,7 @@ class CorruptionCheck {
   std::map<NodeId, Report> reports_;
   int64_t credit_micros_;  // Hashing may take this much more time before it must pause.
   int64_t credited_at_micros_;
+  int64_t rest_until_micros_ = 0;  // Hashing beyond the budget has put off the next periodic check until this time.
   bool is_slice_queued_ = false;
   uint64_t passed_ = 0;
 

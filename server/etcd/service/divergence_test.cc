@@ -168,6 +168,43 @@ TEST_F(DivergenceTest, EqualStatesPassEveryCheck) {
   for (uint32_t node = 1; node <= 3; ++node) EXPECT_GE(cluster_.services(node).figures().state_checks_passed, 10u);
 }
 
+// Each reading of a CostlyClock takes time, so that each step of a hasher does.
+class CostlyClock final : public Clock {
+ public:
+  Now ReadMonotonic() const override {
+    clock->Pass(reading_micros);
+    return clock->ReadMonotonic();
+  }
+  int64_t ReadWallMillis() const override { return clock->ReadWallMillis(); }
+
+  MemoryClock* clock = nullptr;
+  int64_t reading_micros = 0;
+};
+
+TEST_F(DivergenceTest, AThrottledCheckHurriesOnceItHoldsBackACompactionAndTheNextOneWaits) {
+  CostlyClock costly;
+  costly.clock = &cluster_.clock();
+  cluster_.service_clock = &costly;
+  cluster_.options.slice = 2;
+  cluster_.options.state_check_interval_micros = 10 * kSecond;
+  StartAll();
+  for (uint32_t node = 1; node <= 3; ++node) {
+    for (int i = 0; i < 6000; ++i) Corrupt(node, CommandKind::kPut, PutOf(absl::StrCat("k", i), "v"));
+  }
+  costly.reading_micros = 500;
+  cluster_.clock().Advance(20 * kSecond);
+  ASSERT_EQ(cluster_.services(1).figures().pinned_revisions, 1u);
+  const uint64_t passed = cluster_.services(1).figures().state_checks_passed;
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(5000);
+  ASSERT_EQ(Call<etcdserverpb::CompactionResponse>(1, "KV/Compact", compaction), "");
+  cluster_.clock().Advance(30 * kSecond);
+  EXPECT_EQ(cluster_.services(1).figures().pinned_revisions, 0u);
+  EXPECT_EQ(cluster_.services(1).figures().state_checks_passed, passed + 1);
+  EXPECT_THAT(events_, IsEmpty());
+  for (uint32_t node = 1; node <= 3; ++node) cluster_.Stop(node);
+}
+
 TEST_F(DivergenceTest, ThePeriodicCheckNamesTheCorruptLeader) {
   StartAll();
   const uint32_t leader = cluster_.cluster().AwaitLeader();

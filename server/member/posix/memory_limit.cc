@@ -85,7 +85,7 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.connection_watch_bytes_max = options.watch_bytes_max;
   // The limit on a response's size must leave room for the largest znode, but must stay below 1 GiB.
   // A response is built at once, so it may block the event loop for long only if the operator has raised the buffers.
-  // Otherwise the server also keeps it in proportion to the pool, whose size may change.
+  // The server also keeps it in proportion to the pool, whose size may change.
   const bool is_raised = settings.client_buffer_bytes_max != kNoCap;
   const uint64_t wanted = std::min<uint64_t>(
       settings.response_bytes_max, is_raised ? options.buffer_bytes_max / 4 : zookeeper::Options().response_bytes_max);

@@ -31,7 +31,8 @@ void ServiceCluster::Start(uint32_t number) {
   node->machine = std::make_unique<KvMachine>();
   ServiceOptions mine = options;
   mine.self = {number, 0};
-  node->services = std::make_unique<Services>(clock(), clock(), *node->machine, mine);
+  node->services =
+      std::make_unique<Services>(service_clock != nullptr ? *service_clock : clock(), clock(), *node->machine, mine);
   node->services->Register(node->methods);
   cluster_.make_machine = [&node](Files&) { return std::make_unique<Borrowed>(*node->machine); };
   cluster_.observers[number] = node.get();
