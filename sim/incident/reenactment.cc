@@ -215,6 +215,7 @@ class Reenactment {
       // The request shows which entries the candidate has received while it was not recorded.
       if (is_free) Replicate(from, request->election_term - 1, request->last_log);
       if (!request->pre_vote) {
+        if (is_free && request->leader_transfer) HandOverUnrecorded(from, message.term);
         if (is_free) Campaign(from, message.term);
       } else if (is_free || state(from).role == Role::kPreCandidate) {
         RaiseTerm(from, message.term);
@@ -288,6 +289,13 @@ class Reenactment {
     Do(transfer);
     Flush(target);
     while (Deliver(target, leader, OfTerm<AppendEntriesReply>(state(leader).current_term))) {
+    }
+  }
+
+  // Lets an unrecorded leader tell `target` to campaign in `term`, whose pre-vote the followers would refuse.
+  void HandOverUnrecorded(uint32_t target, Term term) {
+    for (uint32_t node = 1; node <= stage_.servers() && state(target).current_term < term; ++node) {
+      if (node != target && !recorded_.contains(node) && Leads(node, term - 1)) HandOver(node, target);
     }
   }
 
