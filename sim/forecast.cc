@@ -78,8 +78,12 @@ Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbanc
       harm == Harm::kCut && is_heard ? within(4 * timeout, "deaf leader") : within(2 * timeout, "silent leader");
   forecast.has_deaf_rival = harm == Harm::kCut && is_heard;
   // The heartbeats that a cut has held back begin the timers again, even if their sender has stepped down.
-  if (harm == Harm::kCut && disturbance.micros < forecast.failover_micros)
+  if (harm == Harm::kCut && disturbance.micros < forecast.failover_micros) {
     forecast.failover_micros += disturbance.micros;
+    // The cut has left the logs unequal, so the last follower to give up may be unable to win. Only a whole node
+    // without leases then tries again before its next timeout.
+    if (!scenario.full_stack || scenario.options.lease_micros != 0) forecast.failover_micros += 2 * timeout;
+  }
   return forecast;
 }
 
