@@ -40,7 +40,8 @@ class AdmissionQueue {
     bool is_ordered = false;
     // The request starts only while at most this many bytes are in flight. When its turn has come, the others wait too.
     size_t bytes_ahead_max = SIZE_MAX;
-    // While such requests finish within this time and others wait, that bound doubles with each round trip.
+    // While such requests finish within this time and others wait, that bound doubles with each round trip, up to
+    // half of the usual window.
     int64_t prompt_micros = 0;
     // The queue keeps a copy while the request waits or has a Place, so that one of its users can count its own.
     std::shared_ptr<const void> tag = nullptr;
