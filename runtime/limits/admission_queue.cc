@@ -20,7 +20,9 @@ constexpr int64_t kTargetsPerElectionTimeout = 25;
 // This many losses in a row close the window, and one loss lets this many of a source's latest deadlines go first.
 constexpr uint64_t kWastedMax = 16;
 constexpr size_t kWaitersPerTask = 1000;
-// Large requests are copied several times while they are in flight. At this rate, more of them are not worth that.
+// Large requests are copied several times while they are in flight. More of them are not worth that if they finish
+// within this time, or at this rate.
+constexpr int64_t kShortMicros = 100'000;
 constexpr int64_t kAmpleBytesPerMicro = 25;
 
 }  // namespace
@@ -119,7 +121,7 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
     CountLoss(place.request_.source);
   }
   if (const Request& request = place.request_; request.bytes_ahead_max != SIZE_MAX) {
-    const bool is_fast = static_cast<int64_t>(bytes_in_turn_) > kAmpleBytesPerMicro * latency;
+    const bool is_fast = latency < kShortMicros || static_cast<int64_t>(bytes_in_turn_) > kAmpleBytesPerMicro * latency;
     if (!is_delivered || latency > request.prompt_micros || is_fast) {
       earned_bytes_ -= std::min(earned_bytes_, request.bytes / 2);
     } else if (!lines_.empty()) {
