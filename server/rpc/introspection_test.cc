@@ -65,6 +65,7 @@ TEST_F(HealthTest, WatchTellsChangesAndNothingElse) {
   known->Cancel();
   health.Set("", false);
   EXPECT_EQ(known->Take(), std::nullopt);
+  unknown->Cancel();
 }
 
 class ReflectionTest : public testing::Test {

@@ -118,6 +118,7 @@ TEST_F(MemoryRpcTest, AStreamPausesBeforeItOverdrawsTheBudgetAndResumesWhenItsCl
   ASSERT_FALSE(log.empty());
   EXPECT_EQ(log.back(), "progress");
   EXPECT_EQ(budget->evictions(), 0u);
+  call->Cancel();
 }
 
 }  // namespace
