@@ -21,16 +21,16 @@ class EntryTimer {
     if (std::exchange(last_index_, last) < last) arrivals_.push_back({last, now_micros});
     while (!arrivals_.empty() && arrivals_.back().index > last) arrivals_.pop_back();
     for (; !arrivals_.empty() && arrivals_.front().index <= state.applied_index; arrivals_.pop_front())
-      Count(now_micros - arrivals_.front().micros);
+      entries_.Count(now_micros - arrivals_.front().micros);
     const bool writes = state.storage.pending_vote_write != 0 || !state.storage.pending_log_writes.empty();
     // An entry takes the leader's write and a follower's.
-    if (const auto micros = EndPeriod(now_micros, writes, writing_since_)) Count(2 * *micros);
+    if (const auto micros = EndPeriod(now_micros, writes, writing_since_)) writes_.Count(2 * *micros);
     if (const auto micros = EndPeriod(now_micros, state.leader == kNoNode, leaderless_since_))
       leaderless_micros_ = std::max(leaderless_micros_, *micros);
   }
 
   // Returns the longest time that a recent entry has taken from its arrival in the log until it was applied.
-  int64_t entry_micros() const { return std::max(slowest_micros_, earlier_slowest_micros_); }
+  int64_t entry_micros() const { return std::max(entries_.micros(), writes_.micros()); }
   // Returns the longest time after which the node has found a leader.
   int64_t leaderless_micros() const { return leaderless_micros_; }
 
@@ -42,6 +42,19 @@ class EntryTimer {
     int64_t micros;
   };
 
+  // Slowest keeps the largest of the recent samples.
+  struct Slowest {
+    void Count(int64_t sample_micros) {
+      if (++samples % kSamplesPerPeriod == 0) earlier_micros = std::exchange(latest_micros, 0);
+      latest_micros = std::max(latest_micros, sample_micros);
+    }
+    int64_t micros() const { return std::max(latest_micros, earlier_micros); }
+
+    uint64_t samples = 0;
+    int64_t latest_micros = 0;
+    int64_t earlier_micros = 0;
+  };
+
   // Returns the length of a period that has just ended.
   static std::optional<int64_t> EndPeriod(int64_t now_micros, bool lasts, std::optional<int64_t>& since) {
     const std::optional<int64_t> begin =
@@ -49,18 +62,13 @@ class EntryTimer {
     return begin.has_value() && !lasts ? std::optional(now_micros - *begin) : std::nullopt;
   }
 
-  void Count(int64_t micros) {
-    if (++samples_ % kSamplesPerPeriod == 0) earlier_slowest_micros_ = std::exchange(slowest_micros_, 0);
-    slowest_micros_ = std::max(slowest_micros_, micros);
-  }
-
   Index last_index_ = 0;
   std::deque<Arrival> arrivals_;
   std::optional<int64_t> writing_since_;
   std::optional<int64_t> leaderless_since_;
-  uint64_t samples_ = 0;
-  int64_t slowest_micros_ = 0;
-  int64_t earlier_slowest_micros_ = 0;
+  // The two kinds are kept apart, because a node's fast writes would displace the commits of a slow leader.
+  Slowest entries_;
+  Slowest writes_;
   int64_t leaderless_micros_ = 0;
 };
 
