@@ -124,11 +124,13 @@ void MemoryRpc::Finish(RpcStatus status) {
   if (notify_) notify_();
 }
 
+// A stream pauses only while its client has something to read, so that reading always resumes it.
 size_t MemoryRpc::unsent_bytes() const {
-  return backlog_bytes() + (ended() || charge_.MayProduce() ? 0 : kCongestedBytes);
+  const size_t bytes = backlog_bytes();
+  return bytes == 0 || ended() || charge_.MayProduce() ? bytes : bytes + kCongestedBytes;
 }
 
-bool MemoryRpc::HasRoomFor(size_t bytes) const { return ended() || charge_.MayAdd(bytes); }
+bool MemoryRpc::HasRoomFor(size_t bytes) const { return backlog_bytes() == 0 || ended() || charge_.MayAdd(bytes); }
 
 void MemoryRpc::ChargeTo(const std::shared_ptr<MemoryBudget>& budget) {
   if (holder_ == nullptr && backlog_bytes() > 0) {
