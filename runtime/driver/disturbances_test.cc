@@ -126,6 +126,25 @@ TEST(DisturbancesTest, TheRefusalsOfARestartedLeaderDoNotLengthenTheTimeout) {
   EXPECT_EQ(cluster.timeout(follower), kSecond);
 }
 
+TEST(DisturbancesTest, TransfersDoNotLengthenTheTimeout) {
+  for (const bool goes_back : {true, false}) {
+    DisturbedCluster cluster;
+    uint32_t leader = cluster.Settle();
+    for (int transfer = 0; transfer < 4; ++transfer) {
+      leader = goes_back && transfer % 2 == 1 ? cluster.After(cluster.After(leader)) : cluster.After(leader);
+      const Term term = cluster.term(leader);
+      ASSERT_TRUE(cluster
+                      .Await([&](const AnswerDone& done) {
+                        return cluster.driver(cluster.AwaitLeader()).TransferLeadership({leader, 0}, done);
+                      })
+                      .ok());
+      cluster.clock().Advance(3 * kSecond / 2);
+      ASSERT_EQ(cluster.term(leader), term + 1);
+      for (const uint32_t node : {1, 2, 3}) EXPECT_EQ(cluster.timeout(node), kSecond) << goes_back << transfer;
+    }
+  }
+}
+
 TEST(DisturbancesTest, EvidenceOfACrashBringsASuccessorWithinAQuarterOfTheTimeout) {
   for (const uint32_t size : {3, 5}) {
     DisturbedCluster cluster(size);

@@ -21,6 +21,12 @@ bool DeniesLeading(const Message& message) {
   return (reply != nullptr && !reply->accepted) || std::holds_alternative<RequestVote>(message.body);
 }
 
+// Returns true if the message belongs to an election that the leader has asked for.
+bool ShowsTransfer(const Message& message) {
+  const auto* const request = std::get_if<RequestVote>(&message.body);
+  return (request != nullptr && request->leader_transfer) || std::holds_alternative<TimeoutNow>(message.body);
+}
+
 }  // namespace
 
 void Silence::OnStep(const Input& input, const State& state) {
@@ -39,6 +45,7 @@ void Silence::OnStep(const Input& input, const State& state) {
   }
   const auto* const receive = std::get_if<input::Receive>(&input.event);
   const NodeId source = receive != nullptr ? receive->message.source : kNoNode;
+  if (receive != nullptr && ShowsTransfer(receive->message)) gap_.is_leader_gone = true;
   const uint64_t round = state.leading.confirmed_round;
   const bool is_confirmed = std::exchange(confirmed_round_, round) < round;
   if (state.leader != kNoNode && state.leader != gap_.leader) {

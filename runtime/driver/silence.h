@@ -6,6 +6,7 @@
 //   the gap                                                          counts for at most
 //   is a crash, or has lasted over 10 configured timeouts            nothing: that is an outage
 //   begins or ends with the leader's denial that it leads            nothing: it had no reason to send more
+//   follows a transfer of its leadership                             nothing, for the same reason
 //   is a pause of this node itself                                   nothing
 //   has lasted over 2 timeouts in force, and another leader serves   nothing: the election was useful
 //   has broken a connection                                          the configured timeout
@@ -40,7 +41,7 @@ class Silence {
     NodeId leader;
     int64_t since_micros = 0;
     bool has_broken_connection = false;
-    bool is_leader_gone = false;  // The leader has crashed, or denies that it leads.
+    bool is_leader_gone = false;  // The leader has crashed, has handed over, or denies that it leads.
   };
 
   void Count(const Gap& gap, int64_t now_micros, bool may_be_long);
