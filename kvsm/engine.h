@@ -205,6 +205,8 @@ class Engine {
   // ---- Sizes, as an outsider sees them: what is compacted does not count, whether it is gone or not.
   virtual int64_t bytes() const = 0;
   virtual int64_t key_count() const = 0;  // That are there now.
+  // Returns the size of the compacted versions that still take memory, because they are pinned or not yet collected.
+  virtual int64_t uncollected_bytes() const { return 0; }
 
   // What has been done here, and by others for what is kept here.
   Work& work() const { return work_; }

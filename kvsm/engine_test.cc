@@ -109,6 +109,7 @@ class EngineTest : public testing::TestWithParam<EngineKind> {
         twin.Compact(at);
         CollectAll();
         EXPECT_EQ(engine.bytes(), twin.bytes());
+        EXPECT_EQ(engine.uncollected_bytes(), 0);
       }
     }
   }

@@ -125,6 +125,7 @@ class Machine {
   // Of all keys, versions included that are not compacted, and of all znodes; the same on every node.
   int64_t bytes() const;
   int64_t key_count() const { return store_.engine().key_count(); }
+  int64_t uncollected_bytes() const { return store_.engine().uncollected_bytes(); }
   // With what a command under way has done so far.
   int64_t CountNewest(const KeyRange& range) const { return store_.engine().Count(range, kNewest); }
 

@@ -156,6 +156,7 @@ bool MemoryEngine::CompactSome(Revision revision, const Slice& slice) {
     if (slice.is_over()) return true;
     for (uint64_t i = 0; i < revisions_per_unit && !garbage_.empty() && garbage_first_ <= revision; ++i) {
       bytes_ -= garbage_.front();
+      uncollected_bytes_ += garbage_.front();
       garbage_.pop_front();
       ++garbage_first_;
     }
@@ -206,8 +207,12 @@ void MemoryEngine::CollectBefore(const Version& change) {
   }
   const Version* const self = &change;
   keys_.Change(change.key(), [&](Versions& versions) {
-    while (versions.oldest() != self && versions.oldest()->mod_revision < collected_at_) versions.DropOldest();
-    if (goes_too && versions.oldest() == self) versions.DropOldest();
+    const auto drop_oldest = [&] {
+      uncollected_bytes_ -= BytesOf(versions.oldest()->view());
+      versions.DropOldest();
+    };
+    while (versions.oldest() != self && versions.oldest()->mod_revision < collected_at_) drop_oldest();
+    if (goes_too && versions.oldest() == self) drop_oldest();
   });
 }
 

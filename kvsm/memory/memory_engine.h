@@ -37,6 +37,7 @@ class MemoryEngine : public Engine {
   bool Dismantle(const Slice& slice) override { return keys_.FreeSome(slice, work()); }
   int64_t bytes() const override { return bytes_; }
   int64_t key_count() const override { return keys_.count(); }
+  int64_t uncollected_bytes() const override { return uncollected_bytes_; }
 
  private:
   // What can be forgotten: what only revisions before this one can see.
@@ -52,6 +53,7 @@ class MemoryEngine : public Engine {
   std::map<Revision, int> pins_;
 
   int64_t bytes_ = 0;
+  int64_t uncollected_bytes_ = 0;
   // How many bytes a compaction at each revision from garbage_first_ on sets free.
   std::deque<int64_t> garbage_;
   Revision garbage_first_ = 1;

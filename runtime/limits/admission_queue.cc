@@ -20,10 +20,10 @@ constexpr int64_t kTargetsPerElectionTimeout = 25;
 // This many losses in a row close the window, and one loss lets this many of a source's latest deadlines go first.
 constexpr uint64_t kWastedMax = 16;
 constexpr size_t kWaitersPerTask = 1000;
-// Large requests are copied several times while they are in flight. More of them are not worth that if they finish
-// within this time, or at this rate.
-constexpr int64_t kShortMicros = 100'000;
-constexpr int64_t kAmpleBytesPerMicro = 25;
+// A write in flight exists this many times beside its request: as a command, as a record of the log, and as a message.
+constexpr size_t kCopies = 3;
+// The copies may take this fraction of their account's scale even while memory is short.
+constexpr size_t kCopiesDivisor = 4;
 
 }  // namespace
 
@@ -37,6 +37,7 @@ AdmissionQueue::Place::Place(AdmissionQueue& queue, const Request& request, int6
   queue.in_flight_ += cost_;
   queue.bytes_in_turn_ += request.bytes;
   ++queue.places_;
+  queue.copies_.Set(queue.copies_.bytes() + kCopies * request.logged_bytes);
 }
 
 void AdmissionQueue::Place::Finish(bool is_delivered) {
@@ -54,6 +55,12 @@ AdmissionQueue::AdmissionQueue(const Clock& clock, Scheduler& scheduler, int64_t
       idle_latency_micros_(election_timeout_micros),
       resume_timer_(scheduler),
       expiry_timer_(scheduler) {}
+
+void AdmissionQueue::ChargeTo(std::shared_ptr<MemoryBudget> memory) {
+  LOCKSTEP_CHECK(is_idle());
+  copies_ = MemoryCharge(memory, Account::kWork);
+  memory_ = std::move(memory);
+}
 
 int64_t AdmissionQueue::target_micros() const { return election_timeout_micros_ / kTargetsPerElectionTimeout + 1; }
 
@@ -104,7 +111,9 @@ void AdmissionQueue::Wait(const Request& request, Resume resume) {
 }
 
 bool AdmissionQueue::HasTooMuchAhead(const Request& request) const {
-  return bytes_in_turn_ > earned_bytes_ && bytes_in_turn_ - earned_bytes_ > request.bytes_ahead_max;
+  if (bytes_in_turn_ > earned_bytes_ && bytes_in_turn_ - earned_bytes_ > request.bytes_ahead_max) return true;
+  return memory_ != nullptr && copies_.bytes() > memory_->scale(Account::kWork) / kCopiesDivisor &&
+         memory_->is_short(Account::kWork);
 }
 
 void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
@@ -121,8 +130,7 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
     CountLoss(place.request_.source);
   }
   if (const Request& request = place.request_; request.bytes_ahead_max != SIZE_MAX) {
-    const bool is_fast = latency < kShortMicros || static_cast<int64_t>(bytes_in_turn_) > kAmpleBytesPerMicro * latency;
-    if (!is_delivered || latency > request.prompt_micros || is_fast) {
+    if (!is_delivered || latency > request.prompt_micros) {
       earned_bytes_ -= std::min(earned_bytes_, request.bytes / 2);
     } else if (!lines_.empty()) {
       earned_bytes_ = std::min(earned_bytes_ + request.bytes, static_cast<size_t>(usual_window_ / 2));
@@ -148,12 +156,17 @@ void AdmissionQueue::Finish(const Place& place, bool is_delivered) {
     // The latency is that of the disks and links, however large a part of the timeout it is.
     window_ += cost;
   }
-  in_flight_ -= cost;
-  --places_;
-  if (place.overtakes_) overtaking_ -= cost;
-  if (!place.overtakes_) bytes_in_turn_ -= place.request_.bytes;
-  LOCKSTEP_CHECK(0 <= overtaking_ && overtaking_ <= in_flight_ && (places_ == 0) == (in_flight_ == 0));
+  Vacate(place);
   ResumeWaitersSoon();
+}
+
+void AdmissionQueue::Vacate(const Place& place) {
+  in_flight_ -= place.cost_;
+  --places_;
+  if (place.overtakes_) overtaking_ -= place.cost_;
+  if (!place.overtakes_) bytes_in_turn_ -= place.request_.bytes;
+  copies_.Set(copies_.bytes() - kCopies * place.request_.logged_bytes);
+  LOCKSTEP_CHECK(0 <= overtaking_ && overtaking_ <= in_flight_ && (places_ == 0) == (in_flight_ == 0));
 }
 
 void AdmissionQueue::CountLoss(uint64_t source) {
@@ -207,10 +220,7 @@ void AdmissionQueue::ResumeWaiters() {
     if (waiter.resume(turn)) continue;
     CountLoss(source);
     // A request that has not started says nothing about the window.
-    if (turn == nullptr || std::exchange(turn->is_alive_, nullptr) == nullptr) continue;
-    in_flight_ -= turn->cost_;
-    bytes_in_turn_ -= waiter.request.bytes;
-    --places_;
+    if (turn != nullptr && std::exchange(turn->is_alive_, nullptr) != nullptr) Vacate(*turn);
   }
   ResumeWaitersSoon();
 }

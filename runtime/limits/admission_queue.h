@@ -20,6 +20,7 @@
 
 #include "runtime/clock.h"
 #include "runtime/lifetime.h"
+#include "runtime/limits/memory_budget.h"
 
 namespace lockstep::runtime {
 
@@ -31,6 +32,7 @@ class AdmissionQueue {
   struct Request {
     uint64_t source = 0;
     size_t bytes = 0;
+    size_t logged_bytes = 0;  // This part of `bytes` is copied on its way through the log.
     int64_t timeout_micros = 0;
     // If true, the caller has no deadline. The request then goes first after its timeout, and expires only if no other
     // request has succeeded for that long.
@@ -79,6 +81,10 @@ class AdmissionQueue {
   AdmissionQueue(const Clock& clock, Scheduler& scheduler, int64_t election_timeout_micros,
                  int64_t usual_window = kUsualWindow, bool is_fixed = false);
 
+  // Charges the copies of the requests in flight to `memory`. While it is short, fewer requests are in flight.
+  // Requires: the queue is idle.
+  void ChargeTo(std::shared_ptr<MemoryBudget> memory);
+
   // Returns true until a request has succeeded. A flood that comes first would hide the latency of the idle cluster, so
   // the owner should then pass its own estimate to SetIdleLatency.
   bool lacks_idle_latency() const { return last_delivery_micros_ == 0 && is_idle(); }
@@ -111,6 +117,8 @@ class AdmissionQueue {
   int64_t CostOf(const Request& request) const;
   bool HasTooMuchAhead(const Request& request) const;
   void Finish(const Place& place, bool is_delivered);
+  // Removes `place` from the requests in flight.
+  void Vacate(const Place& place);
   void CountLoss(uint64_t source);
   void ResumeWaitersSoon();
   void ResumeWaiters();
@@ -142,6 +150,8 @@ class AdmissionQueue {
   std::map<uint64_t, Line> lines_;  // The key is the source. No line is empty.
   // Lists the sources that wait, by the cost that they have been served. A new one starts level with the first.
   std::multimap<int64_t, uint64_t> ranks_;
+  std::shared_ptr<MemoryBudget> memory_;  // The pointer may be null.
+  MemoryCharge copies_;
   Timer resume_timer_;
   Timer expiry_timer_;
   Lifetime lifetime_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "runtime/memory/memory_clock.h"
@@ -218,6 +219,31 @@ TEST(AdmissionQueueTest, LargeRequestsShareTheSyncsOfASlowDiskButDoNotFillASlowL
     EXPECT_EQ(node.answered.size(), 100U);
     EXPECT_LE(latency_max, 1'100'000);
     EXPECT_LE(node.clock.now_micros() - begun, is_link_slow ? 10'100'000 : 3'000'000);
+  }
+}
+
+TEST(AdmissionQueueTest, CopiesInFlightAreChargedAndWaitOnlyWhileMemoryIsShort) {
+  constexpr size_t kPoolBytes = 100 << 20;
+  constexpr size_t kWriteBytes = 1 << 20;
+  for (const size_t unused_bytes : {kPoolBytes, size_t{20} << 20}) {
+    Node node;
+    const auto memory = std::make_shared<MemoryBudget>(node.clock, MemoryLimits{.total_bytes = kPoolBytes});
+    MemoryCharge responses(memory, Account::kResponses);
+    responses.Set(kPoolBytes - unused_bytes);
+    node.queue.ChargeTo(memory);
+    size_t peak_bytes = 0;
+    node.finish_micros = [&] {
+      peak_bytes = std::max(peak_bytes, memory->used(Account::kWork));
+      return node.clock.now_micros() + 10'000;
+    };
+    for (uint64_t source = 1; source <= 8; ++source)
+      node.Ask({.source = source, .bytes = kWriteBytes, .logged_bytes = kWriteBytes});
+    EXPECT_EQ(node.queue.waiting() == 0, unused_bytes == kPoolBytes);
+    ASSERT_TRUE(node.clock.RunUntil([&node] { return node.queue.is_idle(); }, kTimeoutMicros));
+    EXPECT_EQ(node.answered.size(), 8U);
+    EXPECT_GT(peak_bytes, 2 * kWriteBytes);
+    EXPECT_LE(peak_bytes, unused_bytes);
+    EXPECT_EQ(memory->used(Account::kWork), 0U);
   }
 }
 

@@ -56,7 +56,9 @@ void MemoryBudget::Resize(size_t total_bytes) {
 }
 
 void MemoryBudget::Count(MemoryStrike strike, Account account) {
-  ++(strike == MemoryStrike::kRefusal ? refusals_ : evictions_);
+  refusals_ += strike == MemoryStrike::kRefusal ? 1 : 0;
+  evictions_ += strike == MemoryStrike::kEviction ? 1 : 0;
+  responses_too_large_ += strike == MemoryStrike::kResponseTooLarge ? 1 : 0;
   if (observer_ != nullptr) observer_(strike, account);
 }
 

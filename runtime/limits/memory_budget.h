@@ -36,7 +36,7 @@ enum class Account : uint8_t {
   kData,         // This is the part of the store that stays in memory. The quota limits it.
   kConnections,  // Each connection is charged the state of its protocols.
   kRequests,     // These are open calls, and requests from their first byte until they are answered.
-  kWork,         // These are parsed requests with many fields, and the indexes of backups.
+  kWork,         // These are parsed requests with many fields, copies of writes in flight, and indexes of backups.
   kResponses,    // These count from when they are built until they are sent.
   kWatches,
 };
@@ -69,8 +69,9 @@ struct MemoryLimits {
   std::function<bool()> is_short = nullptr;
 };
 
-// A MemoryStrike is what a client suffers for lack of memory.
-enum class MemoryStrike : uint8_t { kRefusal, kEviction };
+// A MemoryStrike is what a client suffers for lack of memory. A response that is too large would be refused again,
+// however little the other clients hold.
+enum class MemoryStrike : uint8_t { kRefusal, kEviction, kResponseTooLarge };
 
 class MemoryCharge;
 class MemoryHolder;
@@ -116,6 +117,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   size_t waiting() const;
   uint64_t refusals() const { return refusals_; }
   uint64_t evictions() const { return evictions_; }
+  uint64_t responses_too_large() const { return responses_too_large_; }
 
  private:
   friend class MemoryCharge;
@@ -161,6 +163,7 @@ class MemoryBudget : public std::enable_shared_from_this<MemoryBudget> {
   uint64_t transfers_ = 0;  // This count stands in for a clock.
   uint64_t refusals_ = 0;
   uint64_t evictions_ = 0;
+  uint64_t responses_too_large_ = 0;
   bool will_wake_ = false;
   bool will_tick_ = false;
   bool will_evict_ = false;

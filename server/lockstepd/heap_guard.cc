@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <new>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,8 @@
 // These functions are null unless tcmalloc is linked.
 extern "C" void MallocExtension_ReleaseToSystem(size_t bytes) __attribute__((weak));
 extern "C" int MallocExtension_GetNumericProperty(const char* name, size_t* value) __attribute__((weak));
+extern "C" int MallocExtension_SetNumericProperty(const char* name, size_t value) __attribute__((weak));
+extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
 
 namespace lockstep::runtime {
 namespace {
@@ -20,7 +23,26 @@ size_t HeapProperty(const char* name) {
   return bytes;
 }
 
+// Runs when an allocation has failed, which is then repeated. tcmalloc joins neighbouring free pages only if both or
+// neither have been returned to the system, and it does not look into the threads' caches.
+void JoinFreeMemory() {
+  MallocExtension_MarkThreadIdle();
+  const size_t free_bytes = HeapProperty("tcmalloc.pageheap_free_bytes");
+  MallocExtension_ReleaseToSystem(SIZE_MAX);
+  if (HeapProperty("tcmalloc.pageheap_free_bytes") >= free_bytes) throw std::bad_alloc();
+}
+
 }  // namespace
+
+void FitHeapToMemoryLimit() {
+  if (MallocExtension_SetNumericProperty == nullptr) return;
+  // No account is charged for the free blocks that the threads keep.
+  constexpr const char* kCacheBytes = "tcmalloc.max_total_thread_cache_bytes";
+  constexpr uint64_t kCacheDivisor = 64;
+  MallocExtension_SetNumericProperty(kCacheBytes,
+                                     std::min<size_t>(HeapProperty(kCacheBytes), MemoryLimit() / kCacheDivisor));
+  std::set_new_handler(JoinFreeMemory);
+}
 
 bool HeapGuard::operator()(int64_t resident_bytes) {
   // A measurement takes all of the allocator's locks.
@@ -38,17 +60,15 @@ bool HeapGuard::operator()(int64_t resident_bytes) {
   return is_full_;
 }
 
-uint64_t HeapTrimmer::operator()() {
+void HeapTrimmer::operator()(bool has_shrunk) {
   constexpr size_t kKeptBytes = 32 << 20;
   constexpr int kIdlePollsMax = 5;
   // Returning this much holds up the event loop for a few milliseconds.
   constexpr size_t kStepBytes = 64 << 20;
-  const uint64_t before = std::exchange(bytes_, read_bytes_());
   const size_t free_bytes = HeapProperty("tcmalloc.pageheap_free_bytes");
   idle_polls_ = free_bytes > kKeptBytes ? std::min(idle_polls_ + 1, kIdlePollsMax) : 0;
-  if (free_bytes > kKeptBytes && (bytes_ < before || idle_polls_ == kIdlePollsMax))
-    MallocExtension_ReleaseToSystem(bytes_ < before ? free_bytes : std::min(free_bytes - kKeptBytes / 2, kStepBytes));
-  return bytes_;
+  if (free_bytes > kKeptBytes && (has_shrunk || idle_polls_ == kIdlePollsMax))
+    MallocExtension_ReleaseToSystem(has_shrunk ? free_bytes : std::min(free_bytes - kKeptBytes / 2, kStepBytes));
 }
 
 }  // namespace lockstep::runtime

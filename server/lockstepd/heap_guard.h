@@ -3,12 +3,13 @@
 #define LOCKSTEP_SERVER_LOCKSTEPD_HEAP_GUARD_H_
 
 #include <cstdint>
-#include <functional>
-#include <utility>
 
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
+
+// Makes the allocator keep little memory that the pool does not count, and use all that it has before it fails.
+void FitHeapToMemoryLimit();
 
 // HeapGuard counts the memory that deletions strand. The allocator keeps blocks of each size on pages of their own, so
 // a few surviving values can hold many pages that values of other sizes cannot use.
@@ -31,17 +32,12 @@ class HeapGuard {
 // HeapTrimmer returns free memory to the system once it has been unused for some seconds, or at once if the limit
 // falls. A burst would otherwise keep the process at its peak, which a container cannot shrink below.
 //
-// This class is a function for Settings::read_memory_bytes. It is not thread-safe.
+// This class is a function for Settings::trim_heap. It is not thread-safe.
 class HeapTrimmer {
  public:
-  explicit HeapTrimmer(std::function<uint64_t()> read_bytes) : read_bytes_(std::move(read_bytes)) {}
-
-  // Returns the result of `read_bytes`.
-  uint64_t operator()();
+  void operator()(bool has_shrunk);
 
  private:
-  std::function<uint64_t()> read_bytes_;
-  uint64_t bytes_ = 0;
   int idle_polls_ = 0;  // Much memory has been free at this many calls in a row.
 };
 

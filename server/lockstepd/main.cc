@@ -79,6 +79,7 @@ void LogRefusedStart(const LogLines& log, const absl::Status& why, Remedy::Actio
 
 int Serve(const Settings& settings, const LogLines& log, const LogOutput& output) {
   RaiseFileLimit();
+  FitHeapToMemoryLimit();
   const int signals = CatchSignals();
   if (signals < 0) {
     LogRefusedStart(log, ErrnoStatus(errno, "signals", "open a descriptor for them"), Remedy::Action::kRepeat);
@@ -88,7 +89,7 @@ int Serve(const Settings& settings, const LogLines& log, const LogOutput& output
   options.configure = [&settings, &log](Settings& defaults) {
     defaults = settings;
     if (settings.resident_quota_bytes > 0) defaults.is_heap_full = HeapGuard(log);
-    defaults.read_memory_bytes = HeapTrimmer(settings.read_memory_bytes);
+    defaults.trim_heap = HeapTrimmer();
   };
   options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.

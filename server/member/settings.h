@@ -144,6 +144,8 @@ struct Settings {
   bool names_election_timeout = false;
   // If this is set, the member polls it for the present value of `memory_bytes`. A default quota or cache follows it.
   std::function<uint64_t()> read_memory_bytes;
+  // If this is set, it is called after each such poll, and may return free memory to the system.
+  std::function<void(bool has_shrunk)> trim_heap;
 };
 
 // Returns true if members use TLS among themselves and verify each other's certificates.

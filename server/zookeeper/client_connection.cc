@@ -272,9 +272,8 @@ void ClientConnection::SubmitWrites() {
 }
 
 runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& write, size_t bytes) {
-  // A large write is copied several times on its way through the log, and on a slow link it delays the renewal of the
-  // lease. So it waits until the lease is being renewed, and no more is ahead of it than has lately been carried in a
-  // fraction of the lease.
+  // On a slow link, a large write delays the renewal of the lease. So it waits until the lease is being renewed, and no
+  // more is ahead of it than has lately been carried in a fraction of the lease.
   const bool is_large = write.body.size() > kLargeBytes;
   const size_t bytes_ahead_max = std::min(kBytesAheadOfLargeWriteMax, ShareBytes(context_.options));
   if (is_large && !context_.batcher.lease().is_renewing()) {
@@ -284,6 +283,7 @@ runtime::AdmissionQueue::Turn ClientConnection::AdmitWrite(const QueuedRequest& 
   if (turn_ != nullptr || awaits_turn_) return std::exchange(turn_, nullptr);
   const runtime::AdmissionQueue::Request request{.source = channel_.number(),
                                                  .bytes = bytes,
+                                                 .logged_bytes = write.body.size(),
                                                  .timeout_micros = int64_t{session_.timeout_millis} * 1000,
                                                  .is_patient = true,
                                                  .bytes_ahead_max = is_large ? bytes_ahead_max : SIZE_MAX,
@@ -327,8 +327,7 @@ bool ClientConnection::HasRoomFor(const QueuedRequest& queued, const znodes::Req
 bool ClientConnection::is_local_session() const { return is_read_only() && session_.password == kReadOnlyPassword; }
 
 Requester ClientConnection::requester() const {
-  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(), context_.response_bytes_max(),
-          context_.is_response_limit_for_memory() ? context_.memory.get() : nullptr};
+  return {id_, is_local_session() ? 0 : session_.session, credentials_.identities(), context_.response_bytes_max()};
 }
 
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
@@ -353,7 +352,11 @@ void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Reques
   } else if (queued.op == OpCode::kAuth) {
     Login(queued.xid, request);
   } else {
-    if (!ExecuteLocally(queued.xid, request, requester(), state, context_.watches, channel_.queue())) {
+    const ExceededLimit exceeded =
+        ExecuteLocally(queued.xid, request, requester(), state, context_.watches, channel_.queue());
+    if (exceeded == ExceededLimit::kResponse)
+      context_.memory->Count(runtime::MemoryStrike::kResponseTooLarge, runtime::Account::kResponses);
+    if (exceeded == ExceededLimit::kWatches) {
       return Close(absl::ResourceExhaustedError(
           "the client's watches exceed the memory limit for watches; add memory, or raise --max-watch-bytes"));
     }

@@ -61,7 +61,6 @@ struct Context {
     const size_t of_pool = std::max(memory->scale(runtime::Account::kResponses), options.request_bytes_max + 1024);
     return std::min(options.response_bytes_max, of_pool);
   }
-  bool is_response_limit_for_memory() const { return response_bytes_max() < options.response_bytes_max; }
 
   ConnectionOwner& owner;
   runtime::Clock& clock;

@@ -41,18 +41,16 @@ class Execution {
   Execution(const Requester& requester, const znodes::State& state, WatchTable& watches, OutputQueue& out)
       : requester_(requester), state_(state), watches_(watches), queue_(out), out_(out.tail()) {}
 
-  bool Run(int32_t xid, const znodes::Request& request) {
+  ExceededLimit Run(int32_t xid, const znodes::Request& request) {
     RestoreWatches(request.watches);
     const size_t response = BeginResponse(xid, state_.zxid(), out_);
     const Error error = AppendBody(request);
     if (error != Error::kOk) rest_.clear();
-    if (error == Error::kMarshallingError && requester_.short_budget != nullptr)
-      requester_.short_budget->Count(runtime::MemoryStrike::kRefusal, runtime::Account::kResponses);
     size_t rest_bytes = 0;
     for (const std::string& block : rest_) rest_bytes += block.size();
     EndResponse(response, error, out_, rest_bytes);
     for (std::string& block : rest_) queue_.Append(std::move(block));
-    return has_all_watches_;
+    return exceeded_;
   }
 
  private:
@@ -72,14 +70,21 @@ class Execution {
       case OpCode::kWhoAmI:
         return WhoAmI();
       case OpCode::kMultiRead:
-        return MultiRead(request);
+        return NoteSize(MultiRead(request));
       default:
-        return Read(request);
+        return NoteSize(Read(request));
     }
   }
 
+  // Returns the `error` of a read, for which kMarshallingError means that the response is too large.
+  Error NoteSize(Error error) {
+    if (error == Error::kMarshallingError) exceeded_ = ExceededLimit::kResponse;
+    return error;
+  }
+
   void Watch(std::string_view path, WatchModes mode) {
-    has_all_watches_ = has_all_watches_ && watches_.Add(requester_.connection, path, mode);
+    if (exceeded_ == ExceededLimit::kNone && !watches_.Add(requester_.connection, path, mode))
+      exceeded_ = ExceededLimit::kWatches;
   }
 
   Error Read(const znodes::Operation& read) {
@@ -92,33 +97,39 @@ class Execution {
     return error;
   }
 
-  // Returns the buffer for the next part of a long response. One large string could not reuse scattered memory.
-  std::string& NextBlock() {
-    constexpr size_t kBlockBytes = 32 << 10;
-    std::string& last = rest_.empty() ? out_ : rest_.back();
-    if (last.size() < kBlockBytes) return last;
-    last.shrink_to_fit();
-    return rest_.emplace_back();
+  // Appends a part of a response that may be long. One large string could not reuse scattered memory.
+  void AppendInBlocks(std::string_view bytes) {
+    constexpr size_t kBlockBytes = OutputQueue::kOwnBlockBytes;
+    if (rest_.empty() && out_.size() + bytes.size() <= kBlockBytes) out_.append(std::exchange(bytes, {}));
+    while (!bytes.empty()) {
+      if (rest_.empty() || rest_.back().size() == kBlockBytes) rest_.emplace_back().reserve(kBlockBytes);
+      const std::string_view part = bytes.substr(0, kBlockBytes - rest_.back().size());
+      rest_.back().append(part);
+      bytes.remove_prefix(part.size());
+    }
   }
 
   // Each read of a multiRead succeeds or fails independently. As in ZooKeeper, these reads set no watches.
   Error MultiRead(const znodes::Request& request) {
     size_t room = requester_.response_bytes_max;
+    std::string result;
     for (const znodes::Operation& step : request.steps) {
       if (room == 0) return Error::kMarshallingError;
-      std::string& block = NextBlock();
-      const size_t start = block.size();
-      JuteWriter(block).Int(static_cast<int32_t>(step.op)).Bool(false).Int(0);
-      const Error error = state_.Read(step, requester_.session, requester_.identities, room, block);
+      JuteWriter(result).Int(static_cast<int32_t>(step.op)).Bool(false).Int(0);
+      const Error error = state_.Read(step, requester_.session, requester_.identities, room, result);
       if (error == Error::kMarshallingError) return error;
       if (error != Error::kOk) {
-        block.resize(start);
+        result.clear();
         const auto code = static_cast<int32_t>(error);
-        JuteWriter(block).Int(static_cast<int32_t>(OpCode::kError)).Bool(false).Int(code).Int(code);
+        JuteWriter(result).Int(static_cast<int32_t>(OpCode::kError)).Bool(false).Int(code).Int(code);
       }
-      room -= std::min(room, block.size() - start);
+      room -= std::min(room, result.size());
+      AppendInBlocks(result);
+      result.clear();
     }
-    JuteWriter(NextBlock()).Int(-1).Bool(true).Int(-1);
+    JuteWriter(result).Int(-1).Bool(true).Int(-1);
+    AppendInBlocks(result);
+    if (!rest_.empty()) rest_.back().shrink_to_fit();
     return Error::kOk;
   }
 
@@ -194,13 +205,13 @@ class Execution {
   OutputQueue& queue_;
   std::string& out_;
   std::vector<std::string> rest_;  // These blocks of the response follow `out_`.
-  bool has_all_watches_ = true;
+  ExceededLimit exceeded_ = ExceededLimit::kNone;
 };
 
 }  // namespace
 
-bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,
-                    WatchTable& watches, OutputQueue& out) {
+ExceededLimit ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
+                             const znodes::State& state, WatchTable& watches, OutputQueue& out) {
   return Execution(requester, state, watches, out).Run(xid, request);
 }
 

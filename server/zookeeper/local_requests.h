@@ -20,16 +20,20 @@ struct Requester {
   znodes::SessionId session = 0;
   znodes::Identities identities;
   size_t response_bytes_max = 0;
-  runtime::MemoryBudget* short_budget = nullptr;  // If this is set, it counts a larger response as its refusal.
+};
+
+// ExceededLimit names the limit that a request has exceeded.
+enum class ExceededLimit : uint8_t {
+  kNone,
+  kResponse,  // The response would have been too large, so the client gets an error.
+  kWatches,   // A watch did not fit. The connection must be closed, because the client would miss events.
 };
 
 // Executes `request`, and appends its response. For a setWatches, the events that fire at once precede the response.
-// Returns false if a watch would exceed the memory limits of `watches`; the connection must then be closed, because
-// the client would miss events.
 // Requires: the request is a read, a watch request, a whoAmI, or a sync for which this member has already caught
 // up; and `state` is readable.
-bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,
-                    WatchTable& watches, OutputQueue& out);
+ExceededLimit ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester,
+                             const znodes::State& state, WatchTable& watches, OutputQueue& out);
 
 // Estimates the size of the data and names in the response to `request`. A result above `bytes_max` is a lower bound.
 // Requires: `state` is readable, unless the request is a ping.

@@ -8,8 +8,6 @@ namespace {
 
 // A queued span takes this much memory in addition to its bytes.
 constexpr size_t kSpanBytes = 96;
-// The tail is cut into blocks of this size, so that a large response is freed while it is being sent.
-constexpr size_t kOwnBlockBytes = 32 << 10;
 
 // Returns one holder's part of the memory of the block of `span`.
 size_t PartOf(const SharedSpan& span) { return span.block->capacity() / static_cast<size_t>(span.block.use_count()); }

@@ -23,6 +23,10 @@ struct SharedSpan {
 
 class OutputQueue {
  public:
+  // A large response is cut into blocks of this size, so that it is freed while it is being sent. A string allocates
+  // one byte more, and allocators round a size above 32 KiB up by a quarter.
+  static constexpr size_t kOwnBlockBytes = (32 << 10) - 1;
+
   // Returns the buffer to which the connection appends its own output.
   std::string& tail() { return tail_; }
   // Appends a block of the connection's own output without copying it.

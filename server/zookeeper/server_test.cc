@@ -843,7 +843,7 @@ TEST(ZooKeeperServerTest, TheLimitOnResponsesFollowsThePool) {
     client->Send(Make(OpCode::kGetChildren, "/"));
     test.Run();
     EXPECT_EQ(client->TakeResponses().at(0).error, error);
-    EXPECT_EQ(test.pool->refusals(), 1u);
+    EXPECT_EQ(test.pool->responses_too_large(), 1u);
     test.pool->Resize(8 << 20);
   }
 }

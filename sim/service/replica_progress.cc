@@ -62,6 +62,8 @@ std::string ServiceReplica::DescribeHeld() const {
   // A snapshot that waits for the disk pins one revision, whether the core or an operator has asked for it.
   const size_t own_pins = state().snapshot_wanted || host_.is_writing_state() ? 1 : 0;
   add("pinned revisions", std::max(figures.pinned_revisions, own_pins) - own_pins);
+  if (figures.pinned_revisions == 0)
+    add("bytes of compacted history", static_cast<size_t>(machine_.state()->uncollected_bytes()));
   add("waits for memory", memory.waiting());
   add("bytes for watches", memory.used(runtime::Account::kWatches));
   add("bytes for work", memory.used(runtime::Account::kWork));

@@ -53,6 +53,7 @@ class ErrorsTest(unittest.TestCase):
             self.assertIn('request was applied', call(client, member, 'put-and-list'))
             self.assertEqual(self.writes(member), number)
             self.assertIn('response is too large', call(client, member, 'list'))
+            self.assertEqual(member.metric('lockstep_responses_too_large_total'), 2 * number)
 
     def test_bursts_beyond_the_buffers_are_served(self):
         for client in CLIENTS:

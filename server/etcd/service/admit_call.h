@@ -19,15 +19,16 @@ inline AdmissionQueue MakeAdmissionQueue(const Clock& clock, Scheduler& schedule
           static_cast<int64_t>(options.Threshold(AdmissionQueue::kUsualWindow))};
 }
 
-// Calls `start` with the turn of `call`, whose request has `bytes`, now or later. If the call ends or expires first,
-// `start` is destroyed instead.
+// Calls `start` with the turn of `call`, now or later. Its request has `bytes`, of which `logged_bytes` enter the log.
+// If the call ends or expires first, `start` is destroyed instead.
 template <typename Start>
 void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
-               size_t bytes, Start start) {
+               size_t bytes, Start start, size_t logged_bytes = 0) {
   const RpcMetadata& metadata = call->metadata();
   const AdmissionQueue::Request request{
       .source = metadata.connection,
       .bytes = bytes,
+      .logged_bytes = logged_bytes,
       .timeout_micros = metadata.timeout_micros.value_or(2 * options.request_timeout_micros),
       .is_patient = !metadata.timeout_micros.has_value()};
   if (const AdmissionQueue::Turn turn = queue.TryEnter(request)) return start(turn);

@@ -51,7 +51,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       duties(scheduler, machine, log_clock),
       reads(clock, scheduler, options.request_timeout_micros, EtcdStatusOf),
       prefetcher(machine, options),
-      collection(clock, scheduler, machine),
+      collection(clock, scheduler, machine, [this] { quota.OnCollected(); }),
       access(clock, scheduler, machine, options, submitter, reads, turns),
       role_(scheduler) {
   AppendField(identity_, kClusterIdTag, options.cluster_id);

@@ -10,6 +10,7 @@ constexpr int64_t kFirstStepMicros = 1000;
 constexpr int64_t kPauseMicrosMin = 400;
 constexpr int64_t kPauseMicrosMax = 20'000;
 constexpr int64_t kPausePerStep = 5;
+constexpr int64_t kRetryMicros = 100'000;
 // The member counts as busy for this long after a write, and then collects garbage more slowly.
 constexpr int64_t kBusyMicros = 20'000;
 // Once the store has grown by the first amount during a collection, each growth by the second adds a step.
@@ -26,9 +27,15 @@ void GarbageCollector::WakeUp() {
 
 void GarbageCollector::Step() {
   const int64_t begun = clock_.ReadMonotonic().micros;
-  if (!machine_.Collect()) return;
-  for (; machine_.state()->is_in_memory() && paced_bytes_ < machine_.state()->bytes(); paced_bytes_ += kBytesPerStep) {
-    if (!machine_.Collect()) return;
+  bool has_more = machine_.Collect();
+  while (has_more && machine_.state()->is_in_memory() && paced_bytes_ < machine_.state()->bytes()) {
+    has_more = machine_.Collect();
+    paced_bytes_ += kBytesPerStep;
+  }
+  on_collected_();
+  if (!has_more) {
+    if (machine_.state()->uncollected_bytes() > 0 && !retry_.is_set()) retry_.Set(kRetryMicros, [this] { WakeUp(); });
+    return;
   }
   const int64_t now = clock_.ReadMonotonic().micros;
   const kvsm::Revision revision = machine_.state()->revision();

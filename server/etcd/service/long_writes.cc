@@ -27,7 +27,7 @@ struct LongWrite {
 };
 
 void Omit(const ServiceContext& context, const LongWrite& write) {
-  write.call->Finish(ResponseBudget::Omitted(write.kind, write.reply, context.responses.limit()));
+  write.call->Finish(context.responses.Omitted(write.kind, write.reply, context.responses.limit()));
 }
 
 void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {

@@ -149,7 +149,8 @@ void Quota::AbortReaders() {
 
 void Quota::ChargeData() {
   const kvsm::Machine& keys = context_.keys();
-  const auto bytes = static_cast<size_t>(MetadataBytes() + (keys.is_in_memory() ? keys.bytes() : ZnodeBytes(keys)));
+  const int64_t store_bytes = keys.is_in_memory() ? keys.bytes() + keys.uncollected_bytes() : ZnodeBytes(keys);
+  const auto bytes = static_cast<size_t>(MetadataBytes() + store_bytes);
   data_.Set(std::min(bytes + cache_bytes_, context_.options.memory->limits().data_bytes_max()));
   const Footprint data = Measure();
   if (!capacities_timer_.is_set() && capacities_.IsNearSome(data))

@@ -40,6 +40,8 @@ class Quota {
   std::shared_ptr<void> AddReader(Abort abort);
   // Must be called after commands have been applied.
   void OnApplied();
+  // Must be called after garbage has been collected.
+  void OnCollected() { ChargeData(); }
   // Must be called when the budget has been resized. The storage engine now takes `cache_bytes`.
   void OnResized(uint64_t cache_bytes);
   Capacities& capacities() { return capacities_; }

@@ -202,12 +202,14 @@ SharedBytes ResponseBudget::Count(SharedBytes reply) {
 // ---- Errors.
 
 RpcStatus ResponseBudget::TooLarge() const {
+  memory_->Count(MemoryStrike::kResponseTooLarge, Account::kResponses);
   return Explained(Error::kResponseTooLarge,
                    absl::StrCat("it needs more than ", limit(),
                                 " bytes (--max-response-bytes); read the keys in pages, by setting a limit"));
 }
 
-RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, size_t limit) {
+RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, size_t limit) const {
+  memory_->Count(MemoryStrike::kResponseTooLarge, Account::kResponses);
   // The first field of the reply's body is a transaction's `succeeded` or a deletion's `deleted`. Protobuf omits that
   // field if it is 0.
   std::string_view body = reply.body;

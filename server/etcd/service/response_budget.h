@@ -84,11 +84,11 @@ class ResponseBudget {
   AdmissionQueue& admission() { return admission_; }
   const AdmissionQueue& admission() const { return admission_; }
 
-  // Returns the error for a read whose response would be larger than limit() bytes.
+  // Counts a read whose response would be larger than limit() bytes, and returns its error.
   RpcStatus TooLarge() const;
-  // Returns the error for a write that was applied, but whose response is too large to send. The error message says
-  // what the write did.
-  static RpcStatus Omitted(kvsm::CommandKind kind, const kvsm::Reply& reply, size_t limit);
+  // Counts a write that was applied, but whose response is too large to send. Returns an error that says what the
+  // write did.
+  RpcStatus Omitted(kvsm::CommandKind kind, const kvsm::Reply& reply, size_t limit) const;
 
  private:
   struct Building {

@@ -119,6 +119,7 @@ TEST_F(ResponseBudgetTest, AWriteIsAppliedEverywhereAndItsErrorSaysSo) {
     EXPECT_THAT(status.text, StartsWith("etcdserver: request was applied, but its response is too large: the "
                                         "transaction ran its success operations and left the store at revision " +
                                         std::to_string(revision)));
+    EXPECT_EQ(cluster.services(node).memory()->responses_too_large(), 1U);
   }
   cluster.clock().Advance(1'000'000);
   for (const uint32_t node : {1U, 2U, 3U}) EXPECT_EQ(cluster.keys(node).revision(), revision);
@@ -177,6 +178,7 @@ TEST_F(ResponseBudgetTest, AReadPastTheLimitFailsButAStreamDoesNot) {
   const RpcStatus status = cluster.Call(follower, kRange, all, &range_response);
   EXPECT_EQ(status.code, RpcCode::kOutOfRange);
   EXPECT_THAT(status.text, StartsWith("etcdserver: response is too large: it needs more than 500000 bytes"));
+  EXPECT_EQ(cluster.services(follower).memory()->responses_too_large(), 1U);
 
   const auto stream = cluster.Begin(follower, "/etcdserverpb.KV/RangeStream");
   stream->Write(all.SerializeAsString());

@@ -64,7 +64,9 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clo
               {.timeout_micros = options.request_timeout_micros,
                .limits = PiecesLimits(options),
                .batch_max = options.Threshold(RequestRouter::Options().batch_max),
-               .status_of = EtcdStatusOf}) {}
+               .status_of = EtcdStatusOf}) {
+  admission_.ChargeTo(options.memory);
+}
 
 void Submitter::Submit(const kvsm::Asker& asker, CommandKind kind, std::string_view body, Done done) {
   SubmitAndKeep(asker, kind, body, WithoutBytes(std::move(done)));
@@ -91,11 +93,11 @@ void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::A
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
   if (admission_.lacks_idle_latency() && consensus_ != nullptr)
     admission_.SetIdleLatency(consensus_->headway().latency_micros);
-  AdmitCall(admission_, options_, call, body.size() + reply_bytes,
-            [this, call, request = MakeRequest(asker, kind, body),
-             done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
-              RouteAdmitted(call, turn, std::move(request), std::move(done));
-            });
+  AdmitCall(
+      admission_, options_, call, body.size() + reply_bytes,
+      [this, call, request = MakeRequest(asker, kind, body), done = std::move(done)](
+          const AdmissionQueue::Turn& turn) mutable { RouteAdmitted(call, turn, std::move(request), std::move(done)); },
+      /*logged_bytes=*/body.size());
 }
 
 void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::Asker& asker, CommandKind kind,
@@ -164,8 +166,7 @@ LeaderReply Submitter::AdmitReply(uint32_t raw_kind, SharedBytes bytes, RequestR
   const auto kind = static_cast<CommandKind>(raw_kind);
   const auto reply = MayReturnKeys(kind) ? kvsm::DecodeReply(bytes.view()) : std::nullopt;
   if (reply.has_value() && (reply->error == Error::kResponseOmitted || reply->body.size() > bytes_max)) {
-    return {.status = ResponseBudget::Omitted(kind, *reply, std::min<size_t>(bytes_max, responses_.limit())),
-            .body = {}};
+    return {.status = responses_.Omitted(kind, *reply, std::min<size_t>(bytes_max, responses_.limit())), .body = {}};
   }
   return {.status = {}, .body = responses_.Count(std::move(bytes))};
 }

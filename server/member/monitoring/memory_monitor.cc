@@ -44,6 +44,13 @@ void MemoryMonitor::LogForcedCloses(HttpService& service, const char* port) {
 }
 
 void MemoryMonitor::OnStrike(MemoryStrike strike, Account account) {
+  if (strike == MemoryStrike::kResponseTooLarge) {
+    seldom_.Warn("refused a response that is too large",
+                 {{"remedy",
+                   "read less at once, add memory, or raise --max-response-bytes (for ZooKeeper also "
+                   "--max-client-buffer-bytes)"}});
+    return;
+  }
   const bool is_capped = account != Account::kData && services_.memory()->is_capped(account);
   const char* const what = strike == MemoryStrike::kRefusal ? "refused a client, because memory is short"
                            : account == Account::kData
@@ -67,7 +74,9 @@ void MemoryMonitor::Poll() {
   timer_.Set(kMemoryPollMicros, [this] { Poll(); });
   data_bytes_ = services_.memory()->used(Account::kData);
   const uint64_t bytes = settings_.read_memory_bytes();
-  const bool has_changed = pool_bytes_.exchange(bytes) != bytes;
+  const uint64_t before_bytes = pool_bytes_.exchange(bytes);
+  const bool has_changed = bytes != before_bytes;
+  if (settings_.trim_heap != nullptr) settings_.trim_heap(/*has_shrunk=*/bytes < before_bytes);
   const bool follows = settings_.keeps_on_disk && settings_.cache_bytes == UsualCacheBytes(settings_.memory_bytes);
   const uint64_t cache_bytes = follows ? UsualCacheBytes(bytes) : settings_.cache_bytes;
   // A checkpoint brings a new database, whose cache has the size of the start.

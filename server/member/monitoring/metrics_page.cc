@@ -60,6 +60,8 @@ void AddMemory(MetricsText& metrics, const MemoryBudget& memory) {
                   static_cast<double>(memory.refusals()));
   metrics.Counter("lockstep_client_buffer_evictions_total", "Streams and connections that were ended to free memory.",
                   static_cast<double>(memory.evictions()));
+  metrics.Counter("lockstep_responses_too_large_total", "Responses that were refused for their size.",
+                  static_cast<double>(memory.responses_too_large()));
 }
 
 }  // namespace

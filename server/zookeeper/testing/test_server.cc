@@ -109,7 +109,9 @@ TestServer::TestServer(const Options& options, uint64_t seed, size_t pool_bytes)
                : std::make_shared<runtime::MemoryBudget>(clock, runtime::MemoryLimits{.total_bytes = pool_bytes})),
       server(
           clock, clock, entropy, *this, options,
-          [this](std::string_view, const absl::Status& why) { drops.push_back(why); }, pool) {}
+          [this](std::string_view, const absl::Status& why) { drops.push_back(why); }, pool) {
+  if (pool != nullptr) shared_writes.ChargeTo(pool);
+}
 
 std::shared_ptr<TestClient> TestServer::Connect(std::shared_ptr<TestClient> client) {
   if (client == nullptr) client = std::make_shared<TestClient>();
