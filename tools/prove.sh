@@ -19,13 +19,19 @@ session_source=runtime/machine/sessions.cc
 
 usage() {
   cat <<EOF
-usage: ./run prove                      check the proof and print its theorems
+usage: ./run prove                      check the proofs about the protocol and the core, and print their theorems
        ./run prove FILE...              check traces, scenario files, or the recordings of all members of a cluster
        ./run prove --seeds=N            check N fresh seeds of the core stack and of the full stack
                    [--start-seed=S]     ... beginning with seed S
                    [--stack=NAME]       ... of one stack: core, full, service, spec (random walks over spec/model),
                                         or sessions (random logs for SessionMachine)
        ./run prove --planted[=ID,...]   check that the checker alone detects the bugs in tests/proof/planted.txt
+       ./run prove --compare=N          compare the core with its translation to Coq on N fresh seeds of the core stack
+                                        and of the full stack, and check that the proof's host allows these runs
+                   [--start-seed=S] [--stack=core|full]
+                   [--branches]         ... but list the branches that they never take instead of checking the host
+       ./run prove --translator-bugs[=NAME,...]
+                                        check that the comparison detects the bugs in tests/proof/translator_bugs.txt
 
 Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
 EOF
@@ -184,12 +190,13 @@ check_planted() {
 }
 
 main() {
-  local argument seeds='' first='' id
-  local -a files=() stacks=() planted=()
+  local argument seeds='' first='' id core_command=''
+  local -a files=() stacks=() planted=() names=()
   for argument in "$@"; do
     case "$argument" in
       -h | --help) usage && exit 0 ;;
-      --seeds=*)
+      --seeds=* | --compare=*)
+        if [[ $argument == --compare=* ]]; then core_command="${core_command:-compare}"; fi
         seeds="${argument#*=}"
         [[ $seeds =~ ^[1-9][0-9]{0,8}$ ]] || die 2 "$argument: expected a number from 1 to 999999999"
         ;;
@@ -201,6 +208,9 @@ main() {
       --stack=*) die 2 "$argument: expected core, full, service, spec or sessions" ;;
       --planted) mapfile -t planted < <(safety_bugs) ;;
       --planted=?*) IFS=, read -ra planted <<<"${argument#*=}" ;;
+      --branches) core_command=branches ;;
+      --translator-bugs) core_command=translator-bugs ;;
+      --translator-bugs=?*) core_command=translator-bugs && IFS=, read -ra names <<<"${argument#*=}" ;;
       -*) usage >&2 && die 2 "unknown option $argument" ;;
       *)
         [[ -e $argument ]] || die 2 "$argument: no such file or directory"
@@ -215,9 +225,22 @@ main() {
   [[ $(((${#files[@]} > 0) + (${#seeds} > 0) + (${#planted[@]} > 0))) -le 1 ]] ||
     die 2 'give only one of files, --seeds and --planted'
   if [[ ${#stacks[@]} -eq 0 ]]; then stacks=(core full); fi
+  case "$core_command" in
+    compare | branches)
+      [[ -n $seeds && ${stacks[0]} =~ ^(core|full)$ ]] || die 2 'give --compare=N, with the stack core or full'
+      ;;
+    ?*) [[ -z $seeds${files[*]}${planted[*]} ]] || die 2 "--$core_command takes no other arguments" ;;
+  esac
 
   build_proof
-  if [[ ${#files[@]} -gt 0 ]]; then
+  if [[ -n $core_command ]]; then
+    build_targets //tests/proof:core_steps
+    if [[ -n $seeds ]]; then
+      names=("$seeds" "${first:=$SRANDOM}" "${stacks[@]}")
+      echo "Again: ./run prove $* --start-seed=$first"
+    fi
+    "$root/tools/prove_core.sh" "$core_command" "${names[@]}"
+  elif [[ ${#files[@]} -gt 0 ]]; then
     check_files "${files[@]}"
   elif [[ -n $seeds ]]; then
     check_seeds "$seeds" "${first:-$SRANDOM}" "${stacks[@]}"
@@ -225,6 +248,8 @@ main() {
     check_planted "${planted[@]}"
   else
     print_theorems
+    echo
+    "$root/tools/prove_core.sh" theorems
   fi
 }
 

@@ -72,6 +72,10 @@ check 'a wrong proof fails' expect 1 'Coq rejects' prove_text 'Theorem wrong : 1
 check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' prove_text \
   $'Require Import Classical_Prop.\nTheorem either : forall P, P \\/ ~ P. Proof. exact classic. Qed.'
 
+check 'the translator refuses what it cannot express' tests/proof/translator_test.py
+check 'the translation equals the core, and the host allows its runs' ./run prove --compare=20
+check 'bugs in the translator' ./run prove --translator-bugs=ignored-alias,postfix-as-prefix
+
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace
 check 'fresh seeds' ./run prove --seeds=100

@@ -1,0 +1,139 @@
+#!/usr/bin/env bash
+# The part of ./run prove that concerns the source of the core: translates core/ to Coq, checks the theorems about the
+# translation, and tests the translator. tools/prove.sh calls it after it has compiled the proof of the protocol.
+#
+#     prove_core.sh theorems
+#     prove_core.sh compare COUNT FIRST_SEED STACK...
+#     prove_core.sh branches COUNT FIRST_SEED STACK...
+#     prove_core.sh translator-bugs [NAME...]
+set -euo pipefail
+
+root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
+build="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}"
+work="$build/core-proof"
+steps="$root/bazel-bin/tests/proof/core_steps"
+# One simulated step in this many is also mutated.
+mutate=40
+# A bug in the translator must show within this many seeds.
+bug_seeds=40
+export PYTHONDONTWRITEBYTECODE=1
+
+die() {
+  echo "prove: $2" >&2
+  exit "$1"
+}
+
+coq() { coqc -q -R "$build/proof" Lockstep -R . Lockstep "$@"; }
+
+# Copies what a translation and its proof depend on to the directory $1, where a caller may plant a bug.
+copy_sources() {
+  rm -rf "$1"
+  mkdir -p "$1"
+  (cd "$root" && cp -r --parents core/*.{h,cc} tools/coq tools/core_to_coq.py spec/proof/core "$1")
+}
+
+# Translates the sources that were copied to the current directory. Arguments are passed on to the translator.
+translate() {
+  find spec/proof/core -type f \( -name '*.v' -o -name '*.ml' \) -exec cp {} . \;
+  tools/core_to_coq.py . . --tree=tree.json "$@" || die 1 'the translator cannot translate core/'
+}
+
+# Prepares the directory $1 for the current sources and enters it. It is reused if they have not changed.
+enter() {
+  local stamp
+  stamp="$(cd "$root" && cat "$build/proof/stamp" && find core tools/{coq,core_to_coq.py,prove_core.sh} spec/proof/core -type f |
+    sort |
+    xargs sha256sum)"
+  if [[ ! -f $1/stamp || $(<"$1/stamp") != "$stamp" ]]; then
+    copy_sources "$1"
+    (cd "$1" && translate "${@:2}")
+    echo "$stamp" >"$1/stamp"
+  fi
+  cd "$1"
+}
+
+# Prints the Coq files of the current directory that the files $@ need, and these, in the order of their dependencies.
+in_order() { coqdep -R . Lockstep -sort "$@" 2>/dev/null | tr ' ' '\n' | sed 's|^\./||' | grep '\.v$'; }
+
+# Compiles the files $@ and what they need. Prints the name of the first file that Coq rejects, if there is one.
+compile() {
+  local file
+  for file in $(in_order "$@"); do
+    [[ -f ${file}o ]] || coq "$file" >&2 || { echo "$file" && return 1; }
+  done
+}
+
+theorem_names() { sed -En 's/^(Theorem|Example) ([a-z_]*).*/\2/p' "${statements[@]}"; }
+
+check_theorems() {
+  local rejected
+  local -a statements=(Example.v)
+  enter "$work"
+  if [[ ! -f checked ]]; then
+    echo 'Checking the proof about the source of the core' >&2
+    if grep -nE '\b(Admitted|admit|give_up|Axioms?|Parameters?|Conjectures?|Abort)\b' ./*.v >&2; then
+      die 1 'the proof must not assume or skip anything; see the lines of spec/proof/core above'
+    fi
+    rejected="$(compile "${statements[@]}")" ||
+      die 1 "Coq rejects $rejected; spec/proof/core/README.md says how to mend the proof"
+    {
+      echo "From Lockstep Require Import ${statements[*]%.v}."
+      echo "Definition all_theorems := (tt, $(theorem_names | sed 's/^/@/' | paste -sd ,))."
+      echo 'Print Assumptions all_theorems.'
+    } >CoreAudit.v
+    coq CoreAudit.v >assumptions
+    [[ $(<assumptions) == 'Closed under the global context' ]] || die 1 "a theorem has assumptions: $(<assumptions)"
+    touch checked
+  fi
+  sed -En '/^(Theorem|Example) /{:more; /\.$/!{N; b more}; p}' "${statements[@]}"
+  echo
+  echo "$(theorem_names | wc -l) theorems proved about the translation of core/, without axioms."
+}
+
+build_tester() {
+  [[ ! -x tester ]] || return 0
+  compile ExtractCore.v >/dev/null &&
+    ocamlfind ocamlopt -package zarith -w -a -inline 50 -c probes.ml words.ml core.mli core.ml decoders.ml >&2 &&
+    ocamlfind ocamlopt -package zarith,unix -linkpkg -w +a-4-9-40-41-42-44-45-70 -warn-error +a -o tester \
+      probes.cmx words.cmx core.cmx decoders.cmx compare.ml accept.ml tester.ml >&2
+}
+
+# The tester needs a large call stack, because its list functions recurse once for each element.
+tester() { (ulimit -s "$(ulimit -Hs)" && exec ./tester "$steps" "$@"); }
+
+# Runs the tester with the option $1 on $2 seeds from seed $3, for each of the remaining arguments as the stack.
+compare() {
+  local stack status=0
+  build_tester || die 2 'the tester cannot be built'
+  for stack in "${@:4}"; do tester "$stack" "$3" "$2" "$mutate" "$1" || status=1; done
+  return "$status"
+}
+
+check_translator_bugs() {
+  local name file edit verdict found=0 tried=0
+  enter "$work"
+  while read -r name file edit; do
+    [[ $name != '#' && ($# -eq 0 || " $* " == *" $name "*) ]] || continue
+    copy_sources "$build/core-bug"
+    cd "$build/core-bug"
+    cp "$work/tree.json" .
+    sed -Ei "$edit" "$file"
+    ! cmp -s "$file" "$root/$file" || die 2 "the bug $name no longer applies to $file"
+    translate
+    build_tester || die 2 "the tester cannot be built with the bug $name"
+    verdict="$(tester core 1 "$bug_seeds" "$mutate" </dev/null | grep '^DIFFERENT')" || true
+    if [[ -n $verdict ]]; then found=$((found + 1)); fi
+    tried=$((tried + 1))
+    printf '%-20s %s\n' "$name" "${verdict:-MISSED}"
+  done <"$root/tests/proof/translator_bugs.txt"
+  echo "$found of $tried bugs in the translator found"
+  [[ $tried -gt 0 && $found -eq $tried ]]
+}
+
+case "$1" in
+  theorems) check_theorems ;;
+  compare) enter "$work" && compare --host "${@:2}" ;;
+  branches) enter "$work-probes" --probes && compare --probes=probes.txt "${@:2}" ;;
+  translator-bugs) check_translator_bugs "${@:2}" ;;
+  *) die 2 "unknown command $1" ;;
+esac
