@@ -56,6 +56,25 @@ void SendPage(Context& context, Peer& peer, LogPosition previous, Index last) {
   Send(context, peer.id, std::move(request));
 }
 
+// Sends an empty request to a peer whose window is full. Its answer shows whether what was sent has been lost. More
+// entries would pile up in front of a slow link or disk, one page for each heartbeat, as they did up to 0.3.0.
+void AskWhetherArrived(Context& context, Peer& peer) {
+  Progress& progress = peer.progress;
+  if (context.state.options.rules_revision == 0) {
+    progress.inflight_bytes -= progress.inflight.front().bytes;
+    progress.inflight.erase(progress.inflight.begin());
+    SendAppend(context, peer, /*even_empty=*/true);
+    return;
+  }
+  const Index previous = progress.next_index - 1;
+  const std::optional<Term> previous_term = context.state.log.TermAt(previous);
+  if (previous_term.has_value()) {
+    SendPage(context, peer, {previous, *previous_term}, previous);
+  } else {
+    StartSnapshot(context, peer);
+  }
+}
+
 void EndCommitted(Context& context, Index from) {
   State& state = context.state;
   LeaderState& leading = state.leading;
@@ -198,13 +217,11 @@ void ReceiveHeartbeatReply(Context& context, const Message& message, const Heart
     ResendChunkIfStalled(context, *peer);
   } else if (progress.mode == ProgressMode::kProbe || progress.match_index < state.log.last_index() ||
              progress.sent_commit_index < state.commit_index) {
-    // If what was sent is lost, the answer to an empty request shows it; a full window must not keep that from being
-    // asked.
     if (!progress.inflight.empty() && !MaySend(progress, state.options) && progress.loading_first == 0) {
-      progress.inflight_bytes -= progress.inflight.front().bytes;
-      progress.inflight.erase(progress.inflight.begin());
+      AskWhetherArrived(context, *peer);
+    } else {
+      SendAppend(context, *peer, /*even_empty=*/true);
     }
-    SendAppend(context, *peer, /*even_empty=*/true);
   }
   ConfirmRounds(context);
 }

@@ -192,6 +192,21 @@ TEST(ReplicationTest, ALostMessageIsFoundByTheHeartbeatsReply) {
   EXPECT_EQ(request.previous, (LogPosition{3, 2})) << "asks whether what was sent has arrived";
 }
 
+TEST(ReplicationTest, HeartbeatsAddNoEntriesToAFullWindow) {
+  Options options;
+  options.inflight_messages_max = 1;
+  options.append_entries_max = 1;
+  Node node = Leader(options);
+  node.Take(Commands(1, 5));
+  for (int heartbeat = 0; heartbeat < 3; ++heartbeat) {
+    node.Receive(3, 2, HeartbeatReply{0});
+    EXPECT_TRUE(node.Only<AppendEntries>(3).entries.empty());
+    EXPECT_EQ(node.ProgressOf(3).next_index, 4u);
+  }
+  node.Receive(3, 2, AppendEntriesReply{true, 3, 0, {}});
+  EXPECT_EQ(node.ProgressOf(3).next_index, 5u);
+}
+
 TEST(ReplicationTest, OldEntriesAreLoadedBeforeTheyAreSent) {
   Options options;
   options.resident_entries = 1;

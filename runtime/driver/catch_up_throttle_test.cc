@@ -113,14 +113,14 @@ TEST_F(CatchUpThrottleTest, StoppingTheMemberEndsTheHelp) {
 }
 
 TEST_F(CatchUpThrottleTest, AMemberThatStaysSlowCostsLittle) {
-  Start(/*sync_micros=*/200'000, /*window=*/1);
+  Start(/*sync_micros=*/200'000, /*window=*/40);
   const int unhindered = WriteFor(kSecond);
   EXPECT_GT(WriteFor(60 * kSecond), 50 * unhindered);
   EXPECT_EQ(changes_, (std::vector<uint32_t>{laggard_, 0}));
 }
 
 TEST_F(CatchUpThrottleTest, TheHelpEndsIfClientsDoNotWaitForTheirAnswers) {
-  Start(/*sync_micros=*/200'000, /*window=*/2);
+  Start(/*sync_micros=*/200'000, /*window=*/40);
   int unanswered = 0;
   for (const int64_t end = now() + 8 * kSecond; now() < end; cluster_.clock().Advance(5000)) {
     ++unanswered;
