@@ -1,6 +1,7 @@
 #include "runtime/driver/applier.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -163,9 +164,11 @@ bool Applier::CheckApplied(const absl::Status& status, size_t applied) {
   const std::string why =
       status.ok() ? absl::StrCat("the state machine added ", replies_.size(), " replies for ", applied, " commands")
                   : std::string(status.message());
-  callbacks_.failed(absl::InternalError(absl::StrCat(
-      "the entry at index ", failed, " could not be applied: ", why,
-      ". The entry stays in the log and is applied again after a restart: start a program that can apply it")));
+  const char* const remedy =
+      why.ends_with(std::bad_alloc().what()) ? "give the process more memory" : "start a program that can apply it";
+  callbacks_.failed(absl::InternalError(
+      absl::StrCat("the entry at index ", failed, " could not be applied: ", why,
+                   ". The entry stays in the log and is applied again after a restart: ", remedy)));
   return false;
 }
 
