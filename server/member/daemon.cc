@@ -43,6 +43,17 @@ constexpr uint32_t kElectionSpreadPercent = 50;
 // A member that starts waits for a quarter of the election timeout, but long enough for the others to reach it.
 constexpr int64_t kFirstElectionMicrosMin = 250'000;
 
+// Bounds the entries that wait for a slow link or disk, which no account of the pool is charged for.
+void FitReplicationToPool(uint64_t pool_bytes, DriverOptions& driver) {
+  constexpr uint64_t kWindowBytesMin = 8 << 20;
+  constexpr uint64_t kWindowsPerPool = 32;
+  // A backlog must hold the writes that all members have admitted.
+  constexpr uint64_t kWindowsPerBacklog = 5;
+  const uint64_t window_bytes = std::max(kWindowBytesMin, pool_bytes / kWindowsPerPool);
+  driver.core.inflight_bytes_max = std::min(driver.core.inflight_bytes_max, window_bytes);
+  driver.backlog_bytes_max = std::min(driver.backlog_bytes_max, kWindowsPerBacklog * window_bytes);
+}
+
 }  // namespace
 
 // Made once there is a node and clients are listened for; gone before the node is.
@@ -255,6 +266,7 @@ absl::Status Daemon::OpenNode() {
   options.driver.election_spread_percent = kElectionSpreadPercent;
   options.driver.heartbeat_micros = settings_.heartbeat_micros;
   options.driver.core.resident_entries = kResidentEntries;
+  if (settings_.memory_bytes != 0) FitReplicationToPool(settings_.memory_bytes, options.driver);
   if (settings_.snapshot_entries != 0) options.driver.core.snapshot_interval_entries = settings_.snapshot_entries;
   auto node = env_.StartNode(settings_, options,
                              {timed_machine_, node_watch_, [this](Network& below) { return SharePeerPort(below); }});
