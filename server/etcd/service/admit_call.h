@@ -19,18 +19,19 @@ inline AdmissionQueue MakeAdmissionQueue(const Clock& clock, Scheduler& schedule
           static_cast<int64_t>(options.Threshold(AdmissionQueue::kUsualWindow))};
 }
 
-// Calls `start` with the turn of `call`, now or later. Its request has `bytes`, of which `logged_bytes` enter the log.
-// If the call ends or expires first, `start` is destroyed instead.
+// Describes `call`, whose request has `bytes`, to a queue.
+inline AdmissionQueue::Request AdmissionRequestOf(const ServiceOptions& options, const RpcControl& call, size_t bytes) {
+  const RpcMetadata& metadata = call.metadata();
+  return {.source = metadata.connection,
+          .bytes = bytes,
+          .timeout_micros = metadata.timeout_micros.value_or(2 * options.request_timeout_micros),
+          .is_patient = !metadata.timeout_micros.has_value()};
+}
+
+// Calls `start` with the turn of `call`, now or later. If the call ends or expires first, `start` is destroyed instead.
 template <typename Start>
-void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
-               size_t bytes, Start start, size_t logged_bytes = 0) {
-  const RpcMetadata& metadata = call->metadata();
-  const AdmissionQueue::Request request{
-      .source = metadata.connection,
-      .bytes = bytes,
-      .logged_bytes = logged_bytes,
-      .timeout_micros = metadata.timeout_micros.value_or(2 * options.request_timeout_micros),
-      .is_patient = !metadata.timeout_micros.has_value()};
+void AdmitCall(AdmissionQueue& queue, const AdmissionQueue::Request& request, const std::shared_ptr<RpcControl>& call,
+               Start start) {
   if (const AdmissionQueue::Turn turn = queue.TryEnter(request)) return start(turn);
   call->OnWait();
   queue.Wait(request, [call, start = std::move(start)](const AdmissionQueue::Turn& turn) mutable {
@@ -44,6 +45,12 @@ void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::
     start(turn);
     return true;
   });
+}
+
+template <typename Start>
+void AdmitCall(AdmissionQueue& queue, const ServiceOptions& options, const std::shared_ptr<RpcControl>& call,
+               size_t bytes, Start start) {
+  AdmitCall(queue, AdmissionRequestOf(options, *call, bytes), call, std::move(start));
 }
 
 }  // namespace lockstep::runtime

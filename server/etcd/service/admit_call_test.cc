@@ -1,5 +1,9 @@
 #include <gtest/gtest.h>
 
+#include <memory>
+#include <string>
+#include <vector>
+
 #include "kvsm/api/kv.pb.h"
 #include "server/etcd/service/testing/service_cluster.h"
 
@@ -26,6 +30,25 @@ TEST(AdmitCallTest, WritesWhoseCallersHaveGoneAreNotProposed) {
   ASSERT_TRUE(cluster.Call(leader, "/etcdserverpb.KV/Put", put, &response).ok());
   EXPECT_EQ(response.header().revision(), 2);
   EXPECT_TRUE(cluster.keys(leader).leases().all().empty());
+}
+
+TEST(AdmitCallTest, ACompactionDoesNotWaitBehindTheWritesOfItsConnection) {
+  ServiceCluster cluster(1);
+  cluster.StartAll();
+  cluster.cluster().AwaitLeader();
+  etcdserverpb::PutRequest put;
+  put.set_key("key");
+  put.set_value(std::string(1'000'000, 'v'));
+  std::vector<std::shared_ptr<MemoryRpc>> puts(50);
+  for (auto& call : puts) {
+    call = cluster.Begin(1, "/etcdserverpb.KV/Put");
+    call->Write(put.SerializeAsString());
+  }
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(1);
+  etcdserverpb::CompactionResponse response;
+  ASSERT_EQ(cluster.Call(1, "/etcdserverpb.KV/Compact", compaction, &response).text, "");
+  EXPECT_LT(response.header().revision(), 25);
 }
 
 }  // namespace

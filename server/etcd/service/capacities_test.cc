@@ -53,21 +53,6 @@ class CapacitiesTest : public testing::Test {
   ServiceCluster cluster_{3};
 };
 
-TEST_F(CapacitiesTest, CompactedHistoryIsChargedForAsLongAsItIsPinned) {
-  StartAll({kLargePoolBytes, kLargePoolBytes, kLargePoolBytes});
-  const MemoryBudget& memory = *cluster_.services(1).memory();
-  const kvsm::Revision pinned = cluster_.keys(1).revision();
-  cluster_.mutable_keys(1).Pin(pinned);
-  ASSERT_EQ(Write(1, 10), 10);
-  cluster_.services(1).Compact(cluster_.keys(1).revision());
-  cluster_.clock().Advance(10'000'000);
-  EXPECT_LT(cluster_.keys(1).bytes(), 200'000);
-  EXPECT_GT(memory.used(Account::kData), 1'000'000U);
-  cluster_.mutable_keys(1).Unpin(pinned);
-  cluster_.clock().Advance(1'000'000);
-  EXPECT_LT(memory.used(Account::kData), 200'000U);
-}
-
 TEST_F(CapacitiesTest, AMemberThatReturnsSmallWarnsAndStopsNoWrite) {
   StartAll({kLargePoolBytes, kLargePoolBytes, kLargePoolBytes});
   ASSERT_EQ(Write(1, 12), 12);

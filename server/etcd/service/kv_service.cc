@@ -1,6 +1,7 @@
 #include "server/etcd/service/kv_service.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "kvsm/api/maintenance.pb.h"
@@ -182,15 +183,24 @@ template <typename Request>
 void KvService::AnswerAtLength(const std::shared_ptr<const Request>& request, const kvsm::Asker& asker,
                                const Call& call) {
   const std::shared_ptr<kvsm::Machine>& keys = context_.machine.state();
-  ResponseBudget& budget = context_.responses;
-  const auto held = std::make_shared<kvsm::Query>(keys, *request, asker, /*holds=*/true, budget.limit());
-  const auto step = [this, request, call, held](const kvsm::Slice& part, Draft& draft) {
-    const bool has_more = held->Step(part);
-    draft.Hold(held->bytes());
-    if (!has_more) Reply(*held, std::move(draft), call);
+  // The read pins its revision only once its turn has come. If it then pins too much history, it begins again.
+  struct Attempt {
+    std::optional<kvsm::Query> query;
+    std::shared_ptr<void> reader;
+  };
+  const auto step = [this, keys, request, asker, call, attempt = std::make_shared<Attempt>()](const kvsm::Slice& part,
+                                                                                              Draft& draft) {
+    std::optional<kvsm::Query>& query = attempt->query;
+    if (!query.has_value()) {
+      query.emplace(keys, *request, asker, /*holds=*/true, context_.responses.limit());
+      attempt->reader = context_.quota.AddYieldingReader([&query] { query.reset(); });
+    }
+    const bool has_more = query->Step(part);
+    draft.Hold(query->bytes());
+    if (!has_more) Reply(*query, std::move(draft), call);
     return has_more;
   };
-  budget.Build({.keys = keys, .call = call, .step = step});
+  context_.responses.Build({.keys = keys, .call = call, .step = step});
 }
 
 void KvService::Reply(kvsm::Query& query, Draft draft, const Call& call) {

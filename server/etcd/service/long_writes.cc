@@ -20,25 +20,37 @@ struct LongWrite {
   std::shared_ptr<ServiceCall> call;
   std::shared_ptr<const etcdserverpb::TxnRequest> request;
   std::optional<kvsm::PinnedRevision> pinned;
+  std::shared_ptr<void> reader;  // This is the result of Quota::AddYieldingReader.
   kvsm::CommandKind kind = kvsm::CommandKind::kTxn;
   kvsm::Reply reply;
   SharedBytes kept;  // Owns the bytes that `reply.body` points to.
   std::optional<kvsm::WriteResponse> response;
+  bool is_responding = false;
 };
 
 void Omit(const ServiceContext& context, const LongWrite& write) {
   write.call->Finish(context.responses.Omitted(write.kind, write.reply, context.responses.limit()));
 }
 
+// Pins `revision` of the present store, until that holds too much history.
+void Pin(ServiceContext& context, LongWrite& write, kvsm::Revision revision) {
+  write.pinned.emplace(context.machine.state(), revision);
+  write.reader = context.quota.AddYieldingReader([&context, &write] {
+    write.pinned.reset();
+    if (write.is_responding) Omit(context, write);
+  });
+}
+
 void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
   const std::shared_ptr<kvsm::Machine>& keys = context.machine.state();
   const kvsm::Revision first = write->response->first_revision();
-  if (first != kvsm::kNewest && write->pinned->machine() != keys) {
-    // A snapshot has replaced the store since the write was submitted. If the new store has compacted the revision that
-    // the response must read, the client gets a timeout, as for any write whose outcome is unknown.
+  if (first != kvsm::kNewest && (!write->pinned.has_value() || write->pinned->machine() != keys)) {
+    // The pin was given up, or a snapshot has replaced the store. If the revision that the response must read has been
+    // compacted since, the client gets a timeout, as for any write whose outcome is unknown.
     if (first < keys->compact_revision()) return Refuse(*write->call, kvsm::Error::kTimeout);
-    write->pinned.emplace(keys, first);
+    Pin(context, *write, first);
   }
+  write->is_responding = true;
   const auto step = [&context, write, keys](const kvsm::Slice& slice, Draft& draft) {
     const bool has_more = write->response->Step(keys, slice);
     draft.Hold(has_more ? write->response->bytes() : 0);
@@ -130,7 +142,7 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
   write->call = call;
   write->request = request;
   // Pin the current revision now, so that the response can still be read if a compaction directly follows the write.
-  write->pinned.emplace(context.machine.state(), context.keys().revision());
+  Pin(context, *write, context.keys().revision());
   const auto written = [&context, write](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
     if (!status.ok()) return write->call->Finish(status);
     write->reply = reply;

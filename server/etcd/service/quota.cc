@@ -125,23 +125,37 @@ bool Quota::Reserve(const std::shared_ptr<RpcControl>& call, int64_t bytes, int6
 }
 
 std::shared_ptr<void> Quota::AddReader(Abort abort) {
-  if (context_.options.quota_bytes <= 0 || !context_.keys().is_in_memory()) return nullptr;
-  std::erase_if(readers_, [](const Reader& reader) { return reader.abort.expired(); });
-  auto owned = std::make_shared<Abort>(std::move(abort));
-  readers_.push_back({owned, freed_bytes_});
+  return AddYieldingReader([memory = context_.options.memory, abort = std::move(abort)] {
+    memory->Count(MemoryStrike::kEviction, Account::kData);
+    abort(StatusOf(kvsm::Error::kCompacted));
+  });
+}
+
+std::shared_ptr<void> Quota::AddYieldingReader(std::function<void()> release) {
+  if (!context_.keys().is_in_memory()) return nullptr;
+  std::erase_if(readers_, [](const Reader& reader) { return reader.release.expired(); });
+  auto owned = std::make_shared<std::function<void()>>(std::move(release));
+  readers_.push_back({owned, compacted_bytes_});
   return owned;
 }
 
-void Quota::AbortReaders() {
-  const int64_t excess = UsedBytes() - kOverdraftBytes;
+int64_t Quota::HeldBytesMax() const {
+  const MemoryLimits& limits = context_.options.memory->limits();
+  if (limits.total_bytes != MemoryLimits::kNone) return static_cast<int64_t>(limits.data_bytes_max());
+  if (context_.options.quota_bytes <= 0) return INT64_MAX;
+  return std::min(limit(), INT64_MAX - kOverdraftBytes) + kOverdraftBytes;
+}
+
+void Quota::ReleaseReaders() {
+  const int64_t room = std::max(kOverdraftBytes, HeldBytesMax() - Measure().bytes);
+  if (uncollected_bytes_ <= room) return;
   const auto kept = std::ranges::find_if(readers_, [&](const Reader& reader) {
-    const int64_t held = freed_bytes_ - reader.freed_bytes;
-    return !reader.abort.expired() && (held <= kOverdraftBytes || excess + held <= limit());
+    return !reader.release.expired() && compacted_bytes_ - reader.compacted_bytes <= room;
   });
   for (auto reader = readers_.begin(); reader != kept; ++reader) {
-    if (reader->abort.expired()) continue;
-    context_.scheduler.RunAfter(0, [weak = reader->abort] {
-      if (const auto abort = weak.lock()) (*abort)(StatusOf(kvsm::Error::kCompacted));
+    if (reader->release.expired()) continue;
+    context_.scheduler.RunAfter(0, [weak = reader->release] {
+      if (const auto release = weak.lock()) (*release)();
     });
   }
   readers_.erase(readers_.begin(), kept);
@@ -149,7 +163,10 @@ void Quota::AbortReaders() {
 
 void Quota::ChargeData() {
   const kvsm::Machine& keys = context_.keys();
-  const int64_t store_bytes = keys.is_in_memory() ? keys.bytes() + keys.uncollected_bytes() : ZnodeBytes(keys);
+  compacted_bytes_ += std::max<int64_t>(0, keys.uncollected_bytes() - uncollected_bytes_);
+  uncollected_bytes_ = keys.uncollected_bytes();
+  if (!readers_.empty()) ReleaseReaders();
+  const int64_t store_bytes = keys.is_in_memory() ? keys.bytes() + uncollected_bytes_ : ZnodeBytes(keys);
   const auto bytes = static_cast<size_t>(MetadataBytes() + store_bytes);
   data_.Set(std::min(bytes + cache_bytes_, context_.options.memory->limits().data_bytes_max()));
   const Footprint data = Measure();
@@ -171,9 +188,6 @@ void Quota::OnApplied() {
   ChargeData();
   if (context_.options.quota_bytes <= 0) return;
   const kvsm::Machine& keys = context_.keys();
-  const int64_t bytes = keys.bytes();
-  freed_bytes_ += std::max<int64_t>(0, std::exchange(store_bytes_, bytes) - bytes);
-  if (!readers_.empty()) AbortReaders();
   // Raise the NOSPACE alarm only if the znodes' total size has grown. An alarm that an operator has disarmed then stays
   // off until the next write that adds data, as it does for etcd's keys.
   const int64_t znode_bytes = ZnodeBytes(keys);

@@ -35,9 +35,12 @@ class Quota {
   // Does the same for a request of `request_bytes` that adds metadata.
   bool AdmitsMetadata(const std::shared_ptr<RpcControl>& call, size_t request_bytes);
   // Registers a stream that reads the current state at its client's pace, until the result is destroyed. Compactions
-  // free no memory meanwhile. If that fills the quota, `abort` is called with the reason, and must release the state.
+  // free no memory meanwhile. If that takes all the memory for data, `abort` is called in a task of its own with the
+  // reason, and must release the state. That counts as an eviction.
   using Abort = std::function<void(const RpcStatus&)>;
   std::shared_ptr<void> AddReader(Abort abort);
+  // Does the same for a reader whose client is not ended, because `release` has another way to answer it.
+  std::shared_ptr<void> AddYieldingReader(std::function<void()> release);
   // Must be called after commands have been applied.
   void OnApplied();
   // Must be called after garbage has been collected.
@@ -52,8 +55,8 @@ class Quota {
     int64_t bytes;
   };
   struct Reader {
-    std::weak_ptr<Abort> abort;
-    int64_t freed_bytes;  // This was `freed_bytes_` at its start.
+    std::weak_ptr<std::function<void()>> release;
+    int64_t compacted_bytes;  // This was `compacted_bytes_` at its start.
   };
 
   int64_t MetadataBytes() const;
@@ -66,7 +69,9 @@ class Quota {
   // Counts a write until its call ends. Returns false instead if all such writes would exceed `room`.
   bool Reserve(const std::shared_ptr<RpcControl>& call, int64_t bytes, int64_t room);
   void ChargeData();
-  void AbortReaders();
+  // Returns how much the store and the history that readers hold may take together.
+  int64_t HeldBytesMax() const;
+  void ReleaseReaders();
   void RaiseAlarm();
 
   ServiceContext& context_;
@@ -78,10 +83,9 @@ class Quota {
   int64_t write_bytes_ = 0;
   size_t open_writes_ = 0;  // This many writes remained when the ended ones were last removed.
   std::vector<Reader> readers_;
-  int64_t freed_bytes_ = 0;  // Sums all decreases of the store's size.
-  // These hold the sizes at the previous call of OnApplied.
-  int64_t store_bytes_ = 0;
-  int64_t znode_bytes_ = 0;
+  int64_t compacted_bytes_ = 0;    // Sums all increases of the uncollected history.
+  int64_t uncollected_bytes_ = 0;  // That history had this size when the data was last charged.
+  int64_t znode_bytes_ = 0;        // The znodes had this size at the previous call of OnApplied.
   // The size of the users and roles is cached, with the counts of restores and of changes for which it holds.
   mutable int64_t auth_bytes_ = 0;
   mutable std::pair<uint64_t, uint64_t> auth_state_;

@@ -29,6 +29,10 @@ std::optional<CommandTag> TagOf(const Command& command) {
   return KindOf(command) == CommandKind::kZnodes ? std::nullopt : CommandTag::Of(command.bytes);
 }
 
+// Compactions take turns of their own. Behind its connection's writes, one would come too late to keep them from
+// filling the quota.
+constexpr uint64_t kSourceOfCompactions = UINT64_MAX;
+
 // Leaves space for the fields around a forwarded reply.
 constexpr uint64_t kForwardedBytesMax = Pieces::kUnfinishedBytesMax - 1024;
 
@@ -93,11 +97,14 @@ void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::A
   if (body.size() > options_.request_bytes_max) return call->Finish(StatusOf(Error::kRequestTooLarge));
   if (admission_.lacks_idle_latency() && consensus_ != nullptr)
     admission_.SetIdleLatency(consensus_->headway().latency_micros);
-  AdmitCall(
-      admission_, options_, call, body.size() + reply_bytes,
-      [this, call, request = MakeRequest(asker, kind, body), done = std::move(done)](
-          const AdmissionQueue::Turn& turn) mutable { RouteAdmitted(call, turn, std::move(request), std::move(done)); },
-      /*logged_bytes=*/body.size());
+  AdmissionQueue::Request admission = AdmissionRequestOf(options_, *call, body.size() + reply_bytes);
+  admission.logged_bytes = body.size();
+  if (kind == CommandKind::kCompact) admission.source = kSourceOfCompactions;
+  AdmitCall(admission_, admission, call,
+            [this, call, request = MakeRequest(asker, kind, body),
+             done = std::move(done)](const AdmissionQueue::Turn& turn) mutable {
+              RouteAdmitted(call, turn, std::move(request), std::move(done));
+            });
 }
 
 void Submitter::SubmitFor(const std::shared_ptr<RpcControl>& call, const kvsm::Asker& asker, CommandKind kind,

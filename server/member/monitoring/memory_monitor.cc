@@ -54,7 +54,7 @@ void MemoryMonitor::OnStrike(MemoryStrike strike, Account account) {
   const bool is_capped = account != Account::kData && services_.memory()->is_capped(account);
   const char* const what = strike == MemoryStrike::kRefusal ? "refused a client, because memory is short"
                            : account == Account::kData
-                               ? "ended a client's calls, because the pool cannot hold all clients beside the data"
+                               ? "ended a client's calls, because the pool cannot hold them beside the data"
                                : "ended the calls of a stalled client, because the client buffers are full";
   seldom_.Warn(what, {{"account", std::string(kAccountNames[static_cast<size_t>(account)])},
                       {"remedy", is_capped ? RemedyForCap(account) : "add memory"}});
