@@ -32,6 +32,9 @@ usage: ./run prove                      check the proofs about the protocol and 
                    [--branches]         ... but list the branches that they never take instead of checking the host
        ./run prove --translator-bugs[=NAME,...]
                                         check that the comparison detects the bugs in tests/proof/translator_bugs.txt
+       ./run prove --break-proof[=ID,...]
+                                        check that the bugs in tests/proof/proof_breakers.txt break the core's proof
+       ./run prove --refute[=ID,...]    check that the bugs in tests/proof/refutations.txt falsify the core's theorems
 
 Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
 EOF
@@ -209,8 +212,11 @@ main() {
       --planted) mapfile -t planted < <(safety_bugs) ;;
       --planted=?*) IFS=, read -ra planted <<<"${argument#*=}" ;;
       --branches) core_command=branches ;;
-      --translator-bugs) core_command=translator-bugs ;;
-      --translator-bugs=?*) core_command=translator-bugs && IFS=, read -ra names <<<"${argument#*=}" ;;
+      --translator-bugs | --break-proof | --refute) core_command="${argument#--}" ;;
+      --translator-bugs=?* | --break-proof=?* | --refute=?*)
+        IFS='=,' read -ra names <<<"${argument#--}"
+        core_command="${names[0]}" names=("${names[@]:1}")
+        ;;
       -*) usage >&2 && die 2 "unknown option $argument" ;;
       *)
         [[ -e $argument ]] || die 2 "$argument: no such file or directory"
@@ -234,7 +240,7 @@ main() {
 
   build_proof
   if [[ -n $core_command ]]; then
-    build_targets //tests/proof:core_steps
+    if [[ ! $core_command =~ ^(break-proof|refute)$ ]]; then build_targets //tests/proof:core_steps; fi
     if [[ -n $seeds ]]; then
       names=("$seeds" "${first:=$SRANDOM}" "${stacks[@]}")
       echo "Again: ./run prove $* --start-seed=$first"

@@ -6,6 +6,8 @@
 #     prove_core.sh compare COUNT FIRST_SEED STACK...
 #     prove_core.sh branches COUNT FIRST_SEED STACK...
 #     prove_core.sh translator-bugs [NAME...]
+#     prove_core.sh break-proof [ID...]
+#     prove_core.sh refute [ID...]
 set -euo pipefail
 
 root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
@@ -41,9 +43,8 @@ translate() {
 # Prepares the directory $1 for the current sources and enters it. It is reused if they have not changed.
 enter() {
   local stamp
-  stamp="$(cd "$root" && cat "$build/proof/stamp" && find core tools/{coq,core_to_coq.py,prove_core.sh} spec/proof/core -type f |
-    sort |
-    xargs sha256sum)"
+  stamp="$(cd "$root" && cat "$build/proof/stamp" &&
+    find core tools/{coq,core_to_coq.py} spec/proof/core -type f ! -name '*.md' | sort | xargs sha256sum)"
   if [[ ! -f $1/stamp || $(<"$1/stamp") != "$stamp" ]]; then
     copy_sources "$1"
     (cd "$1" && translate "${@:2}")
@@ -67,7 +68,7 @@ theorem_names() { sed -En 's/^(Theorem|Example) ([a-z_]*).*/\2/p' "${statements[
 
 check_theorems() {
   local rejected
-  local -a statements=(Example.v)
+  local -a statements=(CoreTheorems.v Example.v)
   enter "$work"
   if [[ ! -f checked ]]; then
     echo 'Checking the proof about the source of the core' >&2
@@ -130,10 +131,54 @@ check_translator_bugs() {
   [[ $tried -gt 0 && $found -eq $tried ]]
 }
 
+# Enters a directory with the translation of a core that has the planted bug $1.
+plant() {
+  copy_sources "$build/core-bug"
+  cd "$build/core-bug"
+  patch -sp1 <"$root/tests/mutants/patches/$1.patch" || die 2 "the bug $1 does not apply"
+  translate
+}
+
+check_refutations() {
+  local id run verdict tried=0 refuted=0
+  while read -r id run; do
+    [[ $id != '#' && ($# -eq 0 || " $* " == *" $id "*) ]] || continue
+    plant "$id"
+    echo "From Lockstep Require Import Hazards. Goal violates $run = Some true. now vm_compute. Qed." >Refutation.v
+    verdict='DOES NOT falsify'
+    if compile Refutation.v >/dev/null; then verdict=falsifies refuted=$((refuted + 1)); fi
+    tried=$((tried + 1))
+    printf '%-4s %s a theorem in the run %s\n' "$id" "$verdict" "$run"
+  done <"$root/tests/proof/refutations.txt"
+  echo "$refuted of $tried planted bugs falsify a theorem"
+  [[ $tried -gt 0 && $refuted -eq $tried ]]
+}
+
+# Plants each bug of tests/proof/proof_breakers.txt, and finds the first lemma that fails.
+check_planted() {
+  local id expected rejected line lemma tried=0 unexpected=0
+  while read -r id expected; do
+    [[ $id != '#' && ($# -eq 0 || " $* " == *" $id "*) ]] || continue
+    plant "$id"
+    lemma=none
+    if ! rejected="$(compile CoreTheorems.v 2>errors)"; then
+      line="$(sed -En 's/^File .*, line ([0-9]+),.*/\1/p' errors | tail -n 1)"
+      lemma="$(head -n "$line" "$rejected" | sed -En 's/^(#.*Instance|Lemma) (\w+).*/\2/p' | tail -n 1)"
+    fi
+    tried=$((tried + 1))
+    if [[ $lemma != "$expected" ]]; then unexpected=$((unexpected + 1)) lemma+=", but $expected was expected"; fi
+    printf '%-4s breaks %s\n' "$id" "$lemma"
+  done <"$root/tests/proof/proof_breakers.txt"
+  echo "$tried planted bugs, $unexpected unexpected results"
+  [[ $tried -gt 0 && $unexpected -eq 0 ]]
+}
+
 case "$1" in
   theorems) check_theorems ;;
   compare) enter "$work" && compare --host "${@:2}" ;;
   branches) enter "$work-probes" --probes && compare --probes=probes.txt "${@:2}" ;;
   translator-bugs) check_translator_bugs "${@:2}" ;;
+  break-proof) check_planted "${@:2}" ;;
+  refute) check_refutations "${@:2}" ;;
   *) die 2 "unknown command $1" ;;
 esac

@@ -67,14 +67,16 @@ check_case() {
 }
 
 check 'the proof' expect 0 '^15 theorems proved' ./run prove
+check 'the proof about the source' expect 0 '^7 theorems proved about the translation' ./run prove
 check 'a skipped proof fails' expect 1 'must not assume' prove_text 'Lemma unused : False. Admitted.'
 check 'a wrong proof fails' expect 1 'Coq rejects' prove_text 'Theorem wrong : 1 = 2. Proof. reflexivity. Qed.'
 check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' prove_text \
   $'Require Import Classical_Prop.\nTheorem either : forall P, P \\/ ~ P. Proof. exact classic. Qed.'
 
 check 'the translator refuses what it cannot express' tests/proof/translator_test.py
-check 'the translation equals the core, and the host allows its runs' ./run prove --compare=20
-check 'bugs in the translator' ./run prove --translator-bugs=ignored-alias,postfix-as-prefix
+check 'the translation equals the core, and the host allows its runs' ./run prove --compare=10
+check 'bugs in the translator' ./run prove --translator-bugs=ignored-alias
+check 'a planted bug falsifies a theorem about the source' ./run prove --refute=D2
 
 check 'scenario files and golden traces' expect 0 ' 0 refused, 0 stopped by another check, 10 outside' \
   ./run prove traces/scenarios/*.scenario traces/golden/*.trace

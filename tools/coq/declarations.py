@@ -169,9 +169,6 @@ class Types:
         for field in fields:
             values = " ".join("v" if other == field else f"({name}_{other} x)" for other in fields)
             lines.append(f"Definition set_{name}_{field} v (x : {name}) := mk_{name} {values}.")
-        if fields:
-            names = " ".join(f"{name}_{field} set_{name}_{field}" for field in fields)
-            lines.append(f"#[export] Hint Unfold {names} : fields.")
         self.output.append("\n".join(lines))
         return declared
 

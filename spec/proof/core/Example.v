@@ -1,6 +1,6 @@
-(* One run of Host.v, which Coq computes. It shows that the host allows what a cluster is for, and that the translated
-   core does it: two leaders in turn, a crash, an installed snapshot, and a joint change of the voters. *)
-From Lockstep Require Import Schedules.
+(* Runs of Host.v, which Coq computes. The first shows that the host allows what a cluster is for, and that the
+   translated core does it: two leaders in turn, a crash, an installed snapshot, and a joint change of the voters. *)
+From Lockstep Require Import Schedules Hazards.
 Local Open Scope N_scope.
 
 Definition first_leader :=
@@ -29,5 +29,26 @@ Definition story :=
   first_leader ;; leads 1 1 ;; second_leader ;; leads 2 2 ;; catching_up ;; has_installed 1 4 ;;
   change ;; has_been_joint 2 ;; has_applied 5 6.
 
-Example a_cluster_works : has_value (story three_founders) = true.
+Example a_cluster_works : has_value (story (founded_by [1; 2; 3])) = true.
+Proof. vm_compute. reflexivity. Qed.
+
+(* The second run shows that a node can halt although no data was lost. Its snapshot reaches the disk before the term in
+   which the snapshot's last entry was committed. After a crash, it is in an earlier term again, and takes a late
+   message of a deposed leader for a conflict with a committed entry. *)
+Definition needless_halt :=
+  for_all [1; 2; 3; 4; 5] boot ;; time_out 1 ;; settle [1; 2; 3; 4; 5] ;;
+  (* Entry 2 of term 1 reaches only node 3. Node 2 wins term 2, and its own entry 2 reaches nobody. *)
+  propose 1 ;; settle [1; 3] ;; time_out 2 ;; round [2; 4; 5] ;; round [2; 4; 5] ;; leads 2 2 ;; deliver_new [] ;;
+  (* Node 1 commits the older entry in term 3, and node 4 succeeds it. *)
+  on 1 (PowerOff 0) ;; boot 1 ;; time_out 1 ;; complete_writes 1 ;; time_out 1 ;; settle [1; 4; 5] ;;
+  time_out 4 ;; settle [1; 4; 5] ;;
+  (* Node 3 hears from both and applies entry 2, while none of its writes completes. *)
+  deliver_entries 3 3 ;; deliver_entries 3 4 ;; tell 3 (Event_Applied (mk_input_Applied 2)) ;; take_snapshot 3 2 ;;
+  on 3 (PowerOff 0) ;; boot 3 ;; deliver_entries 3 2 ;; expect 3 State_halted.
+
+Example a_snapshot_can_cause_a_halt : has_value (needless_halt (founded_by [1; 2; 3; 4; 5])) = true.
+Proof. vm_compute. reflexivity. Qed.
+
+(* The host allows each run of Hazards.v, and the core withstands it. *)
+Example hazards_do_no_harm : map violates hazards = map (fun _ => Some false) hazards.
 Proof. vm_compute. reflexivity. Qed.

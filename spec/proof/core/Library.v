@@ -19,8 +19,6 @@ Notation "'let*' x ':=' first 'in' rest" := (bind first (fun x => rest))
 
 Definition check (condition : bool) := if condition then Done tt else Undefined.
 
-Create HintDb fields.
-
 (** * Control flow. [S] is the type of the variables that change. A body that calls no continuation returns. *)
 
 Definition join {S R} (rest : S -> R) (first : (S -> R) -> R) := first rest.

@@ -19,8 +19,8 @@ Definition given_host (n : N) (f : host -> schedule) : schedule := fun s =>
 Definition expect (n : N) (test : State -> bool) : schedule := fun s =>
   match up (scene s) (node n) with Some x => if test x then Some s else None | None => None end.
 
-Definition three_founders :=
-  let voters := [node 1; node 2; node 3] in
+Definition founded_by (nodes : list N) :=
+  let voters := map node nodes in
   Build_stage (new_cluster (set_Configuration_voters (mk_NodeSet voters) Configuration_default) voters) 0.
 
 Definition options := set_Options_check_quorum false (set_Options_pre_vote false Options_default).
@@ -59,6 +59,12 @@ Definition deliver_new (nodes : list N) : schedule := fun s =>
     if existsb (N.eqb dest) nodes then on dest (Deliver position (mk_Now 0 0)) z else Some z in
   let count := length (sent (scene s)) in
   for_all (seq (handled s) (count - handled s)) deliver (Build_stage (scene s) count).
+
+(* Delivers the latest AppendEntries of term t that was sent to node n, even if it was lost before. *)
+Definition deliver_entries (n t : N) : schedule := fun s =>
+  let is_wanted m := has_value (get_MessageBody_AppendEntries (Message_body m)) && (Message_term m =? t) &&
+                     NodeId_eqb (Message_dest m) (node n) in
+  on n (Deliver (N.to_nat (find_if (sent (scene s)) is_wanted)) (mk_Now 0 0)) s.
 
 Definition round (nodes : list N) := for_all nodes complete_jobs ;; deliver_new nodes.
 Definition settle (nodes : list N) := for_all (seq 0 16) (fun _ => round nodes).

@@ -1,0 +1,221 @@
+(* Steps of one node of the model, which explain one action of its host, and how the model's disk catches up. *)
+From Lockstep Require Export Futures.
+
+(* The action is node [self]'s, and begins in the state [before] of the model. *)
+Class Setting := {
+  founding : Configuration; self : NodeId; before : state; host_before : host;
+  settled_before : entries;  (* This log contains every entry that any node has applied so far. *)
+  founding_well_formed : well_formed founding;
+  before_reachable : reachable all_guards (model_config founding) before }.
+
+Definition applied_from (l : entries) (A : list (N * option full_entry)) :=
+  Forall (fun a : N * _ => exists e, snd a = Some e /\ In (model_entry (fst a) e) l) A.
+
+Lemma applied_from_longer l k A : applied_from l A -> l << k -> applied_from k A.
+Proof. intros H Hk. revert H. apply Forall_impl. intros a (e & ? & ?). eauto using prefix_in. Qed.
+
+Section History.
+Variable founders : configuration.
+
+(* Some node had the property P in s or earlier. *)
+Definition was (s : state) (P : node -> Prop) :=
+  exists y j, reachable all_guards founders y /\ leads_to all_guards founders y s /\ P (get y j).
+
+Lemma was_later s z P : was s P -> leads_to all_guards founders s z -> was z P.
+Proof. intros (y & j & ? & ? & ?) ?. exists y, j. eauto using leads_to_trans. Qed.
+
+Definition has_committed (i t : nat) (x : node) :=
+  role x = Leader /\ term x = t /\ committed_in_own_term x = true /\ holds (committed_log x) i t = true.
+
+Definition outcomes_true s (O : list effect_Outcome) :=
+  Forall (fun o => was s (has_committed (effect_Outcome_index o) (effect_Outcome_term o))) O.
+
+Lemma outcomes_true_later s z O : outcomes_true s O -> leads_to all_guards founders s z -> outcomes_true z O.
+Proof. intros H Hz. revert H. apply Forall_impl. eauto using was_later. Qed.
+
+End History.
+
+Lemma guard_holds {A} (c : bool) g (rest : result A) r :
+  c = true -> rest = r -> (if c || negb (all_guards g) then rest else Refused g) = r.
+Proof. now intros ->. Qed.
+
+(* Reduces the goal that an action succeeds to its guards. *)
+Ltac allow := cbn [node_step receive may_send]; repeat (apply guard_holds; [|cbn [node_step receive may_send]]);
+  try reflexivity.
+
+Definition ballots (x : node) := disk_ballot x :: ballot_queue x.
+Definition with_disks (x : node) b bq D Q := x.[disk_ballot := b].[ballot_queue := bq].[disk_log := D].[log_queue := Q].
+
+Lemma with_own_disks x : x = with_disks x (disk_ballot x) (ballot_queue x) (disk_log x) (log_queue x).
+Proof. now destruct x. Qed.
+
+(** * The logs that the model's queue can leave *)
+
+Definition above (k : nat) (Q : list (nat * entry)) := forallb (fun write => k <? index (snd write)) Q.
+
+(* A crash with term t on the disk can leave the log l, and then loses no write at index k or below. *)
+Fixpoint keeps (k t : nat) (l D : entries) (Q : list (nat * entry)) : Prop :=
+  above k Q = true /\ l = D \/
+  match Q with
+  | [] => False
+  | (u, e) :: rest => u <= t /\ (above k Q = true /\ l = up_to (index e - 1) D \/ keeps k t l (put D e) rest)
+  end.
+
+Lemma above_lower j k Q : j <= k -> above k Q = true -> above j Q = true.
+Proof. unfold above. rewrite !forallb_forall. intros ? H w Hw%H%Nat.ltb_lt. apply Nat.ltb_lt. lia. Qed.
+
+Lemma keeps_weaken j k t u l Q : j <= k -> t <= u -> forall D, keeps k t l D Q -> keeps j u l D Q.
+Proof.
+  intros Hj Hu. induction Q as [|[v e] Q IH]; intros D; cbn [keeps]; [tauto|].
+  pose proof (above_lower j k ((v, e) :: Q) Hj). specialize (IH (put D e)). intuition lia.
+Qed.
+
+Lemma keeps_push k t l u e Q : k < index e -> forall D, keeps k t l D Q -> keeps k t l D (Q ++ [(u, e)]).
+Proof.
+  intros Hk%Nat.ltb_lt. assert (Habove : forall Q, above k Q = true -> above k (Q ++ [(u, e)]) = true).
+  { unfold above. intros R HR. rewrite forallb_app, HR. cbn [forallb snd]. now rewrite Hk. }
+  induction Q as [|[v a] Q IH]; intros D; cbn [keeps app].
+  - specialize (Habove []). tauto.
+  - specialize (Habove ((v, a) :: Q)). specialize (IH (put D a)). tauto.
+Qed.
+
+Lemma keeps_after k t l R Q : Forall (fun w => fst w <= t) Q -> forall D, keeps k t l (drained D Q) R ->
+  keeps k t l D (Q ++ R).
+Proof. induction 1 as [|[u e] Q]; [easy|]. intros D HD. right. auto. Qed.
+
+Lemma keeps_prefix k t l Q : forall D, keeps k t l D Q -> up_to k l = up_to k (drained D Q).
+Proof.
+  induction Q as [|[u e] Q IH]; intros D [[H ->]|H]; try easy; [symmetry; now apply stages_agree|].
+  destruct H as [_ [[H ->]|H]]; [|now apply IH]. rewrite (proj1 (stages_agree _ _ D H)).
+  apply andb_prop in H as [?%Nat.ltb_lt _]. apply up_to_twice. cbn in *. lia.
+Qed.
+
+Lemma keeps_pop j k t l D u e Q : above j ((u, e) :: Q) = false -> j <= k -> keeps k t l D ((u, e) :: Q) ->
+  u <= t /\ keeps k t l (put D e) Q.
+Proof. intros Hj Hk. pose proof (above_lower j k ((u, e) :: Q) Hk). cbn [keeps]. intuition congruence. Qed.
+
+Section Node.
+Context {setting : Setting}.
+Notation founders := (model_config founding).
+Notation me := (number self).
+
+(* Steps of this node alone can turn it into x, with the messages [net] sent. The entries A and outcomes O are true. *)
+Definition becomes A O (net : list message) (x : node) := exists s l,
+  leads_to all_guards founders before s /\ get s me = x /\ (forall j, j <> me -> get s j = get before j) /\
+  incl (net ++ network before) (network s) /\
+  settled_before << l /\ was founders s (fun y => committed_log y = l) /\ applied_from l A /\
+    outcomes_true founders s O.
+
+Variables (A : list (N * option full_entry)) (O : list effect_Outcome).
+Notation becomes' := (becomes A O).
+
+Lemma reached s : leads_to all_guards founders before s -> reachable all_guards founders s.
+Proof. apply leads_to_trans, before_reachable. Qed.
+
+Lemma becomes_by a net x y : becomes' net x ->
+  (forall s, incl (net ++ network before) (network s) -> node_step all_guards founders s me x a = Ok y) ->
+  becomes' (match a with Transmit m => m :: net | _ => net end) y.
+Proof.
+  intros (s & l & Hs & Hx & Hothers & Hnet & Hl & Hwas & HA & HO) Hstep.
+  eassert (Hz : Model.step all_guards founders s me a = Ok _) by (unfold Model.step; now rewrite Hx, Hstep).
+  match type of Hz with _ = Ok ?r => set (z := r) in *; exists z, l end.
+  assert (leads_to all_guards founders s z) by (econstructor; [constructor | exact Hz]).
+  repeat split; eauto using leads_to_trans, was_later, outcomes_true_later.
+  - unfold get. cbn [z nodes]. now rewrite lookup_update, Nat.eqb_refl.
+  - intros j Hj. rewrite <- Hothers by easy. unfold get at 1. cbn [z nodes]. rewrite lookup_update.
+    now destruct (Nat.eqb_spec me j) as [<-|].
+  - destruct a; try exact Hnet. apply incl_cons; [now left | now apply incl_tl].
+Qed.
+
+Lemma becomes_fewer net more x : becomes' more x -> incl net more -> becomes' net x.
+Proof.
+  intros (s & l & ? & ? & ? & Hnet & ?) ?. exists s, l. repeat (split; [easy|]). split; [|easy].
+  eapply incl_tran; [|exact Hnet]. auto using incl_app_app, incl_refl.
+Qed.
+
+Lemma becomes_after a net x y : becomes' net x -> (forall s, node_step all_guards founders s me x a = Ok y) ->
+  becomes' net y.
+Proof.
+  intros H Hstep. eapply becomes_fewer; [now apply (becomes_by a net x y)|]. destruct a; auto using incl_refl, incl_tl.
+Qed.
+
+Lemma becomes_receiving from b net x y : becomes' net x -> In (Build_message from (term x) b) (net ++ network before) ->
+  receive all_guards me x from b = Ok y -> becomes' net y.
+Proof.
+  intros H Hm Hy. apply (becomes_by (Model.Receive (Build_message from (term x) b)) net x y H). intros s Hs.
+  cbn [node_step]. do 2 (apply guard_holds; [now apply contains_true, Hs + apply Nat.eqb_refl|]). exact Hy.
+Qed.
+
+Lemma becomes_sending b net x : becomes' net x -> may_send all_guards x b = Ok tt ->
+  becomes' net x.[outbox := Build_message me (term x) b :: outbox x].
+Proof. intros H Hb. apply (becomes_after (Model.Send b) net x _ H). intros. cbn [node_step]. now rewrite Hb. Qed.
+
+Lemma becomes_transmitting m net x : becomes' net x -> In m (outbox x) -> awaits m <= stamp (disk_ballot x) ->
+  becomes' (m :: net) x.
+Proof.
+  intros H Hm Hstamp. apply (becomes_by (Transmit m) net x x H). intros s _. unfold awaits, stamp in Hstamp.
+  pose proof (has_voted_bound (ballot_vote (disk_ballot x))). allow; [now apply contains_true | apply Nat.leb_le; lia|].
+  destruct (Model.content m); try easy. destruct (Nat.eqb_spec (message_term m) (ballot_term (disk_ballot x))); [|easy].
+  destruct (ballot_vote _); cbn [has_voted] in *; [now apply negb_true_iff, equal_false | lia].
+Qed.
+
+(* These facts follow from the model's own invariant. *)
+Lemma becomes_facts net x : becomes' net x -> commit x <= length (log x) /\
+  (role x = Leader -> config x = last_config founders (log x) /\ 2 * term x <= stamp (disk_ballot x)).
+Proof.
+  intros (s & _ & (H & N & R)%reached%reachable_related & <- & _). split.
+  - destruct (commit_sound _ _ _ _ _ _ (all_nodes _ _ _ _ R me)) as (p & ?%prefix_length & ? & _). lia.
+  - intros Hrole. destruct (all_leaders _ _ _ _ R me Hrole) as [[start Helected] _ Hconfig _ _ _]. split; [easy|].
+    destruct (all_elections _ _ _ (abstract_invariant _ _ _ _ R) _ _ _ Helected) as [_ _ Hfloor _ _].
+    now rewrite (all_abstract _ _ _ _ R) in Hfloor.
+Qed.
+
+Lemma becomes_applying net x new : becomes' net x -> applied_from (committed_log x) new -> becomes (new ++ A) O net x.
+Proof.
+  intros (s & l & Hs & Hx & Hothers & Hnet & Hl & Hwas & HA & HO) Hnew. pose proof Hwas as (y & j & Hy & Hys & Hj).
+  destruct (commits_agree founders y s j me Hy Hys) as [Hlonger|Hshorter]; rewrite Hj, Hx in *.
+  - exists s, (committed_log x). repeat split; auto; [chain | | apply Forall_app; split;
+      [easy | now apply (applied_from_longer l)]].
+    exists s, me. rewrite Hx. auto using reached, no_step.
+  - exists s, l. repeat split; auto. apply Forall_app. split; [eapply applied_from_longer|]; eassumption.
+Qed.
+
+Lemma becomes_reporting net x o : becomes' net x -> has_committed (effect_Outcome_index o) (effect_Outcome_term o) x ->
+  becomes A (o :: O) net x.
+Proof.
+  intros (s & l & Hs & Hx & ? & ? & ? & ? & ? & ?) Ho. exists s, l. repeat split; auto. constructor; [|easy].
+  exists s, me. rewrite Hx. auto using reached, no_step.
+Qed.
+
+(* The model writes ballots until one with the property P is on its disk. *)
+Lemma write_ballots (P : ballot -> Prop) net x D Q bq : (forall b, P b \/ ~ P b) -> forall b,
+  becomes' net (with_disks x b bq D Q) -> Exists P (b :: bq) -> exists c cq,
+  becomes' net (with_disks x c cq D Q) /\ P c /\ forall a, In a (b :: bq) -> P a -> In a (c :: cq).
+Proof.
+  intros Hdecides. induction bq as [|next bq IH]; intros b H Hsome; (destruct (Hdecides b); [eauto|]).
+  - apply Exists_cons in Hsome as [|[]%Exists_nil]. easy.
+  - destruct (IH next) as (c & cq & ? & ? & Hkept); [now apply (becomes_after WriteBallot _ _ _ H) |
+      now inversion Hsome|].
+    exists c, cq. repeat split; auto. intros a [<-|]; [easy | auto].
+Qed.
+
+Lemma write_entry (torn : bool) net x b bq D t e Q : becomes' net (with_disks x b bq D ((t, e) :: Q)) ->
+  t <= ballot_term b ->
+  becomes' net (if torn then with_disks x b bq (up_to (index e - 1) D) ((t, e) :: Q) else with_disks x b bq
+    (put D e) Q).
+Proof.
+  intros H Ht. apply (becomes_after (WriteEntry torn) _ _ _ H). intros s.
+  apply guard_holds; [now apply Nat.leb_le | easy].
+Qed.
+
+Lemma crash_at k l net x b bq Q : forall D, becomes' net (with_disks x b bq D Q) -> keeps k (ballot_term b) l D Q ->
+  becomes' net (boot b l 0).
+Proof.
+  assert (Hcrash : forall R, becomes' net (with_disks x b bq l R) -> above k R = true -> becomes' net (boot b l 0)).
+  { intros R H HR. apply (becomes_after (Crash 0) _ _ _ H). intros s. allow. apply (above_lower 0 k); [lia | easy]. }
+  induction Q as [|[t e] Q IH]; intros D H [[? ->]|Hlater]; eauto; [easy|]. destruct Hlater as [Ht [[? ->]|]].
+  - eapply Hcrash; [apply (write_entry true)|]; eauto.
+  - apply (IH (put D e)); [now apply (write_entry false _ _ _ _ _ t) | easy].
+Qed.
+
+End Node.
