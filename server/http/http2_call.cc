@@ -125,6 +125,7 @@ void Http2Call::UpdateWindow() {
   if (!ended_ && reserved_bytes_ == 0 && static_cast<int64_t>(announced) > usual_bytes) {
     const size_t bytes = kind_ == Kind::kPage ? BodyReservation(*session_->holder(), announced) : announced;
     if (!input_.Reserve(bytes)) {
+      session_->OnAwaitsMemory(id_);
       const size_t bytes_max = arrived + static_cast<size_t>(std::max<int64_t>(window_bytes_, 0));
       if (reader_.capacity() > bytes_max) reader_.Allocate(bytes_max);
       if (body_.capacity() > bytes_max) SetCapacity(body_, bytes_max);

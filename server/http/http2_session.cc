@@ -188,6 +188,7 @@ struct Http2Session::Callbacks {
     Http2Session& self = Of(user);
     auto node = self.calls_.extract(id);
     if (node.empty()) return 0;
+    self.awaiting_memory_.erase(id);
     node.mapped()->OnClosed();
     self.closed_.push_back(std::move(node.mapped()));
     self.WantSend();
@@ -419,14 +420,22 @@ void Http2Session::EndPageTurn() {
   }
 }
 
+bool Http2Session::HasCallThatAwaitsMemory() const {
+  const auto waits = std::ranges::find_if(awaiting_memory_, [this](int32_t id) {
+    const auto call = calls_.find(id);
+    return call != calls_.end() && call->second->awaits_memory();
+  });
+  awaiting_memory_.erase(awaiting_memory_.begin(), waits);
+  return !awaiting_memory_.empty();
+}
+
 // A flood stays in the socket while the connection can go on without further input. That is so if the services have
 // some of its calls, or if one waits for memory. Before the client knows its window, the latter can still send data.
 bool Http2Session::wants_read() const {
   const MemoryBudget& memory = holder_->budget();
   const bool is_nearly_full = memory.room(Account::kRequests) < memory.scale(Account::kRequests) / 4;
   const bool is_flooding =
-      (delivered_ > 0 && holder_->is_congested(Account::kRequests)) ||
-      (is_nearly_full && std::ranges::any_of(calls_, [](const auto& call) { return call.second->awaits_memory(); }));
+      (delivered_ > 0 && holder_->is_congested(Account::kRequests)) || (is_nearly_full && HasCallThatAwaitsMemory());
   const bool needs_input = holder_->is_receiving() || holder_->is_congested(Account::kResponses) ||
                            holder_->held_by_streams(Account::kResponses) > MemoryBudget::kAllowanceBytes;
   return (needs_input || !is_flooding) && nghttp2_session_get_outbound_queue_size(session_) < kQueuedFramesMax;

@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -64,6 +65,8 @@ class Http2Session {
   // Returns the holder of the large requests that are arriving. They are judged together, because a client may send
   // them one after the other.
   const std::shared_ptr<MemoryHolder>& uploads();
+  // Records that the request of a call waits for memory.
+  void OnAwaitsMemory(int32_t id) { awaiting_memory_.insert(id); }
   ConnectionTurns::Seat& seat() { return seat_; }
   // Returns how much a client may send on a stream before memory is reserved for its request.
   int32_t stream_window_bytes() const { return stream_window_bytes_; }
@@ -106,6 +109,8 @@ class Http2Session {
   void TightenSettings(std::span<char> frame) const;
   void OnProbeAnswered();
   void EndPageTurn();
+  // Takes constant amortized time, because each new call of a flood asks.
+  bool HasCallThatAwaitsMemory() const;
   size_t GrownBytes() const { return library_bytes_ > initial_bytes_ ? library_bytes_ - initial_bytes_ : 0; }
 
   HttpService& service_;
@@ -146,6 +151,7 @@ class Http2Session {
   bool is_shutting_down_ = false;
   int32_t last_stream_id_ = INT32_MAX;  // Streams with higher ids are not executed.
   std::map<int32_t, std::shared_ptr<Http2Call>> calls_;
+  mutable std::set<int32_t> awaiting_memory_;  // These of `calls_` have waited for memory, and may still do so.
   std::vector<std::shared_ptr<Http2Call>> progressed_;
   std::vector<std::shared_ptr<Http2Call>> closed_;  // To be let go at the end of the turn.
   Timer deadline_timer_;
