@@ -383,7 +383,8 @@ bool MemoryCharge::Allows(Wish wish, size_t bytes) const {
   const size_t used = budget_->used_[account_];
   const size_t left = Beyond(std::min(room, Beyond(scale, used)), used);
   if (wish == Wish::kProduce && holder_ != nullptr) {
-    const size_t allowance = holder_->connection_ == nullptr ? MemoryBudget::kAllowanceBytes : 0;
+    // The next message should stay within the connection's allowance, beyond which a full account would end it.
+    const size_t allowance = holder_->connection_ == nullptr ? MemoryBudget::kAllowanceBytes / 2 : 0;
     if (bytes_ > std::max(left / kPassingDivisor, allowance)) return false;
     // A message that overdrew the pool would end some client, so it waits for the other messages to leave.
     if (used >= scale / 2 && bytes + scale / 2 > budget_->PoolRoom(account_)) return false;

@@ -195,6 +195,15 @@ TEST_F(MemoryBudgetTest, AnUnreadStreamHoldsBackOnlyItselfUntilItDrains) {
   EXPECT_EQ(slow.wakes, 1);
 }
 
+TEST(SmallCapTest, AStreamThatWasAllowedEachMessageIsNotEndedForThem) {
+  MemoryClock clock;
+  Client watcher(std::make_shared<MemoryBudget>(clock, MemoryLimits::ForBuffers(2000, 1000)));
+  while (watcher.output.MayProduce()) watcher.output.Set(watcher.output.bytes() + 700);
+  clock.Advance(1000);
+  EXPECT_GT(watcher.output.bytes(), 0U);
+  EXPECT_FALSE(watcher.is_evicted);
+}
+
 TEST_F(MemoryBudgetTest, AShortAccountEvictsStalledConnectionsAndSparesThoseThatRead) {
   for (int i = 0; i < 10; ++i) Connect().output.Set(5 * kMiB);
   Client& reader = Connect();
