@@ -1,6 +1,6 @@
 // This file implements the phase of Recovery in which clients write faster than a lagging replica can receive entries.
 #include <algorithm>
-#include <deque>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,8 +12,8 @@ namespace lockstep::sim::multi {
 namespace {
 
 constexpr char kCatchUpProperty[] = "CatchesUpUnderLoad";
-constexpr int kEagerWriters = 2;
 constexpr Index kLagEntries = 40;
+constexpr Index kCloseEntries = 4;
 // A period lasts this long, and until the replica's log has grown. The lag must shrink in all but a few periods,
 // because a leader watches a replica before it helps.
 constexpr int64_t kTimeoutsPerPeriod = 60;
@@ -59,8 +59,9 @@ int64_t Recovery::MeasureSlowReplica(Host& host, GroupRecord& group) {
   return (world_.now - start) / static_cast<int64_t>(kLagEntries);
 }
 
-// If only one entry may be on its way to each replica, a few clients outrun one with a slow disk. Each writes as fast
-// as that replica can store, which keeps them within the factor up to which a leader helps (docs/limits.md).
+// If only one entry may be on its way to each replica, a client outruns one with a slow disk. It writes twice as fast
+// as that replica can store, which is within the factor up to which a leader helps (docs/limits.md). A leader holds no
+// write for longer than an election timeout, so a replica that needs about that long for each must gain by itself.
 bool Recovery::CatchUpUnderLoad() {
   const Options& options = world_.scenario.options;
   if (options.append_entries_max != 1 || options.inflight_messages_max != 1 || world_.choices.Below(2) == 0)
@@ -80,9 +81,9 @@ bool Recovery::CatchUpUnderLoad() {
   context_.Log(host.number(), absl::StrCat("stays down while clients write to group ", group.id));
   host.SetHeldDown(true);
   host.Stop();
-  std::deque<Writer> writers;
-  for (int writer = 0; writer < kEagerWriters; ++writer)
-    writers.emplace_back(context_, workload_, group, micros_per_entry);
+  const bool can_be_helped = micros_per_entry <= world_.scenario.election_timeout_micros * 2 / 3;
+  const int64_t interval_micros = can_be_helped ? micros_per_entry / 2 : 2 * micros_per_entry;
+  std::optional<Writer> writer(std::in_place, context_, workload_, group, interval_micros);
   steps_.Await("the others go on", [committed, goal = committed() + kLagEntries] { return committed() >= goal; });
   steps_.Do([&host] { host.SetHeldDown(false); });
   steps_.Await("the replica returns", [&host, &group] { return host.FindWorking(group.id) != nullptr; });
@@ -96,7 +97,7 @@ bool Recovery::CatchUpUnderLoad() {
     return replica == nullptr ? stopped : replica->state();
   };
   const auto lag = [&] { return committed() - std::min(committed(), state().log.last_index()); };
-  const auto is_behind = [&] { return lag() > 2 * Index{kEagerWriters} && !world_.failed(); };
+  const auto is_behind = [&] { return lag() > kCloseEntries && !world_.failed(); };
   for (int lost_periods = 0; is_behind();) {
     const Index lag_before = lag();
     const Index last_before = state().log.last_index();
@@ -111,7 +112,7 @@ bool Recovery::CatchUpUnderLoad() {
   }
   if (!is_behind()) context_.Reach(Goal::kCaughtUpUnderLoad);
   if (host.process() != nullptr) host.process()->SlowDiskUntil(0);
-  writers.clear();
+  writer.reset();
   return Settle() && Serve();
 }
 
