@@ -102,7 +102,7 @@ void ExpectThatEachBinds(const std::function<Stack(uint64_t seed)>& stack_of, st
 // The stacks `full` and `service` draw the same structures.
 TEST(SettingsTest, EachOfANodeBindsInSomeRun) {
   ExpectThatEachBinds([](uint64_t seed) { return seed % 7 < 3 ? Stack::kService : Stack::kFull; },
-                      {1, 2, 3, 4, 5, 519, 90, 47});
+                      {1, 2, 3, 4, 5, 519, 943, 90, 47, 35});
 }
 
 TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
@@ -110,7 +110,7 @@ TEST(SettingsTest, EachOfAServerBindsInSomeRun) {
 }
 
 TEST(SettingsTest, EachOfAProcessWithManyGroupsBindsInSomeRun) {
-  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {1, 2, 3, 4, 5, 101, 78, 46, 39, 37, 35});
+  ExpectThatEachBinds([](uint64_t) { return Stack::kMulti; }, {1, 2, 3, 4, 5, 101, 111, 78, 46, 42, 39, 37});
 }
 
 TEST(SettingsTest, FindsALimitThatIsNeverMetAndOneThatIsNeverDrawn) {

@@ -1,11 +1,17 @@
 #include "sim/zookeeper/random_client.h"
 
+#include <string>
+
 namespace lockstep::sim::zk {
 namespace {
 
 constexpr size_t kOpenRequestsMax = 48;
 constexpr uint64_t kWriteKind = 1;
 constexpr int64_t kRushPeriodMicros = 500'000;
+// In one of this many runs, some bursts begin with a write so large that the server stops reading the requests behind
+// it.
+constexpr uint64_t kRunsPerLargeWrites = 8;
+constexpr size_t kLargeBytes = 17 << 10;
 
 }  // namespace
 
@@ -61,6 +67,12 @@ void RandomClient::OnConnected() {
 }
 
 void RandomClient::SendBurst() {
+  const Scenario& scenario = context_.world.scenario;
+  if (scenario.seed % kRunsPerLargeWrites == 0 && !scenario.has_disturbances() && context_.OneIn(16)) {
+    // The node never exists, so that no response grows.
+    static const std::string kData(kLargeBytes, '.');
+    session_.Send({{.op = znodes::OpCode::kSetData, .path = "/absent", .data = kData}}, nullptr);
+  }
   for (int64_t count = context_.world.choices.Between(1, burst_max_); count > 0; --count) {
     session_.Send(generator_.Draw(session_.ledger()->tree()), nullptr);
   }
