@@ -109,6 +109,25 @@ const Peer* FindPeer(const State& state, NodeId id) {
   return nullptr;
 }
 
+// A window bounds what a peer is sent only if entries leave it by being acknowledged. Up to 0.3.0, they also left it
+// with each answer to a heartbeat.
+bool CheckWindowCovers(StepView& view, const Peer& peer) {
+  const Progress& progress = peer.progress;
+  const Log& log = view.state.log;
+  if (view.body<HeartbeatReply>() == nullptr || progress.mode != ProgressMode::kReplicate) return true;
+  if (view.state.options.rules_revision == 0) return true;
+  const InflightAppend oldest =
+      progress.inflight.empty() ? InflightAppend{progress.next_index - 1, 0} : progress.inflight.front();
+  const Index last = std::min(oldest.last, log.last_index());
+  uint64_t bytes = 0;
+  for (Index index = std::max(progress.match_index, log.base_index()) + 1; index <= last; ++index)
+    bytes += log.At(index).bytes;
+  if (bytes <= oldest.bytes) return true;
+  return view.Fail(Property::kWindowAccountingInv,
+                   absl::StrCat("window of ", ToString(peer.id), ": the entries up to ", last, " have ", bytes,
+                                " unacknowledged bytes, of which it accounts for ", oldest.bytes));
+}
+
 bool CheckWindow(StepView& view, const Peer& peer) {
   const Progress& progress = peer.progress;
   uint64_t bytes = 0;
@@ -122,7 +141,7 @@ bool CheckWindow(StepView& view, const Peer& peer) {
   const bool idle = progress.mode == ProgressMode::kReplicate || progress.inflight.empty();
   if (bytes == progress.inflight_bytes && ascending && idle && last < progress.next_index &&
       progress.inflight.size() <= view.state.options.inflight_messages_max) {
-    return true;
+    return CheckWindowCovers(view, peer);
   }
   return view.Fail(Property::kWindowAccountingInv,
                    absl::StrCat("window of ", ToString(peer.id), ": ", progress.inflight.size(), " in flight with ",
