@@ -43,6 +43,7 @@ void RangeStream::OnProgress() {
 
 void RangeStream::OnEnded() {
   query_ = nullptr;
+  reader_ = nullptr;
   turn_ = nullptr;
 }
 
@@ -86,7 +87,7 @@ bool RangeStream::Step(const kvsm::Slice& slice) {
   kvsm::Encoded pairs = more ? query_->TakePart() : query_->TakeResponse();
   if (!more || pairs.size() > 0) Send(std::move(pairs), !more);
   if (!more) {
-    query_ = nullptr;
+    OnEnded();
     call_->Finish({});
     return false;
   }
