@@ -18,7 +18,7 @@ namespace {
 constexpr int kMegabyte = 1'000'000;
 constexpr int kStoredKeys = 300;
 
-// The member has a pool of 90 MB, so its quota is 30 MB, and its data may take 60.
+// The member has a pool of 90 MB, so its quota is 30 MB, and its data and history may take 45.
 class PinnedHistoryTest : public testing::Test {
  protected:
   void Start(size_t responses_cap = MemoryLimits::kNone) {
@@ -81,9 +81,9 @@ TEST_F(PinnedHistoryTest, HistoryIsChargedForAsLongAsItIsPinned) {
 TEST_F(PinnedHistoryTest, AStreamIsEndedAndCountedOnlyOnceItsHistoryTakesTheMemoryForData) {
   Start();
   const auto stream = BeginUnread("/etcdserverpb.KV/RangeStream");
-  EXPECT_GT(Churn(50), 45 * kMegabyte);
+  EXPECT_GT(Churn(39), 37 * kMegabyte);
   EXPECT_FALSE(stream->ended());
-  EXPECT_LT(Churn(20), 60 * kMegabyte);
+  EXPECT_LT(Churn(20), 45 * kMegabyte);
   while (stream->Take().has_value()) continue;
   EXPECT_THAT(stream->status().value_or(RpcStatus()).text, testing::HasSubstr("has been compacted"));
   EXPECT_EQ(memory_->evictions(), 1U);
@@ -94,7 +94,7 @@ TEST_F(PinnedHistoryTest, ListsThatWaitForMemoryBeginAgainInsteadOfPinningWithou
   std::vector<std::shared_ptr<MemoryRpc>> lists(30);
   for (auto& list : lists) list = BeginUnread("/etcdserverpb.KV/Range");
   ASSERT_FALSE(lists.back()->ended());
-  EXPECT_LT(Churn(100), 60 * kMegabyte);
+  EXPECT_LT(Churn(100), 45 * kMegabyte);
   for (const auto& list : lists) {
     etcdserverpb::RangeResponse response;
     EXPECT_EQ(cluster_.Await(*list, &response).text, "");

@@ -141,7 +141,8 @@ std::shared_ptr<void> Quota::AddYieldingReader(std::function<void()> release) {
 
 int64_t Quota::HeldBytesMax() const {
   const MemoryLimits& limits = context_.options.memory->limits();
-  if (limits.total_bytes != MemoryLimits::kNone) return static_cast<int64_t>(limits.data_bytes_max());
+  // The largest response is half of what the data leaves, so more history would make ordinary lists too large.
+  if (limits.total_bytes != MemoryLimits::kNone) return static_cast<int64_t>(limits.total_bytes / 2);
   if (context_.options.quota_bytes <= 0) return INT64_MAX;
   return std::min(limit(), INT64_MAX - kOverdraftBytes) + kOverdraftBytes;
 }
