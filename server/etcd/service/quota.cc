@@ -12,7 +12,7 @@ namespace {
 
 // This much metadata does not count, so that an operator can manage a store that is full of keys.
 constexpr int64_t kFreeMetadataBytes = 1 << 20;
-// Writes in flight and slow readers may exceed the quota by this much.
+// Writes in flight may exceed the quota by this much, and readers may always hold this much history.
 constexpr int64_t kOverdraftBytes = 8 << 20;
 // The limits on open calls bound the total of the writes below this size.
 constexpr int64_t kReservedBytesMin = 4 << 10;

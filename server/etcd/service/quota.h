@@ -35,8 +35,8 @@ class Quota {
   // Does the same for a request of `request_bytes` that adds metadata.
   bool AdmitsMetadata(const std::shared_ptr<RpcControl>& call, size_t request_bytes);
   // Registers a stream that reads the current state at its client's pace, until the result is destroyed. Compactions
-  // free no memory meanwhile. If that takes all the memory for data, `abort` is called in a task of its own with the
-  // reason, and must release the state. That counts as an eviction.
+  // free no memory meanwhile. If the history that it holds exceeds HeldBytesMax, `abort` is called in a task of its own
+  // with the reason, and must release the state. That counts as an eviction.
   using Abort = std::function<void(const RpcStatus&)>;
   std::shared_ptr<void> AddReader(Abort abort);
   // Does the same for a reader whose client is not ended, because `release` has another way to answer it.
