@@ -10,8 +10,9 @@ namespace lockstep {
 // Requires: index <= log.last_index().
 void SetCommitIndex(Context& context, Index index);
 
-// Hands the next page to the state machine if it has none: entries that are committed and durable here, so that a
-// restart never finds a state that is ahead of its log.
+// Hands the next page to the state machine if it has none: entries that are committed and durable here, once the
+// current term is durable too. A restart thus never finds a state that is ahead of its log, or that a leader of the
+// stored term may contradict.
 void MaybeApply(Context& context);
 
 // Action: the state machine has applied up to `index`.

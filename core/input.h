@@ -116,7 +116,8 @@ struct SnapshotChunkStored {
   friend bool operator==(const SnapshotChunkStored&, const SnapshotChunkStored&) = default;
 };
 
-// effect::InstallSnapshot is done and durable; or `!ok`: nothing has changed.
+// effect::InstallSnapshot is done and durable; or `!ok`: the log and the state machine are unchanged. The snapshot
+// itself may have been stored, and the next start then finishes the installation.
 struct SnapshotInstalled {
   LogPosition last_included;
   bool ok = true;

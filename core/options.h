@@ -55,8 +55,8 @@ struct Options {
   // must decide every election. It may differ between nodes.
   bool defers_to_rivals = false;
 
-  // Leave this as it is. It is 0 only in the replay of what a release up to 0.3.0 has recorded: there, leases rely on
-  // equal settings instead of promises, and a follower repeats its reads after heartbeats instead of timeouts.
+  // Leave this as it is. It is 0 only in the replay of what a release up to 0.3.0 has recorded, and then selects that
+  // release's rules for leases, forwarded reads, full windows, pre-votes and the start of applying.
   uint32_t rules_revision = kRulesRevision;
 
   friend bool operator==(const Options&, const Options&) = default;

@@ -29,7 +29,7 @@ bool MaySend(const Progress& progress, const Options& options);
 // Whether the peer may wait for what this node has to read from its disk first: entries, or a snapshot.
 bool AwaitsDisk(const Progress& progress);
 
-// Accounts for entries up to `last`, of `bytes`, that are being sent. Requires: MaySend.
+// Accounts for entries up to `last`, of `bytes`, that are being sent. Requires: MaySend, unless none are.
 void RecordSent(Progress& progress, Index last, uint64_t bytes);
 
 // The peer acknowledged everything up to `match_index`. Returns whether that was news.

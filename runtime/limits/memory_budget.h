@@ -69,8 +69,8 @@ struct MemoryLimits {
   std::function<bool()> is_short = nullptr;
 };
 
-// A MemoryStrike is what a client suffers for lack of memory. A response that is too large would be refused again,
-// however little the other clients hold.
+// A MemoryStrike is what a client suffers for lack of memory. kResponseTooLarge means that the call needs too much by
+// itself, for its response or for the history that it pins, however little the other clients hold.
 enum class MemoryStrike : uint8_t { kRefusal, kEviction, kResponseTooLarge };
 
 class MemoryCharge;
