@@ -108,23 +108,31 @@ void CountVotes(Context& context) {
   }
 }
 
-// `voter`, which refused a pre-vote for its leader's sake, has lost that one too, and cannot win itself: its log is
-// behind this node's.
+// Asks `voter` again, which may have refused a pre-vote for its leader's sake. It has now lost that leader too, and
+// this node is the better candidate of the two. Up to 0.3.0, a node counted refusals, and asked only those who refused.
 void AskAgain(Context& context, NodeId voter) {
   State& state = context.state;
+  if (state.role != Role::kPreCandidate || state.candidacy.defers || !state.configuration().IsVoter(voter)) return;
+  std::vector<Vote>& votes = state.candidacy.votes;
   const auto refused = [voter](const Vote& vote) { return vote.voter == voter && !vote.granted; };
-  if (state.role != Role::kPreCandidate || std::erase_if(state.candidacy.votes, refused) == 0) return;
+  if (state.options.rules_revision == 0 && std::erase_if(votes, refused) == 0) return;
+  if (std::any_of(votes.begin(), votes.end(), [voter](const Vote& vote) { return vote.voter == voter; })) return;
   Send(context, voter, RequestOf(state));
 }
 
 // Two pre-candidates that grant each other's pre-votes would both campaign. The one with the earlier log, or else the
-// higher id, stays out. It does so only once in a term, because the rival may be unable to win.
-void DeferIfOutranked(State& state, const Message& message, const RequestVote& request) {
+// higher id, stays out. It does so only once in a term, because the rival may be unable to win. The other one must
+// then go on, even if its rival has refused it before.
+void SettleRivalry(Context& context, const Message& message, const RequestVote& request) {
+  State& state = context.state;
   const bool is_rival = state.role == Role::kPreCandidate && message.term == state.current_term;
-  const bool is_outranked = request.last_log != state.last_log() || message.source < state.id;
-  if (!state.options.defers_to_rivals || !is_rival || !is_outranked || state.deferred_term > state.current_term) return;
-  state.candidacy.defers = true;
-  state.deferred_term = state.current_term + 1;
+  if (!state.options.defers_to_rivals || !is_rival) return;
+  if (request.last_log == state.last_log() && state.id < message.source) {
+    AskAgain(context, message.source);
+  } else if (state.deferred_term <= state.current_term) {
+    state.candidacy.defers = true;
+    state.deferred_term = state.current_term + 1;
+  }
 }
 
 // Leaves following behind; a half received snapshot would only be in the way.
@@ -246,7 +254,7 @@ void ReceiveRequestVote(Context& context, const Message& message, const RequestV
     }
   }
   Send(context, message.source, reply);
-  if (request.pre_vote && reply.granted) DeferIfOutranked(state, message, request);
+  if (request.pre_vote && reply.granted) SettleRivalry(context, message, request);
   if (request.pre_vote && !up_to_date) AskAgain(context, message.source);
   CampaignIfBlocking(context, request);
 }
@@ -258,6 +266,8 @@ void ReceiveRequestVoteReply(Context& context, const Message& message, const Req
                            : state.role == Role::kCandidate && reply.election_term == state.current_term;
   if (!awaited) return;
   if (reply.granted && state.candidacy.defers) return;
+  // The refusal of a pre-vote is not final, because the voter may be about to miss its leader too.
+  if (reply.pre_vote && !reply.granted && state.options.rules_revision != 0) return;
   RecordVote(state.candidacy, message.source, reply.granted);
   CountVotes(context);
 }

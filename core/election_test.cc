@@ -85,6 +85,26 @@ TEST(ElectionTest, WhoRefusedForALeaderIsAskedAgainOnceItHasLostItToo) {
   EXPECT_EQ(node.state.role, Role::kCandidate);
 }
 
+TEST(ElectionTest, APreCandidateThatAllHaveRefusedAsksAgainToo) {
+  Node node(1, Disk(Voters({1, 2, 3}), 4, {4, 4}));
+  node.Take(input::ElectionTimeout{});
+  for (const uint32_t voter : {2, 3}) node.Receive(voter, 4, RequestVoteReply{5, true, false});
+  node.Receive(2, 4, PreVoteFor(5, {1, 4}));
+  EXPECT_EQ(node.SentTo<RequestVote>(2).size(), 1u);
+  node.Receive(2, 4, RequestVoteReply{5, true, true});
+  EXPECT_EQ(node.state.role, Role::kCandidate);
+}
+
+TEST(ElectionTest, ThePreCandidateToWhichOthersDeferAsksAgain) {
+  for (const uint32_t rival : {1, 3}) {
+    Node node(2, Disk(Voters({1, 2, 3}), 4, {4}), {.defers_to_rivals = true});
+    node.Take(input::ElectionTimeout{});
+    node.Receive(rival, 4, RequestVoteReply{5, true, false});
+    node.Receive(rival, 4, PreVoteFor(5, {1, 4}));
+    EXPECT_EQ(node.SentTo<RequestVote>(rival).size(), rival == 3 ? 1u : 0u);
+  }
+}
+
 TEST(ElectionTest, OnlyOneOfTwoPreCandidatesAsksAgain) {
   Node node(1, Disk(Voters({1, 2, 3}), 4, {4, 4}));
   node.Take(input::ElectionTimeout{});

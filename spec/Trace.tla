@@ -122,6 +122,8 @@ MaySend(n, m, after) ==
              \/ IF after = 0 THEN m \in n.out
                 ELSE \E k \in DOMAIN n.writes : n.writes[k].name = after /\ m \in n.writes[k].held
              \/ m.type = "ReadRequest" /\ m.dest = n.leader /\ m.read \in n.forwarded \* Asked again.
+             \/ /\ n.role = "PreCandidate" /\ m.dest \notin n.granted \* So is a pre-vote.
+                /\ IsVoter(Configuration(n), m.dest) /\ m = RequestVote(n, m.dest, TRUE, FALSE)
 
 \* What a step need not send: which successor is asked, and answers to chunks of a snapshot, are the core's choice.
 IsOptional(n, m) ==

@@ -111,6 +111,10 @@ const std::vector<const char*>& ActionNames();
 // Messages that the leader may send to `peer`, as `output` says. [TLA AppendsTo, SnapshotsTo]
 void AppendsTo(const Node& leader, const Peer& peer, const Output& output, std::vector<Message>& messages);
 
+// Returns true if `message` repeats a request of `node` that is still open, for a read or for a pre-vote. The
+// specification's network keeps every message, so a node may send it again in any step.
+bool RepeatsRequest(const Node& node, const Message& message);
+
 // Whether `node` will ignore `message` for ever, when its disk has `disk_term`. [TLA Ignored]
 bool Ignored(const Message& message, const Node& node, Term disk_term);
 

@@ -93,15 +93,16 @@ void RecordVote(Node& n, NodeId voter, bool granted) {
   Insert(granted ? n.granted : n.refused, voter);
 }
 
-void AskForVote(Context& c, NodeId voter, bool transfer) {
-  const Node& n = c.node;
+Message VoteRequest(const Node& n, NodeId voter, bool transfer) {
   Message request = Compose(n, MessageKind::kRequestVote, voter);
   request.pre_vote = n.role == Role::kPreCandidate;
   request.election_term = n.current_term + (request.pre_vote ? 1 : 0);
   request.position = {n.log.last_index(), n.log.last_term()};
   request.transfer = transfer;
-  Send(c, std::move(request));
+  return request;
 }
+
+void AskForVote(Context& c, NodeId voter, bool transfer) { Send(c, VoteRequest(c.node, voter, transfer)); }
 
 void AskForVotes(Context& c, bool transfer) {
   const Node& n = c.node;
@@ -171,6 +172,15 @@ void StartElection(Context& c, bool transfer) {
   n.refused.clear();
   SaveVote(c);
   AskForVotes(c, transfer);
+}
+
+bool RepeatsRequest(const Node& n, const Message& m) {
+  if (m.kind == MessageKind::kReadRequest) {
+    return m.dest == n.leader && m.term == n.current_term &&
+           std::any_of(n.forwarded.begin(), n.forwarded.end(), [&m](const auto& read) { return read.key == m.read; });
+  }
+  return n.role == Role::kPreCandidate && n.configuration().IsVoter(m.dest) && !Contains(n.granted, m.dest) &&
+         m == VoteRequest(n, m.dest, false);
 }
 
 void CountOwnVote(Context& c) {

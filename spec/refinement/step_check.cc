@@ -102,9 +102,13 @@ bool StepCheck::ActOn(const input::QuorumCheckTimeout&) {
 bool StepCheck::ActOn(const input::Receive& receive) {
   const Message& message = receive.message;
   if (message.dest != node_.id || message.source == node_.id || !ValidateMessage(message).ok()) return false;
-  // To the specification, a pre-vote that a deferring node does not count has been lost.
-  const auto* vote = std::get_if<RequestVoteReply>(&message.body);
-  if (vote != nullptr && vote->granted && after_.candidacy.defers) return false;
+  // To the specification, an answer that a pre-candidate does not count has been lost: a grant if the node defers, and
+  // a refusal that brings no later term.
+  if (const auto* vote = std::get_if<RequestVoteReply>(&message.body)) {
+    const bool passes_over_refusal =
+        vote->pre_vote && message.term <= node_.current_term && after_.options.rules_revision != 0;
+    if (vote->granted ? after_.candidacy.defers : passes_over_refusal) return false;
+  }
   model::Message& mapped = TheScratch().received;
   MapMessage(message, mapped);
   return model::Receive(context_, mapped);
@@ -298,13 +302,7 @@ std::optional<Difference> StepCheck::Compare(const effect::Send& effect) {
     taken_[i] = true;
     return std::nullopt;
   }
-  // A read that is still open is asked for again: the same message as before.
-  if (const auto* read = std::get_if<ReadRequest>(&message.body)) {
-    const bool open = std::any_of(node_.forwarded.begin(), node_.forwarded.end(), [&](const auto& forwarded) {
-      return forwarded.key == model::ReadKey{read->start, read->position};
-    });
-    if (open && message.dest == node_.leader && message.term == node_.current_term) return std::nullopt;
-  }
+  if (model::RepeatsRequest(node_, mapped)) return std::nullopt;
   std::string expected = "none";
   for (size_t i = 0; i < output_.sent.size() && expected == "none"; ++i) {
     if (!taken_[i]) expected = model::ToString(output_.sent[i].message);

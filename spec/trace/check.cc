@@ -141,9 +141,7 @@ std::optional<Difference> TraceChecker::CompareSent(const TraceLine& line, const
       taken[i] = true;
       return true;
     }
-    // A read that is still open may be asked for again.
-    return m.kind == model::MessageKind::kReadRequest && m.dest == node.leader && m.term == node.current_term &&
-           std::any_of(node.forwarded.begin(), node.forwarded.end(), [&m](const auto& r) { return r.key == m.read; });
+    return model::RepeatsRequest(node, m);
   };
   for (const model::Sent& sent : line.sent) {
     if (allowed(sent)) continue;
