@@ -21,7 +21,9 @@ void MaybeApply(Context& context) {
   const bool busy = state.apply_index > state.applied_index;
   const bool installing = state.incoming.has_value() && state.incoming->installing;
   const Index limit = std::min(state.commit_index, state.storage.durable_index);
-  if (busy || installing || limit <= state.apply_index) return;
+  // After a crash that loses the term, a deposed leader could contradict a snapshot of these entries.
+  const bool awaits_term = state.storage.durable_term < state.current_term && state.options.rules_revision != 0;
+  if (busy || installing || awaits_term || limit <= state.apply_index) return;
   const Index first = state.apply_index + 1;
   state.apply_index = std::min<Index>(limit, state.apply_index + state.options.apply_entries_max);
   context.effects.Add(effect::Apply{first, state.apply_index});

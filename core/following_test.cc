@@ -128,5 +128,16 @@ TEST(FollowingTest, AHeartbeatIsAnsweredWithItsRound) {
   EXPECT_EQ(node.state.commit_index, 1u);
 }
 
+// A snapshot of the entry could otherwise outlive the term in a crash. The leader of term 2, whose entry 2 differs,
+// would then be believed, and halt this node.
+TEST(FollowingTest, NothingIsAppliedBeforeTheTermIsDurable) {
+  Node node(3, Disk(Voters({1, 2, 3}), 1, {1, 1}));
+  node.Receive(1, 3, AppendEntries{.previous = {2, 1}, .commit_index = 2});
+  EXPECT_EQ(node.state.commit_index, 2u);
+  EXPECT_TRUE(node.All<effect::Apply>().empty());
+  node.CompleteWrites();
+  EXPECT_EQ(node.All<effect::Apply>(), (std::vector<effect::Apply>{{1, 2}}));
+}
+
 }  // namespace
 }  // namespace lockstep

@@ -172,7 +172,11 @@ void SnapshotInstalled(Context& context, const input::SnapshotInstalled& install
   if (state.incoming->last_included != installed.last_included) return;
   const IncomingSnapshot incoming = *std::move(state.incoming);
   state.incoming.reset();
-  if (!installed.ok) return;
+  if (!installed.ok) {
+    // What is committed has waited for the installation, and no further commit may come to release it.
+    if (state.options.rules_revision != 0) MaybeApply(context);
+    return;
+  }
   ReplaceLog(state, incoming);
   context.configuration_changed = true;
   const Index index = incoming.last_included.index;

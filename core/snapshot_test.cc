@@ -239,6 +239,17 @@ TEST(SnapshotTest, AFailedChunkOrInstallationStartsAnew) {
   EXPECT_EQ(node.state.log.last_index(), 0u);
 }
 
+TEST(SnapshotTest, ApplyingGoesOnAfterAFailedInstallation) {
+  Node node(2, Disk(Voters({1, 2, 3}), 2, {1, 1}), {.apply_entries_max = 1});
+  node.Receive(1, 2, Heartbeat{2, 1});
+  node.Receive(1, 2, Chunk({4, 2}, 0, 5, 5));
+  Stored(node);
+  node.Take(input::Applied{1});
+  EXPECT_TRUE(node.All<effect::Apply>().empty());
+  node.Take(input::SnapshotInstalled{{4, 2}, false});
+  EXPECT_EQ(node.All<effect::Apply>(), (std::vector<effect::Apply>{{2, 2}}));
+}
+
 TEST(SnapshotTest, TheConfigurationOfTheSnapshotIsInEffect) {
   Node node(4, DurableState{});
   InstallSnapshot chunk = Chunk({4, 2}, 0, 5, 5);

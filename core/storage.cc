@@ -111,6 +111,7 @@ void WriteDone(Context& context, WriteId write_id) {
     storage.durable_term = state.current_term;
     storage.durable_vote = state.voted_for;
     if (!Owes(state)) storage.failing = false;
+    if (state.options.rules_revision != 0) MaybeApply(context);
     CountOwnVote(context);
     return;
   }

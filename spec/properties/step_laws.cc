@@ -247,6 +247,29 @@ bool StorageInOrder(const State& state) {
                              writes.back().write_id < storage.next_write_id && !writes.front().done));
 }
 
+// Entries are handed to the state machine once it is idle and they and the current term are durable, and no earlier.
+// Up to 0.3.0, a node did not wait for its term, and did not resume after a failed installation.
+bool CheckWhenApplied(StepView& view) {
+  const State& state = view.state;
+  if (state.options.rules_revision == 0) return true;
+  const bool awaits_term = state.storage.durable_term < state.current_term;
+  if (awaits_term && state.apply_index > std::max(view.before.apply_index, state.applied_index)) {
+    return view.Fail(Property::kCommitWithinLogInv,
+                     absl::StrCat("gave entries up to ", state.apply_index, " to apply in term ", state.current_term,
+                                  ", when the durable term is ", state.storage.durable_term));
+  }
+  const bool ends_wait = view.event<input::SnapshotInstalled>() != nullptr || view.event<input::Applied>() != nullptr ||
+                         view.event<input::WriteDone>() != nullptr;
+  const bool installs = state.incoming.has_value() && state.incoming->installing;
+  const Index due = std::min(state.commit_index, state.storage.durable_index);
+  if (!ends_wait || awaits_term || installs || state.apply_index > state.applied_index || due <= state.apply_index) {
+    return true;
+  }
+  return view.Fail(Property::kApplyOnceInOrderProp,
+                   absl::StrCat("entries ", state.apply_index + 1, "..", due,
+                                " are committed and durable, but nothing applies them"));
+}
+
 }  // namespace
 
 bool CheckTermAndRole(StepView& view) {
@@ -382,7 +405,7 @@ bool CheckIndexes(StepView& view) {
                                   ", but the log is known to agree with this term's leader's only up to ",
                                   view.before.verified_index));
   }
-  return true;
+  return CheckWhenApplied(view);
 }
 
 bool CheckSend(StepView& view, const effect::Send& send) {

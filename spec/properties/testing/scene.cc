@@ -30,6 +30,12 @@ std::vector<WriteId> OpenWrites(const State& state) {
   return writes;
 }
 
+void GiveToApply(State& state, EffectSink& effects, Index last) {
+  if (last <= state.apply_index) return;
+  effects.Add(effect::Apply{state.apply_index + 1, last});
+  state.apply_index = last;
+}
+
 }  // namespace
 
 Scene::Scene() {
@@ -128,7 +134,7 @@ Progress& Scene::PeerOf(State& state, uint32_t node) {
 
 void Scene::Flush(uint32_t node) {
   for (WriteId id : OpenWrites(At(node))) {
-    Take(node, input::WriteDone{id}, [id](State& state, EffectSink&) {
+    Take(node, input::WriteDone{id}, [id](State& state, EffectSink& effects) {
       Storage& storage = state.storage;
       if (id == storage.pending_vote_write) {
         storage.pending_vote_write = 0;
@@ -139,6 +145,7 @@ void Scene::Flush(uint32_t node) {
         storage.durable_index = std::max(storage.durable_index, storage.pending_log_writes.front().last);
         storage.pending_log_writes.erase(storage.pending_log_writes.begin());
       }
+      GiveToApply(state, effects, std::min(state.commit_index, storage.durable_index));
     });
   }
 }
@@ -312,10 +319,8 @@ void Scene::Replicate(uint32_t leader, uint32_t follower) {
 
 void Scene::ApplyAll(uint32_t node) {
   const Index last = At(node).commit_index;
-  Take(node, input::PeerUnreachable{}, [last](State& state, EffectSink& effects) {
-    effects.Add(effect::Apply{state.apply_index + 1, last});
-    state.apply_index = last;
-  });
+  Take(node, input::PeerUnreachable{},
+       [last](State& state, EffectSink& effects) { GiveToApply(state, effects, last); });
   Take(node, input::Applied{last}, [last](State& state, EffectSink&) { state.applied_index = last; });
 }
 
