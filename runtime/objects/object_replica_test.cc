@@ -91,6 +91,16 @@ TEST_F(ObjectReplicaTest, ARestartReadsOnlyWhatFollowsTheSnapshot) {
   for (uint32_t at = 1; at <= 3; ++at) ExpectModelAt(at);
 }
 
+TEST_F(ObjectReplicaTest, AnUploadIsNotIdleWhileItsChunkIsBeingCommitted) {
+  objects_.upload_timeout_micros = kSecond / 20;
+  objects_.maintenance_micros = kSecond / 200;
+  Begin();
+  for (auto& [at, process] : processes_) process->faults.delay_micros = kSecond / 20;
+  const int64_t before = clock_.ReadMonotonic().micros;
+  EXPECT_EQ(Put("slow", 6 * kTestChunkBytes), absl::OkStatus());
+  EXPECT_GT(clock_.ReadMonotonic().micros - before, 6 * objects_.upload_timeout_micros);
+}
+
 TEST_F(ObjectReplicaTest, AllSpaceReturnsInAnIdleGroup) {
   Begin();
   MustPut("deleted", 9000);

@@ -22,7 +22,9 @@ constexpr int64_t kTriesPerTick = 10;
 
 void Reclaimer::Tick() {
   const int64_t now = host_.NowMicros();
-  if (state_.upload_count() > 0 && now - expired_micros_ >= host_.options.upload_timeout_micros / kExpiresPerTimeout) {
+  if (state_.upload_count() == 0 || group_.state().role != Role::kLeader) {
+    commit_micros_.clear();
+  } else if (now - expired_micros_ >= host_.options.upload_timeout_micros / kExpiresPerTimeout) {
     ProposeExpire();
   }
   MaybeSnapshot(now);
@@ -34,11 +36,20 @@ void Reclaimer::Tick() {
 void Reclaimer::ProposeExpire() {
   if (is_proposing_ || group_.state().role != Role::kLeader) return;
   expired_micros_ = host_.NowMicros();
-  const auto idle_millis = static_cast<uint64_t>(host_.options.upload_timeout_micros / 1000);
-  is_proposing_ = group_
-                      .Propose(SharedBytes(EncodePlainCommand(0, EncodeExpire(idle_millis))),
-                               host_.lifetime.Guard([this](const Answer&) { is_proposing_ = false; }))
-                      .ok();
+  const auto done = [this](const Answer&) {
+    is_proposing_ = false;
+    if (std::ssize(commit_micros_) > kExpiresPerTimeout) commit_micros_.erase(commit_micros_.begin());
+    commit_micros_.push_back(host_.NowMicros() - expired_micros_);
+  };
+  const std::string command = EncodePlainCommand(0, EncodeExpire(IdleMillis()));
+  is_proposing_ = group_.Propose(SharedBytes(command), host_.lifetime.Guard(done)).ok();
+}
+
+// A chunk has the timestamp of its proposal, but its client is not idle until the chunk has been committed. That wait
+// may span two Expire commands. The first one only measures it.
+uint64_t Reclaimer::IdleMillis() const {
+  if (commit_micros_.empty()) return UINT64_MAX;
+  return static_cast<uint64_t>((host_.options.upload_timeout_micros + 2 * std::ranges::max(commit_micros_)) / 1000);
 }
 
 void Reclaimer::MaybeSnapshot(int64_t now_micros) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "runtime/group/group.h"
 #include "runtime/objects/chunk_exchange.h"
@@ -39,6 +40,8 @@ class Reclaimer {
   const absl::Status& collection_status() const { return collection_status_; }
 
  private:
+  // Returns the age of its last chunk at which an upload has been idle for the upload timeout.
+  uint64_t IdleMillis() const;
   void MaybeSnapshot(int64_t now_micros);
   void MaybeAdvanceLog(int64_t now_micros);
   void MaybeEnableCollection(int64_t now_micros);
@@ -51,6 +54,8 @@ class Reclaimer {
   ChunkExchange& exchange_;
   const int64_t started_micros_;
   int64_t expired_micros_;  // This replica last proposed an Expire command at this time.
+  // Holds how long the last timeout's Expire commands took, oldest first.
+  std::vector<int64_t> commit_micros_;
   // Holds the time at which Tick first saw applied entries that no snapshot covers yet.
   std::optional<int64_t> changed_micros_;
   // Holds the time since which the log has kept entries that a snapshot covers and that should have been compacted.
