@@ -59,7 +59,8 @@ int64_t ElectionMicros(const Scenario& scenario) {
   return 12 * scenario.network_delay_max_micros + 12 * scenario.disk_delay_max_micros;
 }
 
-Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbance, bool is_heard, ServerSet survivors) {
+Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbance, const Lineup& lineup, bool is_heard,
+                         ServerSet survivors) {
   const auto within = [&](int64_t micros, const char* witness) {
     return Forecast{.outcome = Forecast::Outcome::kFailover,
                     .failover_micros = micros + ElectionMicros(scenario),
@@ -70,20 +71,18 @@ Forecast PredictFailover(const Scenario& scenario, const Disturbance& disturbanc
   const Harm harm = HarmOf(*disturbance.kind);
   // A process with many groups stops without a handover.
   if (harm == Harm::kStop && !scenario.multi_stack) return within(ElectionMicros(scenario), "graceful stop");
-  if (harm >= Harm::kCrash && scenario.full_stack && scenario.options.lease_micros == 0)
+  const bool may_hurry = scenario.options.lease_micros == 0 && std::popcount(lineup.voters) >= lineup.promises_needed;
+  if (harm >= Harm::kCrash && scenario.full_stack && may_hurry)
     return within(scenario.election_timeout_micros * 2 / 5, "crashed leader");
   // A leader notices a stalled disk or missing answers at its second quorum check.
   if (harm == Harm::kStall) return within(4 * timeout, "stalled leader");
   Forecast forecast =
       harm == Harm::kCut && is_heard ? within(4 * timeout, "deaf leader") : within(2 * timeout, "silent leader");
   forecast.has_deaf_rival = harm == Harm::kCut && is_heard;
-  // The heartbeats that a cut has held back begin the timers again, even if their sender has stepped down.
-  if (harm == Harm::kCut && disturbance.micros < forecast.failover_micros) {
-    forecast.failover_micros += disturbance.micros;
-    // The cut has left the logs unequal, so the last follower to give up may be unable to win. Only a whole node
-    // without leases then tries again before its next timeout.
-    if (!scenario.full_stack || scenario.options.lease_micros != 0) forecast.failover_micros += 2 * timeout;
-  }
+  // The heartbeats that a cut has held back begin the timers again, even if their sender has stepped down. So do those
+  // of a bare core that wakes up, whose host runs an overdue quorum check before any answer can have come.
+  const bool holds_heartbeats = harm == Harm::kCut || (harm == Harm::kPause && !scenario.full_stack);
+  if (holds_heartbeats && disturbance.micros < forecast.failover_micros) forecast.failover_micros += disturbance.micros;
   return forecast;
 }
 
@@ -115,7 +114,7 @@ Forecast Predict(const Scenario& scenario, const Disturbance& disturbance, LinkS
   const ServerSet others = unharmed & ~followers;
   if (!IsMajority(others, lineup) || ConnectedTo(others, others, cut) != others) return {};
   const bool is_heard = !(LinkSet::Between(Only(lineup.leader), others) - cut).empty();
-  Forecast forecast = PredictFailover(scenario, disturbance, is_heard, others);
+  Forecast forecast = PredictFailover(scenario, disturbance, lineup, is_heard, others);
   forecast.delayed = delayed;
   return forecast;
 }

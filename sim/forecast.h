@@ -17,6 +17,8 @@ struct Lineup {
   ServerSet running = 0;  // These members run, and have their files.
   ServerSet voters = 0;   // These of them vote.
   int quorum = 0;         // So many voters form a majority. It is 0 in a joint configuration.
+  // If the leader holds a lease, this many voters must have promised before it allows an early election.
+  int promises_needed = 0;
 };
 
 struct Forecast {
