@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
-# Fails if a TLA+ module has changed since the run of TLC that spec/tlc_results.txt records.
+# Fails if a module or a configuration has changed since the runs of TLC that spec/tlc_results.txt records.
 set -euo pipefail
-cd spec
+python3 spec/tlc_runs.py --check
 
-status=0
-for module in *.tla; do
-  hash="$(sha256sum "$module" | cut -d ' ' -f 1)"
-  if ! grep -qE "^$hash +$module +[^ ]" tlc_results.txt; then
-    echo "spec/$module has no result of TLC. Run ./run tlc, and record the result with $hash in spec/tlc_results.txt."
-    status=1
+# The check must notice a change to a module, also to one that another extends, and to a configuration.
+copy="$TEST_TMPDIR/spec"
+for file in spec/{raft.tla,Directed.tla,Silence.tla,MCJoint.cfg}; do
+  rm -rf "$copy"
+  mkdir "$copy"
+  cp spec/*.tla spec/*.cfg spec/tlc_* "$copy"
+  chmod u+w "$copy"/*
+  echo 'CONSTRAINT Changed' >>"$TEST_TMPDIR/$file"
+  if python3 "$copy/tlc_runs.py" --check 2>"$TEST_TMPDIR/error" || ! grep -q 'TLC has not checked' "$TEST_TMPDIR/error"; then
+    echo "A change to $file is not noticed."
+    exit 1
   fi
 done
-exit "$status"
