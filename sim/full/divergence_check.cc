@@ -19,7 +19,7 @@ class DivergenceCheck::Source final : public runtime::SnapshotSource {
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
     absl::StatusOr<std::string> piece = inner_->Read(bytes_wanted);
     if (!piece.ok() || !piece->empty() || std::exchange(has_ended_, true)) return piece;
-    const bool differs = check_.world_.faults_on && !must_be_true_();
+    const bool differs = check_.world_.MayStrike(Fault::kDivergence) && !must_be_true_();
     (differs ? check_.has_differed_ : check_.has_agreed_) = true;
     return differs ? "!" : "";
   }
