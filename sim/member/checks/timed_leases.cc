@@ -79,7 +79,10 @@ void TimedLeases::Grant(const Host& host) {
       host, kRoot, kLeaseGrant, grant, [this, asked = world_.now](const auto& status, const auto& responses) {
         if (!status.ok()) return;
         const int64_t ttl = responses.front().ttl();
-        leases_[responses.front().id()] = {ttl, ttl * 1'000'000 - (world_.now - asked), MostMicrosOf(ttl)};
+        const int64_t took = world_.now - asked;
+        // A member that answers a grant late renews the lease, and that write may be as slow.
+        const int64_t most = MostMicrosOf(ttl) + (took >= kLateRenewalMicros ? took : 0);
+        leases_[responses.front().id()] = {ttl, ttl * 1'000'000 - took, most};
       });
 }
 
