@@ -31,6 +31,8 @@ struct Headway {
   int64_t timeout_micros = 0;
   // The oldest entry that the node knows to be committed has waited this long to be applied, or none waits if it is 0.
   int64_t apply_delay_micros = 0;
+  // The state machine has applied this entry. The core's State learns that only at the end of a page of entries.
+  Index applied_index = 0;
 };
 
 class Consensus {

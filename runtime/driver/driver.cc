@@ -190,6 +190,7 @@ void Driver::SetElectionTimer(int64_t micros) {
 
 Headway Driver::headway() const {
   Headway headway{.latency_micros = latencies_->entry_micros(), .timeout_micros = timeouts_->timeout_micros()};
+  headway.applied_index = applier_.applied();
   if (state_.applied_index < state_.commit_index) headway.apply_delay_micros = apply_delay_.micros(ReadClock().micros);
   if (state_.role != Role::kLeader && state_.leader != kNoNode) headway.link = host_.sender.link(state_.leader);
   for (const Peer& peer : state_.leading.peers) {

@@ -25,7 +25,7 @@ class ApplyStall {
   void Poll(const Consensus& node, int64_t interval_micros, bool is_applying) {
     const State& state = node.state();
     const Headway headway = node.headway();
-    const bool has_moved = std::exchange(applied_index_, state.applied_index) != state.applied_index || is_applying;
+    const bool has_moved = std::exchange(applied_index_, headway.applied_index) != headway.applied_index || is_applying;
     idle_micros_ = has_moved ? 0 : std::min(idle_micros_ + interval_micros, headway.apply_delay_micros);
     const NodeSet& voters = state.configuration().voters;
     const bool has_others = voters.size() > (voters.contains(state.id) ? 1U : 0U);

@@ -1,0 +1,54 @@
+#include "server/common/apply_stall.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "core/start.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kPatienceMicros = 1000;
+
+// BusyFollower has a page of committed entries, of which the core's state shows none as applied.
+class BusyFollower final : public Consensus {
+ public:
+  BusyFollower() {
+    state_.id = {1};
+    state_.log = Founding({.voters = {{1}, {2}, {3}}}).log;
+  }
+
+  // Lets the patience pass, during which the state machine applies `entries` more.
+  bool IsStalledAfterApplying(Index entries) {
+    headway_.apply_delay_micros += kPatienceMicros;
+    headway_.applied_index += entries;
+    stall_.Poll(*this, kPatienceMicros, /*is_applying=*/false);
+    return stall_.is_stalled();
+  }
+
+ private:
+  absl::StatusOr<RequestId> Propose(SharedBytes, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> Read(std::string, ReadLevel, AnswerDone) override { return absl::UnimplementedError(""); }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange&, AnswerDone) override {
+    return absl::UnimplementedError("");
+  }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId, AnswerDone) override { return absl::UnimplementedError(""); }
+  Headway headway() const override { return headway_; }
+  const State& state() const override { return state_; }
+
+  State state_;
+  Headway headway_;
+  ApplyStall stall_{kPatienceMicros};
+};
+
+TEST(ApplyStallTest, ProgressWithinAPageOfEntriesIsNoStall) {
+  BusyFollower node;
+  EXPECT_FALSE(node.IsStalledAfterApplying(1));
+  EXPECT_FALSE(node.IsStalledAfterApplying(1));
+  EXPECT_TRUE(node.IsStalledAfterApplying(0));
+  EXPECT_FALSE(node.IsStalledAfterApplying(1));
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
