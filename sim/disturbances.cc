@@ -212,7 +212,10 @@ void Disturbances::Disturb(Fault kind) {
   for (const int64_t end = disturbance_.begin_micros + disturbance_.micros; world_.now < end && !is_over();) {
     Wait(std::min(timeout_micros_, end - world_.now));
     // Some faults need a state that comes later, such as a file to damage.
-    if (world_.faults_on && world_.now < end && world_.counters.faults[disturbance_.trigger] == strikes) Strike();
+    if (!world_.faults_on || world_.now >= end || world_.counters.faults[disturbance_.trigger] != strikes) continue;
+    const bool was_mixed = disturbance_.is_mixed;
+    Strike();
+    if (disturbance_.is_mixed && !was_mixed) WithdrawForecasts();
   }
   world_.faults_on = false;
   disturbance_.kind.reset();
