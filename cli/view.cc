@@ -1,16 +1,22 @@
 // The verb `view`: draws a trace or a scenario file as one HTML page.
 
+#include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <fstream>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "cli/arguments.h"
 #include "cli/group_recordings.h"
 #include "cli/incident_view.h"
@@ -30,6 +36,7 @@
 #include "traces/recording_reader.h"
 #include "traces/shared_recording.h"
 #include "traces/view/application_page.h"
+#include "traces/view/story.h"
 #include "traces/view/trace_page.h"
 
 namespace lockstep::cli {
@@ -40,8 +47,44 @@ int FailView(const absl::Status& status) {
   return 2;
 }
 
+// Returns the group that the trace's violation names, or 0.
+uint64_t GroupOfViolation(const std::string& path) {
+  absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
+  std::set<uint64_t> groups;
+  for (traces::proto::Record record; reader.ok() && reader->Next(&record).value_or(false);) {
+    if (record.has_step()) groups.insert(record.group());
+    const uint64_t named = traces::view::NumberAfter(record.end().violation().evidence(), "group ").value_or(0);
+    if (named != 0 && groups.contains(named)) return named;
+  }
+  return 0;  // ShowTrace reports a trace that cannot be read.
+}
+
+// Reads the file of --story, whose lines are "SECONDS SENTENCE".
+absl::StatusOr<std::vector<traces::view::Sentence>> ReadStory(const std::string& path) {
+  constexpr size_t kFileBytesMax = 64 << 10;
+  constexpr double kStorySecondsMax = 1e9;
+  std::string text(kFileBytesMax + 1, '\0');
+  std::ifstream file(path, std::ios::binary);
+  text.resize(file.read(text.data(), std::ssize(text)).gcount());
+  if (text.empty() || text.size() > kFileBytesMax)
+    return absl::InvalidArgumentError(path + ": expected a readable file of 1 to 65,536 bytes for --story");
+  std::vector<traces::view::Sentence> sentences;
+  for (const absl::string_view line : absl::StrSplit(absl::StripSuffix(text, "\n"), '\n')) {
+    const std::pair<absl::string_view, std::string> parts = absl::StrSplit(line, absl::MaxSplits(' ', 1));
+    double seconds = 0;
+    if (!absl::SimpleAtod(parts.first, &seconds) || !(seconds >= 0 && seconds < kStorySecondsMax) ||
+        parts.second.empty()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(path, ":", sentences.size() + 1, ": expected a time in seconds, a space and a sentence"));
+    }
+    sentences.push_back({.micros = std::llround(seconds * 1e6), .text = parts.second});
+  }
+  return sentences;
+}
+
 absl::Status ShowTrace(const std::string& path, uint64_t wanted_group, traces::view::TracePage& page) {
-  const absl::StatusOr<uint64_t> group = traces::ChooseGroup(path, wanted_group);
+  const absl::StatusOr<uint64_t> group =
+      traces::ChooseGroup(path, wanted_group != 0 ? wanted_group : GroupOfViolation(path));
   if (!group.ok()) return group.status();
   if (*group != 0) page.AddFact(absl::StrCat("group ", *group));
   absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
@@ -63,10 +106,20 @@ absl::Status ShowScenario(const std::string& path, traces::view::TracePage& page
   page.SetStory(absl::StrJoin(script->comment, "\n"));
   if (const std::string unchecked = UncheckedPart(*script); !unchecked.empty()) page.AddFact(unchecked);
   sim::PlayView view;
-  view.record = [&page](const traces::proto::Record& record) { page.Take(record); };
+  traces::proto::Record end;
+  view.record = [&](const traces::proto::Record& record) {
+    record.has_end() ? end.CopyFrom(record) : page.Take(record);
+  };
   const absl::StatusOr<sim::PlayResult> result = sim::PlayAndRecord(*script, view);
   if (!result.ok()) return result.status();
-  if (!result->status.ok()) page.AddFact(absl::StrCat("not so: ", std::string(result->status.message())));
+  if (!result->status.ok() && !end.end().has_violation()) {
+    traces::proto::Violation& violation = *end.mutable_end()->mutable_violation();
+    violation.set_property(traces::view::kUnexpected);
+    violation.set_evidence(std::string(result->status.message()));
+  } else if (!result->status.ok()) {
+    page.AddFact(absl::StrCat("not so: ", std::string(result->status.message())));
+  }
+  page.Take(end);
   return absl::OkStatus();
 }
 
@@ -119,12 +172,12 @@ int WritePage(const std::string& output, const std::string& html) {
 
 int RunView(const Program& program, int argc, char** argv) {
   std::vector<std::string> paths;
-  std::string output, at;
+  std::string output, at, story;
   double seconds = 4;
   uint64_t group = 0;
   CLI::App app(
       "Draws a run as a self-contained HTML page, with a lane for each node, messages as arrows, and client\n"
-      "operations as bars. The page opens at the violation. Recordings get a timeline of leaders and outages,\n"
+      "operations as bars. A failure begins with its story. Recordings get a timeline of leaders and outages,\n"
       "unless --at or --seconds selects one time window. Exit status: 0 the page was written; 2 error.",
       program.command + " view");
   app.add_option("file", paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
@@ -134,8 +187,12 @@ int RunView(const Program& program, int argc, char** argv) {
   app.add_option("--seconds", seconds, "For recordings: the length of the time window")
       ->capture_default_str()
       ->check(CLI::Range(TimeWindow::kSecondsMin, TimeWindow::kSecondsMax).description(""));
-  app.add_option("--group", group, "Of several Raft groups, the one to draw (default in a trace: that of the last step)")
+  app.add_option("--group", group,
+                 "Of several Raft groups, the one to draw (default in a trace: that of the violation)")
       ->check(CLI::PositiveNumber);
+  app.add_option("--story", story,
+                 "For a failure of a simulated program: a file of lines `SECONDS SENTENCE`, to be told instead of the "
+                 "page's own story");
   app.add_option("--output", output, "The output file (default: the input's name with .html)");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   const std::string& path = paths.front();
@@ -148,8 +205,17 @@ int RunView(const Program& program, int argc, char** argv) {
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";
-  if (const std::string why = WhyNotOutput(output, paths); !why.empty())
+  if (const std::string why = WhyNotOutput(output, story.empty() ? paths : std::vector{path, story}); !why.empty())
     return FailView(absl::InvalidArgumentError(why));
+  absl::StatusOr<std::vector<traces::view::Sentence>> sentences = std::vector<traces::view::Sentence>();
+  if (!story.empty()) sentences = ReadStory(story);
+  if (!sentences.ok()) return FailView(sentences.status());
+  if (!is_recording && !IsScenarioFile(path) && group == 0) {
+    const absl::StatusOr<std::string> html = traces::view::ApplicationPage(path, NameOf(path), *sentences);
+    if (!html.ok()) return FailView(html.status());
+    if (!html->empty()) return WritePage(output, *html);
+  }
+  if (!story.empty()) std::fprintf(stderr, "view: this is no page of a simulated program, so --story has no effect\n");
   GroupRecordings recordings;
   if (is_recording || (group != 0 && IsScenarioFile(path))) {
     if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return FailView(status);
@@ -157,11 +223,6 @@ int RunView(const Program& program, int argc, char** argv) {
   if (is_recording && at.empty() && app.count("--seconds") == 0) {
     const std::string others = paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "";
     const absl::StatusOr<std::string> html = ViewIncident(recordings.paths(), NameOf(path) + others);
-    if (!html.ok()) return FailView(html.status());
-    if (!html->empty()) return WritePage(output, *html);
-  }
-  if (!is_recording && !IsScenarioFile(path) && group == 0) {
-    const absl::StatusOr<std::string> html = traces::view::ApplicationPage(path, NameOf(path));
     if (!html.ok()) return FailView(html.status());
     if (!html->empty()) return WritePage(output, *html);
   }

@@ -16,7 +16,8 @@ for argument in "$@"; do
   esac
 done
 if [[ ${#files[@]} -eq 0 ]]; then
-  files=("$root"/traces/scenarios/{runway,figure-8,figure-7,snapshot-over-diverged-log}.scenario "$root"/traces/golden/{crashes,membership}.trace)
+  files=("$root"/traces/scenarios/{runway,figure-8,figure-7,snapshot-over-diverged-log}.scenario "$root"/traces/golden/{crashes,membership}.trace
+    "$root"/tests/cli/lost-write.scenario)
 fi
 browser="$(command -v chromium || true)"
 if [[ -z $browser ]]; then

@@ -19,7 +19,15 @@
     // What it opens at.
     if (data.meta.violation !== null) {
       check(page.selected === data.meta.violation, 'it opens at the violation');
-      check(byId('details').textContent.includes(data.meta.property), 'the details name the property');
+      const stated = document.querySelector('.violated span').firstChild.textContent;
+      check(document.body.innerText.split(stated).length === 2, 'the violation is stated once');
+      document.querySelector('#failure .pin').click();
+      check(page.selected === data.story.sentences[0].at, 'a sentence of the story leads to its event');
+      const listed = () => Number(document.querySelector('.row').ariaSetSize), fewer = listed();
+      press(document, 'f');
+      check(!data.story.hidden.length || listed() > fewer, 'the other faults can be shown');
+      press(document, 'v');
+      check(!data.meta.lost.index || document.querySelector('td.lacking, td.lost') !== null, 'the lost entry is marked');
       check(data.meta.rests.length > 0, 'the violation rests on something');
     }
     check(!data.meta.entry || document.querySelector('td.marked') !== null, 'the entry in question is marked');

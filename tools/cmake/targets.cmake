@@ -1154,7 +1154,7 @@ literal() {
   echo 'namespace lockstep::traces::view {'
   literal kStyle < traces/view/style.css
   literal kTraceHtml < traces/view/trace.html
-  { echo "'use strict';"; echo '(() => {'
+  { cat traces/view/story.js; echo '(() => {'
     cat traces/view/trace_run.js traces/view/trace_picture.js traces/view/trace_controls.js
     echo '})();'; } | literal kTraceScript
   literal kCampaignHtml < traces/view/campaign.html
@@ -1162,22 +1162,23 @@ literal() {
   literal kIncidentHtml < traces/view/incident.html
   literal kIncidentScript < traces/view/incident.js
   literal kApplicationHtml < traces/view/application.html
-  literal kApplicationScript < traces/view/application.js
+  cat traces/view/story.js traces/view/application.js | literal kApplicationScript
   echo '}  // namespace lockstep::traces::view'
 } > "$OUTPUT"
 ]==])
 lockstep_generated(lockstep.traces.view.page_template_cc
   OUTPUT traces/view/page_template.cc
-  INPUTS traces/view/style.css traces/view/trace.html traces/view/trace_run.js traces/view/trace_picture.js
-    traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js traces/view/incident.html
-    traces/view/incident.js traces/view/application.html traces/view/application.js)
+  INPUTS traces/view/style.css traces/view/story.js traces/view/trace.html traces/view/trace_run.js
+    traces/view/trace_picture.js traces/view/trace_controls.js traces/view/campaign.html traces/view/campaign.js
+    traces/view/incident.html traces/view/incident.js traces/view/application.html traces/view/application.js)
 lockstep_library(lockstep.traces.view.view
   DIRECTORY traces/view
-  SOURCES application_page.cc campaign_page.cc columns.cc explanation.cc incident_page.cc known_log.cc page.cc
+  SOURCES application_page.cc application_story.cc campaign_page.cc chronicle.cc cluster_story.cc columns.cc
+    entry_story.cc explanation.cc fault_story.cc incident_page.cc known_log.cc page.cc story.cc storyteller.cc
     trace_page.cc
   PARTS 1
-  LINKS absl::statusor absl::strings lockstep.traces.readers lockstep.traces.trace_proto lockstep.traces.traces
-    lockstep.traces.view.page_template_cc pkg:nlohmann_json)
+  LINKS absl::statusor absl::str_format absl::strings lockstep.traces.readers lockstep.traces.trace_proto
+    lockstep.traces.traces lockstep.traces.view.page_template_cc pkg:nlohmann_json)
 lockstep_library(lockstep.cli.campaign_verbs
   DIRECTORY cli
   SOURCES adapter_arguments.cc campaign/file.cc campaign/html.cc campaign/merge.cc campaign/output.cc

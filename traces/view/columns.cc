@@ -1,12 +1,14 @@
 #include "traces/view/columns.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "google/protobuf/descriptor.h"
+#include "traces/view/story.h"
 
 namespace lockstep::traces::view {
 namespace {
@@ -78,6 +80,11 @@ EventKind KindOfExchange(const proto::Exchange& exchange) {
   return EventKind::kTimeout;
 }
 
+// Whole nodes do not number their messages, so the content identifies those.
+uint64_t KeyOf(uint64_t id, const proto::Message& message) {
+  return id != 0 ? id : std::hash<std::string>()(message.SerializeAsString());
+}
+
 }  // namespace
 
 const char* NameOf(EventKind kind) { return kNames[static_cast<int>(kind)]; }
@@ -126,8 +133,8 @@ void Columns::Take(const proto::Record& record) {
 
 int Columns::AddEvent(const proto::Record& record, EventKind kind, uint32_t node) {
   const int64_t time = TimeMicros(record);
-  events.time.push_back(time - last_time_);
-  last_time_ = time;
+  events.time.push_back(time - (micros.empty() ? 0 : micros.back()));
+  micros.push_back(time);
   events.kind.push_back(static_cast<int>(kind));
   events.node.push_back(node);
   events.step.push_back(record.has_step() ? record.step().step() : 0);
@@ -153,10 +160,11 @@ void Columns::TakeStep(const proto::Record& record) {
   if (step.has_exchange()) TakeExchange(event, node, step.exchange(), step.state());
   if (kind == EventKind::kReceive) {
     if (input.has_receive()) Concern(input.receive().message());
-    if (const int message = FindOpen(step.message_id()); message >= 0) {
+    const uint64_t key = KeyOf(step.message_id(), input.receive().message());
+    if (const int message = FindOpen(key); message >= 0) {
       messages.end[static_cast<size_t>(message)] = event;
       messages.fate[static_cast<size_t>(message)] = 1;
-      std::erase(open_messages_[step.message_id()], message);
+      std::erase(open_messages_[key], message);
       taken_[event] = message;
     }
   }
@@ -285,15 +293,16 @@ void Columns::TakeNetwork(const proto::Record& record) {
   const int event = AddEvent(record, kind, source);
   Concern(message);
   nodes.insert(dest);
+  const uint64_t key = KeyOf(network.id(), message);
   if (lost) {
-    if (const int open = FindOpen(network.id()); open >= 0) {
+    if (const int open = FindOpen(key); open >= 0) {
       messages.end[static_cast<size_t>(open)] = event;
       messages.fate[static_cast<size_t>(open)] = 2;
-      std::erase(open_messages_[network.id()], open);
+      std::erase(open_messages_[key], open);
     }
     return;
   }
-  open_messages_[network.id()].push_back(static_cast<int>(messages.from.size()));
+  open_messages_[key].push_back(static_cast<int>(messages.from.size()));
   messages.begin.push_back(event);
   messages.end.push_back(-1);
   messages.from.push_back(source);
@@ -380,17 +389,27 @@ void Columns::TakeEnd(const proto::Record& record) {
   steps = std::max(steps, record.end().steps());
   if (!record.end().has_violation()) return;
   violation = record.end().violation();
-  AddEvent(record, EventKind::kViolation, violation->node().number());
+  // The checks of a group name a node by its id, and the others by its server.
+  const uint64_t group =
+      violation->evidence().starts_with("group ") ? NumberAfter(violation->evidence(), "group ").value_or(0) : 0;
+  AddEvent(record, EventKind::kViolation, LaneOf(group, violation->node()));
 }
 
 // ---- What a violation rests on -------------------------------------------------------------------------
 
 int Columns::ViolationEvent() const {
   const int last = static_cast<int>(events.kind.size()) - 1;
-  for (int event = last; event >= 0; --event) {
-    if (events.step[static_cast<size_t>(event)] == violation->step() && violation->step() != 0) return event;
+  const int64_t time = violation->time_micros();
+  // A violation has the number of the last step, even if a start or the passing of time has revealed it.
+  for (int event = last; event >= 0 && events.node[last] != 0; --event) {
+    const bool is_then = time == 0 || micros[event] >= time;
+    const bool starts = events.kind[event] == static_cast<int>(EventKind::kStart);
+    if (starts && events.node[event] == events.node[last] && micros[event] == time) return event;
+    if (events.step[event] == violation->step() && violation->step() != 0 && is_then) return event;
   }
-  return last;
+  int event = last;
+  while (event > 0 && time != 0 && micros[event] > time) --event;
+  return event;
 }
 
 int Columns::LastTurn(uint32_t node, int before) const {

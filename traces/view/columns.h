@@ -114,7 +114,11 @@ class Columns {
   // messages and steps that led there, oldest first.
   std::vector<int> RestsOn() const;
 
+  // Returns the lane of a node, or 0 for no node.
+  uint32_t LaneOf(uint64_t group, const proto::NodeId& node) const { return narrator_.ServerOf(group, node); }
+
   EventColumns events;
+  std::vector<int64_t> micros;  // This is the time of each event.
   MessageColumns messages;
   std::map<uint32_t, StateColumns> states;
   std::map<uint32_t, LogColumns> logs;
@@ -157,7 +161,6 @@ class Columns {
 
   Narrator narrator_;
   std::map<uint32_t, KnownLog> known_logs_;
-  int64_t last_time_ = 0;
   std::map<uint64_t, std::vector<int>> open_messages_;           // By number, those on their way.
   std::map<int, int> taken_;                                     // By event: the message that it took.
   std::map<std::pair<uint32_t, uint64_t>, size_t> open_writes_;  // By node and write: its place.

@@ -18,7 +18,7 @@ function fill(box, i) {
   } else if (k !== undefined) {
     box.append(line('em', 'sent as event #' + (messages.begin[k] + 1)));
   }
-  if (i === meta.violation) box.append(line('em', meta.property + ' is broken here'));
+  if (i === meta.violation) box.append(line('em', 'The violation shows here.'));
 }
 function line(tag, text) { const element = document.createElement(tag); element.textContent = text; return element; }
 
@@ -33,12 +33,14 @@ function showLogs(i) {
     const [base, durable, ...runs] = log[lastAt(event)] || [0, 0], state = states[node], s = lastAt(state.event);
     const termAt = (index) => { for (let r = 0; r < runs.length; r += 2) if (index <= runs[r + 1]) return runs[r]; };
     const name = NODE + ' ' + node + (s < 0 ? '' : ', ' + ROLES[state.role[s]] + ', term ' + state.term[s]);
-    return {name, base, durable, termAt, last: runs.length ? runs[runs.length - 1] : base, commit: s < 0 ? 0 : state.commit[s]};
+    return {number: Number(node), name, base, durable, termAt, last: runs.length ? runs[runs.length - 1] : base, commit: s < 0 ? 0 : state.commit[s]};
   });
   // The table is centred on the entry in question. Without one, it reaches back to the end of the shortest log, where logs usually differ.
   const ends = nodes.map((node) => node.last).filter((last) => last > 0), longest = Math.max(0, ...ends);
-  const shows = meta.entry > 0 && meta.entry <= longest, high = shows ? Math.min(longest, meta.entry + 8) : longest;
-  const low = shows ? Math.max(1, meta.entry - 8) : Math.max(1, high - LOG_CELLS_MAX + 1, Math.min(high - LOG_CELLS + 1, Math.min(...ends) - 8));
+  const lost = meta.lost?.index ? meta.lost : null, focus = lost?.index ?? meta.entry;
+  const shows = focus > 0 && (focus <= longest || i >= meta.violation), high = shows ? Math.max(focus, Math.min(longest, focus + 8)) : longest;
+  const low = shows ? Math.max(1, focus - 8) : Math.max(1, high - LOG_CELLS_MAX + 1, Math.min(high - LOG_CELLS + 1, Math.min(...ends) - 8));
+  byId('lost').hidden = !lost;
   table.textContent = '';
   const head = table.insertRow();
   head.append(line('th', 'index, after event #' + (i + 1)));
@@ -50,7 +52,12 @@ function showLogs(i) {
       const cell = row.insertCell();
       cell.textContent = index > node.last ? '' : index <= node.base ? '\u00b7' : node.termAt(index) || '?';
       cell.className = index > node.last ? 'absent' : (index <= node.commit ? 'committed' : '') + (index > node.durable ? ' unsynced' : '');
-      cell.classList.toggle('marked', index === meta.entry);
+      cell.classList.toggle('marked', index === meta.entry || index === lost?.index);
+      if (index !== lost?.index) continue;
+      const lacks = i >= meta.violation && lost.lacking.includes(node.number);
+      cell.classList.toggle('lost', !lacks && index > node.base && node.termAt(index) === lost.term);
+      cell.classList.toggle('lacking', lacks);
+      if (lacks && index > node.last) cell.textContent = '\u2715';
     }
   }
 }
@@ -81,7 +88,7 @@ function nearest(px, py) {
   const from = eventAt(left + (px - GUTTER - 9) / scale), to = Math.min(n - 1, eventAt(left + (px - GUTTER + 9) / scale) + 1);
   for (let i = from; i <= to && i - from < 3000; ++i) {
     const kind = KINDS[events.kind[i]];
-    if (!laneOf.has(events.node[i]) || kind === 'send' || kind === 'lost' || kind === 'duplicated') continue;
+    if (!laneOf.has(events.node[i]) || isHidden(i) || kind === 'send' || kind === 'lost' || kind === 'duplicated') continue;
     const d = Math.hypot(x(i) - px, Math.max(0, Math.abs(laneY(events.node[i]) - py) - BAND));
     if (d < distance) { distance = d; best = i; }
   }
@@ -191,28 +198,30 @@ byId('search').addEventListener('keydown', (e) => {
 // ---- The list: only the rows in view exist.
 const list = byId('list'), rows = byId('rows'), ROW = 22, TALL = 8e6;
 byId('count').textContent = n.toLocaleString('en');
-// Each row is the first of its events. Routine events that follow each other share a row until one of them is selected.
+// Each row is the first of its events. Routine events and hidden faults that follow each other share a row until one of them is selected.
 let listed = [], rowStep = ROW;
 const expanded = new Set();
+const isAside = (i) => isHidden(i) || (sentBy.has(i) && isHiddenMessage(sentBy.get(i)));
+const folds = (i) => !expanded.has(i) && i !== meta.violation && (isAside(i) || (!showsRoutine && isRoutine(i)));
 function listEvents() {
-  const folds = (i) => !showsRoutine && !expanded.has(i) && isRoutine(i);
   listed = [];
   for (let i = 0; i < n; ++i) if (!folds(i) || !folds(i - 1)) listed.push(i);
   rowStep = Math.min(ROW, TALL / listed.length);  // Browsers limit how tall an element may be.
   byId('extent').style.height = (listed.length - 1) * rowStep + 'px';
 }
 const sizeOfRow = (at) => (listed[at + 1] ?? n) - listed[at];
+const isFoldedRow = (at) => sizeOfRow(at) > 1 || (folds(listed[at]) && isAside(listed[at]));
 function makeRow(at) {
-  const i = listed[at], kind = KINDS[events.kind[i]], isFolded = sizeOfRow(at) > 1, row = document.createElement('div');
+  const i = listed[at], kind = KINDS[events.kind[i]], isFolded = isFoldedRow(at), row = document.createElement('div');
   row.className = 'row' + (isFolded ? ' folded' : '') + (i === selected ? ' selected' : '') + (hitSet.has(i) ? ' hit' : '') + (rests.has(i) || i === meta.violation ? ' rest' : '') +
-    (['crash', 'fault', 'cut', 'lost', 'violation', 'write failed'].includes(kind) ? ' bad' : '');
+    (!isFolded && ['crash', 'fault', 'cut', 'lost', 'write failed'].includes(kind) ? ' bad' : '');
   row.id = 'event-' + i;
   row.setAttribute('role', 'option');
   row.setAttribute('aria-selected', String(i === selected));
   row.setAttribute('aria-posinset', String(at + 1));
   row.setAttribute('aria-setsize', String(listed.length));
   row.append(line('time', millis(time[i])), line('i', !isFolded && events.node[i] ? String(events.node[i]) : '·'),
-    line('span', isFolded ? `\u25b8 ${sizeOfRow(at).toLocaleString('en')} routine events` : events.text[i].replace(/\n+/g, ' ')));
+    line('span', isFolded ? `\u25b8 ${sizeOfRow(at).toLocaleString('en')} ${story ? 'other' : 'routine'} event${sizeOfRow(at) > 1 ? 's' : ''}` : events.text[i].replace(/\n+/g, ' ')));
   row.addEventListener('click', () => select(i));
   return row;
 }
@@ -227,7 +236,7 @@ function renderRows() {
 function showRow() {
   if (selected === null) return renderRows();
   let at = listed.findLastIndex((i) => i <= selected);
-  if (sizeOfRow(at) > 1) {
+  if (isFoldedRow(at)) {
     for (let i = 0; i < sizeOfRow(at); ++i) expanded.add(listed[at] + i);
     at += selected - listed[at];
     listEvents();
@@ -269,10 +278,15 @@ function toggleRoutine() {
   expanded.clear();
   listEvents(); showRow(); draw();
 }
+function showFaults(isShown) {
+  showsFaults = isShown;
+  overviewImage = null;
+  listEvents(); showRow(); draw();
+}
 const actions = {
   v: showViolation, '0': showAll, '+': () => zoomAt((width + GUTTER) / 2, 1.5), '=': () => zoomAt((width + GUTTER) / 2, 1.5),
   '-': () => zoomAt((width + GUTTER) / 2, 1 / 1.5), t: () => setClock(!byTime), d: () => setDark(!isDark()), l: togglePanel,
-  r: toggleRoutine, n: () => go(1), p: () => go(-1), '/': () => byId('search').focus(),
+  f: () => byId('faults')?.click(), r: toggleRoutine, n: () => go(1), p: () => go(-1), '/': () => byId('search').focus(),
   ']': () => select(Math.min(n - 1, selected === null ? 0 : selected + 1)), '[': () => select(Math.max(0, selected === null ? 0 : selected - 1)),
   ArrowLeft: () => { left -= (width - GUTTER) / scale * .15; clampView(); draw(); },
   ArrowRight: () => { left += (width - GUTTER) / scale * .15; clampView(); draw(); },
@@ -292,10 +306,11 @@ byId('title').textContent = meta.title;
 byId('badge').textContent = meta.verdict;
 byId('badge').className = 'badge ' + (meta.origin && meta.mood === 'good' ? '' : meta.mood);  // An outage is no good news.
 byId('facts').textContent = meta.facts.join(' · ');
-byId('why').textContent = reworded(meta.why);
-// What stands above already need not be said again.
-byId('story').textContent = meta.story.split('\n').filter((text) => text === '' || text !== meta.evidence).join('\n').trim();
-byId('story').hidden = byId('story').textContent === '';
+if (story) showStory(story, {time: meta.origin ? millis : null, words: reworded, go: select, showFaults});
+// A long story makes the page scroll, instead of squeezing the lanes.
+if (story) document.querySelector('main').style.setProperty('--needed', 150 + 62 * meta.nodes.length + rowHeight * rowEnds.length + 'px');
+byId('comment').textContent = meta.comment.trim();
+byId('comment').hidden = byId('comment').textContent === '';
 function legend() {
   const box = byId('legend');
   const add = (style, text, arrow) => {
@@ -323,7 +338,7 @@ function legend() {
   if (meta.violation !== null) mark('◯', 'what the violation rests on');
   const commit = document.createElement('span'); commit.textContent = 'c7: committed up to 7'; box.append(commit);
 }
-function resize() { layout(); overviewImage = null; clampView(); renderRows(); draw(); }
+function resize() { layout(); overviewImage = null; clampView(); renderRows(); paint(); }
 legend();
 listEvents();
 if (window.matchMedia('(prefers-color-scheme: dark)').matches) document.documentElement.classList.add('dark');

@@ -8,12 +8,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "nlohmann/json.hpp"
 #include "traces/text.h"
+#include "traces/view/chronicle.h"
 #include "traces/view/columns.h"
-#include "traces/view/explanation.h"
 #include "traces/view/page.h"
 #include "traces/view/page_template.h"
+#include "traces/view/storyteller.h"
 
 namespace lockstep::traces::view {
 namespace {
@@ -43,9 +46,24 @@ Json KindNames() {
   return names;
 }
 
+// The story states the violation, so a scenario file's comment and the events do not.
+void RemoveRepetitions(const proto::Violation& violation, std::string& comment, EventColumns& events) {
+  std::vector<std::string> lines = absl::StrSplit(comment, '\n');
+  std::erase(lines, violation.evidence());
+  comment = absl::StrJoin(lines, "\n");
+  const std::string title = absl::StrCat("Breaks ", violation.property(), ". ");
+  if (comment.starts_with(title)) comment.erase(0, title.size());
+  for (std::string& text : events.text) {
+    if (text.starts_with(absl::StrCat("DANGER: ", violation.property(), " ")))
+      text = "The next faults try to turn the violation into harm.";
+  }
+  events.text.back() = "The run ends.";
+}
+
 }  // namespace
 
 struct TracePage::Columns : view::Columns {
+  Chronicle chronicle{*this};
   std::vector<std::string> facts;
   std::string story;
   int64_t origin_micros = 0;
@@ -54,10 +72,17 @@ struct TracePage::Columns : view::Columns {
 TracePage::TracePage() : columns_(std::make_unique<Columns>()) {}
 TracePage::~TracePage() = default;
 
-void TracePage::Take(const proto::Record& record) { columns_->Take(record); }
+void TracePage::Take(const proto::Record& record) {
+  columns_->Take(record);
+  columns_->chronicle.Take(record);
+}
+
 void TracePage::AddFact(const std::string& fact) { columns_->facts.push_back(fact); }
 void TracePage::SetStory(const std::string& story) { columns_->story = story; }
-void TracePage::UseWallClock(int64_t origin_micros) { columns_->origin_micros = origin_micros; }
+void TracePage::UseWallClock(int64_t origin_micros) {
+  columns_->origin_micros = origin_micros;
+  columns_->chronicle.is_scenario = false;
+}
 
 std::string TracePage::Finish(const std::string& name) {
   Columns& c = *columns_;
@@ -71,21 +96,23 @@ std::string TracePage::Finish(const std::string& name) {
   c.facts.insert(c.facts.begin(), absl::StrCat(c.steps, " steps"));
   c.facts.insert(c.facts.begin() + 1, absl::StrCat(c.messages.from.size(), " messages"));
   meta["facts"] = c.facts;
-  const Explanation why = broken ? Explain(*c.violation) : Explanation();
-  meta["why"] = why.text;
-  meta["evidence"] = broken ? c.violation->evidence() : "";
-  if (broken) c.events.text.back() = absl::StrCat("VIOLATION of ", c.violation->property(), "\n", why.text);
-  meta["entry"] = why.index;
-  meta["story"] = c.story;
+  Json data;
+  if (broken) {
+    const Storyteller teller(c, c.chronicle);
+    const EntryMark& mark = teller.mark();
+    data["story"] = ToJson(teller.story());
+    meta["entry"] = mark.index;
+    meta["lost"] = {{"index", mark.lost_index}, {"term", mark.lost_term}, {"lacking", mark.lacking}};
+    RemoveRepetitions(*c.violation, c.story, c.events);
+  }
+  meta["comment"] = c.story;
   meta["byTime"] = c.origin_micros != 0;
   meta["origin"] = c.origin_micros;
-  meta["property"] = broken ? c.violation->property() : "";
   meta["violation"] = broken ? Json(c.ViolationEvent()) : Json();
   meta["rests"] = rests;
   meta["nodes"] = std::vector<uint32_t>(c.nodes.begin(), c.nodes.end());
   meta["kinds"] = KindNames();
   meta["messages"] = c.message_names;
-  Json data;
   data["meta"] = std::move(meta);
   EventColumns& e = c.events;
   data["events"] = {{"time", e.time}, {"kind", e.kind}, {"node", e.node}, {"step", e.step},

@@ -2,7 +2,7 @@
 //
 // Idea: it is shown the records of a trace one by one and keeps columns of numbers and the words of each; the page
 // draws what is in view on a canvas, so that 100,000 events open as quickly as a hundred. If a property was broken, the
-// page opens there, with the events that it rests on: the chain of messages and steps that led to it.
+// page begins with the story of that, and opens there, with the chain of messages and steps that led to it.
 #ifndef LOCKSTEP_TRACES_VIEW_TRACE_PAGE_H_
 #define LOCKSTEP_TRACES_VIEW_TRACE_PAGE_H_
 

@@ -90,7 +90,7 @@ function paintCuts(from, to) {
     while (low < high) { const middle = (low + high) >> 1; if (list[middle].end < from) low = middle + 1; else high = middle; }
     for (let i = low; i < list.length && list[i].begin <= to; ++i) {
       const x1 = Math.max(x(list[i].begin), GUTTER), x2 = Math.min(x(list[i].end), width);
-      if (x2 < drawn + .5) continue;
+      if (x2 < drawn + .5 || isHidden(list[i].begin)) continue;
       drawn = x2;
       pen.fillStyle = pen.strokeStyle = colour.bad;
       pen.globalAlpha = list[i].whole ? .85 : .55;
@@ -140,7 +140,7 @@ function messagesInView(from, to, visit) {
     const end = Math.min(m, (block + 1) * BLOCK);
     for (let k = block * BLOCK; k < end; ++k) {
       if (messages.begin[k] > to) return;
-      if (endOf(k) >= from && (showsRoutine || to - from < 60 || !isRoutineMessage(k))) visit(k);
+      if (endOf(k) >= from && !isHiddenMessage(k) && (showsRoutine || to - from < 60 || !isRoutineMessage(k))) visit(k);
     }
   }
 }
@@ -224,7 +224,7 @@ function paintEvents(from, to) {
   const spread = byTime ? (to - from > 400 ? 0 : 9) : scale;
   for (let i = from; i <= to; ++i) {
     const kind = KINDS[events.kind[i]], node = events.node[i];
-    if (!laneOf.has(node)) continue;
+    if (!laneOf.has(node) || isHidden(i)) continue;
     const px = x(i), y = laneY(node);
     if (kind === 'crash' || kind === 'start') {
       pen.strokeStyle = pen.fillStyle = kind === 'crash' ? colour.bad : colour.good;
@@ -255,7 +255,7 @@ function paintEvents(from, to) {
 function paintSpans(from, to) {
   spans.name.forEach((name, i) => {
     const end = spans.end[i] < 0 ? n - 1 : spans.end[i];
-    if (end < from || spans.begin[i] > to) return;
+    if (end < from || spans.begin[i] > to || isHidden(spans.begin[i])) return;
     const x1 = Math.max(x(spans.begin[i]), GUTTER), x2 = Math.min(x(end), width);
     pen.fillStyle = colour.bad; pen.globalAlpha = .055;
     pen.fillRect(x1, AXIS, x2 - x1, clientsTop - AXIS);
@@ -319,12 +319,13 @@ function paintOperations(from, to) {
   }
 }
 
-// Where the name of the broken property stands on the axis, or null.
+// Where the violation's flag stands on the axis, or null.
+const FLAG = 'violation';
 function flagPlace() {
   const px = meta.violation === null ? -1 : x(meta.violation);
   if (px < GUTTER || px > width) return null;
   pen.font = font(11, 700);
-  const room = pen.measureText(meta.property).width + 10;
+  const room = pen.measureText(FLAG).width + 10;
   return {at: px, left: Math.min(Math.max(px - room / 2, GUTTER), width - room), width: room};
 }
 function paintAxis(from, to) {
@@ -387,7 +388,8 @@ function strongLine(k, ink, wide) {
 }
 function paintMarks(from, to) {
   pen.globalAlpha = .9;
-  for (const i of meta.rests) {
+  // From afar, these marks would cover the story's.
+  for (const i of to - from < 250 ? meta.rests : []) {
     const k = messageOf(i);
     if (k !== undefined && endOf(k) >= from && messages.begin[k] <= to) strongLine(k, colour.bad, 2);
     if (i >= from && i <= to && KINDS[events.kind[i]] !== 'send') ringAt(i, colour.bad, 1.6);
@@ -399,7 +401,7 @@ function paintMarks(from, to) {
     pen.fillRect(flag.at - .75, AXIS, 1.5, height - AXIS);
     pen.fillRect(flag.left, 3, flag.width, AXIS - 6);
     pen.font = font(11, 700); pen.textBaseline = 'middle';
-    pen.fillStyle = colour.ground; pen.fillText(meta.property, flag.left + 5, AXIS / 2 + .5);
+    pen.fillStyle = colour.ground; pen.fillText(FLAG, flag.left + 5, AXIS / 2 + .5);
   }
   if (hits.length && hits.length < 4000) {
     pen.fillStyle = colour.open;
@@ -416,6 +418,23 @@ function paintMarks(from, to) {
     const px = x(selected);
     if (px >= GUTTER) { pen.fillStyle = colour.ink; pen.globalAlpha = .35; pen.fillRect(px - .5, AXIS, 1, height - AXIS); pen.globalAlpha = 1; }
   }
+}
+
+// Draws the number of each sentence of the story at its event. Numbers that would cover each other move to the left.
+function paintPins() {
+  const taken = new Map();
+  pen.font = font(11, 700); pen.textBaseline = 'middle'; pen.textAlign = 'center';
+  for (let p = pins.length - 1; p >= 0; --p) {
+    const i = pins[p], hasLane = laneOf.has(events.node[i]), lane = hasLane ? laneY(events.node[i]) : AXIS;
+    if (x(i) < GUTTER || x(i) > width) continue;
+    const y = hasLane ? lane - BAND - 11 : AXIS / 2, px = Math.min(x(i), (taken.get(lane) ?? Infinity) - 18);
+    taken.set(lane, px);
+    pen.fillStyle = pen.strokeStyle = colour.ink; pen.lineWidth = 1.2;
+    pen.beginPath(); pen.moveTo(px, y); pen.lineTo(x(i), hasLane ? lane - BAND + 3 : y); pen.stroke();
+    pen.beginPath(); pen.arc(px, y, 8.5, 0, 7); pen.fill();
+    pen.fillStyle = colour.ground; pen.fillText(p + 1, px, y + .5);
+  }
+  pen.textAlign = 'start';
 }
 
 const frames = [];
@@ -441,6 +460,7 @@ function paint() {
   paintHealed(from, to);
   paintAxis(from, to);
   paintMarks(from, to);
+  paintPins();
   pen.restore();
   paintGutter();
   paintOverview();
@@ -451,7 +471,7 @@ const crashes = [];
 for (let i = 0; i < n; ++i) if (KINDS[events.kind[i]] === 'crash') crashes.push(i);
 function paintCrashes(from, to) {
   pen.fillStyle = colour.bad;
-  for (const i of crashes) if (i >= from && i <= to && laneOf.has(events.node[i])) pen.fillRect(x(i) - .5, laneY(events.node[i]) - BAND - 4, 1.2, 4);
+  for (const i of crashes) if (i >= from && i <= to && laneOf.has(events.node[i]) && !isHidden(i)) pen.fillRect(x(i) - .5, laneY(events.node[i]) - BAND - 4, 1.2, 4);
 }
 
 // ---- The whole run, small. Drawn once for each size and colour scheme, then copied.
@@ -474,7 +494,7 @@ function drawOverview(w, h) {
     }
   }
   p.fillStyle = colour.bad;
-  for (const i of crashes) if (laneOf.has(events.node[i])) p.fillRect(at(i) - .5, 6 + laneOf.get(events.node[i]) * lane, 1, Math.max(lane - 1, 1));
+  for (const i of crashes) if (laneOf.has(events.node[i]) && !isHidden(i)) p.fillRect(at(i) - .5, 6 + laneOf.get(events.node[i]) * lane, 1, Math.max(lane - 1, 1));
   if (meta.violation !== null) p.fillRect(at(meta.violation) - 1, 0, 2, h);
   p.font = font(11); p.textBaseline = 'middle'; p.fillStyle = colour.faint; p.fillText('whole run', 12, h / 2);
   overviewImage = canvas;

@@ -3,7 +3,7 @@
 // The three parts are one script: the build puts them together, in one function.
 const data = JSON.parse(document.getElementById('data').textContent);
 const byId = (id) => document.getElementById(id);
-const {meta, events, messages, states, writes, spans, cuts, operations} = data;
+const {meta, story, events, messages, states, writes, spans, cuts, operations} = data;
 const n = events.kind.length;
 const KINDS = meta.kinds;  // names of kinds of events
 const KIND = Object.fromEntries(KINDS.map((name, i) => [name, i]));
@@ -17,7 +17,7 @@ const FAMILY_OF = {RequestVote: 'vote', RequestVoteReply: 'vote', AppendEntries:
   Heartbeat: 'heartbeat', HeartbeatReply: 'heartbeat', InstallSnapshot: 'snapshot', InstallSnapshotReply: 'snapshot',
   TimeoutNow: 'transfer', ReadRequest: 'read', ReadReply: 'read'};
 const LOST = 2, OPEN = 0;
-const AXIS = 22, GUTTER = 132, BAND = 10, LINES_MAX = 2600;
+const AXIS = 22, GUTTER = 132, BAND = 10, LINES_MAX = 2600, STORY_EVENTS_MAX = 1500;
 
 // ---- Places: an event has a place by its order or by its time.
 const time = new Float64Array(n);
@@ -53,11 +53,16 @@ for (let k = 0; k < m; ++k) {
 }
 const messageOf = (i) => (takenBy.has(i) ? takenBy.get(i) : sentBy.get(i));
 const rests = new Set(meta.rests);
+// ---- A failure's story numbers some events, and hides the faults that it does not involve.
+const pins = (story?.sentences ?? []).map((sentence) => sentence.at), pinned = new Set(pins), hiddenFaults = new Set(story?.hidden);
+let showsFaults = false;
+const isHidden = (i) => !showsFaults && hiddenFaults.has(i);
+const isHiddenMessage = (k) => (messages.fate[k] === LOST && isHidden(messages.end[k])) || isHidden(messages.begin[k]);
 // ---- Routine traffic: heartbeats that arrive and change no role, and in recordings also ordinary replication.
 const ROUTINE_FAMILIES = meta.origin ? ['heartbeat', 'append', 'read'] : ['heartbeat'];
 const ROUTINE_KINDS = ['heartbeat timeout', 'quorum check timeout', ...(meta.origin ? ['propose', 'read', 'write done', 'applied'] : [])];
 const turns = new Set(Object.values(states).flatMap((s) => s.event.filter((_, i) => s.role[i] !== s.role[i - 1] || s.term[i] !== s.term[i - 1])));
-const matters = (i) => turns.has(i) || rests.has(i) || i === meta.violation || i === 0 || i === n - 1;
+const matters = (i) => turns.has(i) || rests.has(i) || pinned.has(i) || i === meta.violation || i === 0 || i === n - 1;
 const isRoutineMessage = (k) => ROUTINE_FAMILIES.includes(families[k]) && messages.fate[k] === 1 && !matters(messages.end[k]);
 const isRoutine = (i) => !matters(i) && (messageOf(i) === undefined ? ROUTINE_KINDS.includes(KINDS[events.kind[i]]) : isRoutineMessage(messageOf(i)));
 let showsRoutine = false;
@@ -76,7 +81,7 @@ cuts.event.forEach((begin, i) => {
     const words = parts.map((part, way) => (part.length ? ['', '\u2192', '\u2190'][way] + part.join(' ') : '')).filter((text) => text).join('  ');
     const list = cutStretches.get(node), last = list[list.length - 1];
     // A cut elsewhere changes nothing here.
-    if (last && last.end === begin && last.words === words) last.end = end;
+    if (last && last.end === begin && last.words === words && (!hiddenFaults.has(last.begin) || hiddenFaults.has(begin))) last.end = end;
     else list.push({begin, end, words, whole: parts[0].length > 0});
   }
 });
@@ -150,6 +155,8 @@ function centre(i) {
 function showViolation() {
   if (meta.violation === null) return showAll();
   const first = meta.rests.length ? Math.min(...meta.rests) : meta.violation;
-  showRange(Math.max(first - 4, meta.violation - 90, 0), Math.min(meta.violation + 4, n - 1));
+  // The view reaches back over as much of the story as stays legible, or over all of it if that would leave out most.
+  const near = pins.filter((i) => i >= meta.violation - STORY_EVENTS_MAX), told = (near.length * 2 < pins.length ? pins : near)[0] ?? meta.violation;
+  showRange(Math.max(Math.min(Math.max(first, meta.violation - 90), told, meta.violation - 20) - 4, 0), Math.min(meta.violation + 4, n - 1));
   select(meta.violation, true);
 }

@@ -100,8 +100,7 @@ TEST(ExplanationTest, NamesTheEntryWithoutNotationAndLeavesOtherTextAlone) {
   proto::Violation violation = End("LeaderCompleteness", 1).end().violation();
   violation.set_evidence("leads term 2 without 7:1, at 127.0.0.1:80");
   EXPECT_EQ(Explain(violation).index, 7u);
-  EXPECT_TRUE(Explain(violation).text.ends_with(
-      "safe.\nNode 2: leads term 2 without entry 7 (written in term 1), at 127.0.0.1:80"));
+  EXPECT_TRUE(Explain(violation).text.ends_with("leads term 2 without entry 7 (written in term 1), at 127.0.0.1:80"));
   violation.set_property("ACheckOfTheUser");
   EXPECT_EQ(Explain(violation).text, violation.evidence());
 }
@@ -124,6 +123,14 @@ TEST(KnownLogTest, FollowsReplacedEntriesAndAdmitsWhatItHasNotSeen) {
   };
   EXPECT_EQ(append(3, {2, 2, 2, 2, 3}), "0022223");
   EXPECT_EQ(append(6, {4}), "002224");
+}
+
+TEST(ColumnsTest, MessagesWithoutNumbersArriveWhereTheyWereSent) {
+  Columns columns;
+  columns.Take(Network(proto::FATE_SENT, 0, 1, 2, 10));
+  columns.Take(Network(proto::FATE_SENT, 0, 1, 3, 10));
+  columns.Take(Receive(1, 0, 2, 1, 20));
+  EXPECT_EQ(columns.messages.end, (std::vector<int>{2, -1}));
 }
 
 TEST(ColumnsTest, ADuplicateArrivesTwice) {
@@ -241,7 +248,7 @@ TEST(TracePageTest, ThePageHoldsTheRunAndNothingElse) {
   const Json data = DataOf(html);
   EXPECT_EQ(data["meta"]["title"], "a</script>.trace");
   EXPECT_EQ(data["meta"]["verdict"], "ElectionSafetyInv");
-  EXPECT_TRUE(data["meta"]["why"].get<std::string>().ends_with("<b>two & more</b>"));
+  EXPECT_TRUE(data["story"]["violation"]["text"].get<std::string>().ends_with("<b>two & more</b>"));
   EXPECT_EQ(data["meta"]["violation"], 3);
   EXPECT_EQ(data["meta"]["nodes"], Json::parse("[1,2]"));
   const size_t events = data["events"]["kind"].size();
