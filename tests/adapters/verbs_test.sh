@@ -30,7 +30,7 @@ expect 2 'no --waive instead of' fuzz --adapter="$core" --seeds=4 --shard=0/2 --
 # D2 acknowledges entries before they are durable. The simulator must show a write that is lost because of it.
 expect 1 'Before that, QuorumLogInv' fuzz --adapter="$buggy" --start-seed=1 --seeds=40 --output=found
 grep -q 'The lost write is command .* acknowledged to the client' out
-trace="$(grep -A99 '^FAILED: AckedNeverLost' out | grep -m1 -oP '^Trace: +\K\S+')"
+trace="$(awk '/^FAILED: AckedNeverLost/ { found = 1 } found && /^Trace:/ { print $2; exit }' out)"
 expect 2 'not run unasked' replay "$trace"
 expect 1 '^Reproduced' replay "$trace" --adapter="$buggy"
 expect 1 '> write entry' replay -v "$trace" --adapter="$buggy"
@@ -39,6 +39,7 @@ expect 0 '^after' shrink "$trace" --adapter="$buggy" --seconds=2 --output=small
 expect 1 '^Reproduced' replay small.trace --adapter="$buggy"
 expect 0 small.html view small.trace
 grep -q '"logs":' small.html
+grep -q '"command [0-9]* (client [^"]*","[^"]*","LOST: ' small.html
 
 # A hanging child ends even if the simulator is killed. The pipe is at its end once the child is gone.
 mkfifo alive
