@@ -26,6 +26,7 @@ class Event:
     lane: str  # This is the name of a master, or "journal".
     kind: str
     text: str
+    stops_clock: bool  # A process that is frozen with its clock may check its lease after the pause.
 
 
 def simulate(status: int, *arguments: str, is_fenced: bool = False) -> str:
@@ -40,13 +41,15 @@ def simulate(status: int, *arguments: str, is_fenced: bool = False) -> str:
 
 
 def read_events(trace: str) -> list[Event]:
-    records = (json.loads(line).get("activity") for line in simulate(1, "replay", "--json", trace).splitlines())
-    return [Event(record.get("timeMicros", 0) / 1e6, record.get("lane", ""), record.get("kind", ""), record["text"])
-            for record in records if record]
+    records = [json.loads(line) for line in simulate(1, "replay", "--json", trace).splitlines()]
+    faults = [record["fault"] for record in records if "fault" in record]
+    frozen = {fault.get("timeMicros") for fault in faults if fault["name"] == "suspend"}
+    return [Event(row.get("timeMicros", 0) / 1e6, row.get("lane", ""), row.get("kind", ""), row["text"],
+                  row.get("timeMicros") in frozen) for record in records if (row := record.get("activity"))]
 
 
-def tell(events: list[Event]) -> list[str]:
-    """Returns the story of a run that ends when one master overwrites another's entry."""
+def tell(events: list[Event]) -> list[tuple[float, str]]:
+    """Returns the times and sentences of a run that ends when one master overwrites another's entry."""
     entries = [(event, match[1], match[2]) for event in events
                if event.lane == "journal" and (match := re.fullmatch(r"(\d+): create /(.*)/\d+", event.text))]
     overwrite, position, old = entries[-1]
@@ -63,16 +66,20 @@ def tell(events: list[Event]) -> list[str]:
     call = last(first, rf"journal\.Write {position}", overwrite.seconds)
     pauses = [event for event in events if event.lane == first and event.text in ("paused", "short of CPU")
               and elections[first].seconds <= event.seconds <= elections[second].seconds]
-    steps = [(elections[first].seconds, f"{first} wins the election, and writes the journal as the primary.")]
-    if pauses and call.seconds > elections[second].seconds:
+    steps = [(elections[first].seconds, f"{first} wins the election, and becomes the primary.")]
+    wakes = [event.seconds for event in events if event.lane == first and event.text == "paused: over"]
+    if call.seconds <= elections[second].seconds:
+        steps.append((call.seconds, f"{first} sends a write, which is held up on its way."))
+    elif pauses and pauses[-1].text == "paused" and call.seconds in wakes and not pauses[-1].stops_clock:
         steps += [(pauses[-1].seconds, f"{first} has checked that it is still the primary. Then it is paused."),
                   (call.seconds, f"{first} wakes up, and sends the write that it was about to make.")]
     else:
-        steps.append((call.seconds, f"{first} sends a write, which is held up on its way."))
+        steps += [(pause.seconds, f"{first} is {pause.text}.") for pause in pauses[-1:]]
+        steps.append((call.seconds, f"{first} still acts as the primary, and sends a write."))
     steps += [(elections[second].seconds, f"The lease of {first} has expired, and {second} becomes the primary."),
               (lost.seconds, f"The journal stores entry {position} of {new}."),
               (overwrite.seconds, f"The journal overwrites it with entry {position} of {old}: a write is lost.")]
-    return [f"  {seconds:6.3f} s  {text}" for seconds, text in sorted(steps, key=lambda step: step[0])]
+    return sorted(steps, key=lambda step: step[0])
 
 
 def main() -> None:
@@ -91,10 +98,12 @@ def main() -> None:
     print(f"Seed {failure['seed']} violates {campaign['failures'][0]['property']}. Shrinking it...", file=sys.stderr)
     small = output.absolute() / "two-primaries"
     simulate(0, "shrink", failure["trace"], f"--seconds={SHRINK_SECONDS}", f"--output={small}")
-    simulate(0, "view", f"{small}.trace", f"--output={small}.html")
+    story = tell(read_events(f"{small}.trace"))
+    pathlib.Path(f"{small}.story").write_text("".join(f"{seconds:.6f} {text}\n" for seconds, text in story))
+    simulate(0, "view", f"{small}.trace", f"--story={small}.story", f"--output={small}.html")
     simulate(0, "fuzz", f"--start-seed={failure['seed']}", "--seeds=1", f"--output={output}", is_fenced=True)
     print("Three masters elect a primary, which checks its lease before each write to a shared journal.")
-    print("\n".join(tell(read_events(f"{small}.trace"))))
+    print("\n".join(f"  {seconds:6.3f} s  {text}" for seconds, text in story))
     print("No check in a master can close this gap. With a fencing token, the same seed passes (docs/tutorial.md).")
     print(f"Page:   {small}.html")
     print(f"Replay: UNFENCED=1 {shlex.join([os.environ['STANDBY_FUZZ'], 'replay', f'{small}.trace'])}")

@@ -33,10 +33,11 @@ class SimulatedJournal final : public Journal {
   bool Write(int64_t token, size_t position, const std::string& entry) override {
     return storage_.Call("Write " + std::to_string(position), [&](Storage& storage) {
       if (!storage.Admit(token)) return false;
-      lockstep::kv::this_process::Log(std::to_string(position) + ": " + entry);
+      const std::string at = std::to_string(position) + ": ";
+      lockstep::kv::this_process::Log(at + entry);
       storage.entries.resize(std::max(storage.entries.size(), position + 1));
       std::string& slot = storage.entries[position];
-      if (!slot.empty()) storage.loss = "'" + entry + "' has overwritten '" + slot + "'";
+      if (!slot.empty()) storage.loss = "'" + at + entry + "' has overwritten '" + at + slot + "'";
       slot = entry;
       return true;
     });

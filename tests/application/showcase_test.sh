@@ -21,6 +21,10 @@ STANDBY_FUZZ="$fuzz" "$demo" --output=. >story
 for told in 'wins the election' 'has expired, and master-. becomes the primary' 'overwrites it' '^Page: .*two-primaries.html$'; do
   grep -q "$told" story || fail "the story lacks '$told': $(cat story)"
 done
+while read -r _ _ sentence; do
+  grep -qF "\"text\":\"$sentence\"" two-primaries.html || fail "the demo's page lacks '$sentence'"
+done < <(grep '^ ' story)
+(($(grep -o '"quoted":true' two-primaries.html | wc -l) >= 2)) || fail "the demo's page does not mark both entries"
 grep -q '"lane":"journal"' two-primaries.html || fail "the demo's page has no lane for the journal"
 
 export UNFENCED=1
@@ -31,7 +35,9 @@ expect 1 '^Reproduced' replay --in-process seed-*.trace
 expect 1 'AppendEntries' replay --group=1 seed-*.trace
 expect 0 '^after +[0-9,]+ events' shrink seed-*.trace --seconds=3 --jobs=1 --output=small
 expect 1 '\[master-.\] holds primary' replay small.trace
+expect 2 'story:1: expected a time in seconds' view small.trace --story=story
 expect 0 small.html view small.trace
+grep -q '"text":"master-. holds primary with token' small.html || fail "the page tells no story of its own"
 grep -q '"lane":"journal"' small.html || fail "the page has no lane for the journal"
 
 unset UNFENCED
