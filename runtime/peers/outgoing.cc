@@ -81,10 +81,21 @@ void Outgoing::Begin(std::unique_ptr<Connection> connection) {
   timer_.Set(options_.ping_micros, [this] { Test(); });
 }
 
-// An attempt that had run out of time has succeeded, and replaces any later one.
+// An attempt that had run out of time has succeeded. It replaces any later one, unless no frame waits.
 void Outgoing::Adopt(std::unique_ptr<Connection> connection, int64_t micros) {
   LOCKSTEP_CHECK(stage_ == Stage::kIdle || stage_ == Stage::kConnecting);
   connection->SetHandler(*this);
+  // If a cut has delayed the attempt, the peer may have closed it. Its slow handshake would hold up later frames.
+  // A second late attempt is kept, or rare frames would never cross a slow link.
+  const bool is_needless = stage_ == Stage::kIdle && queued_bytes_ == 0 && repeatable_.empty();
+  if (is_needless && !std::exchange(has_discarded_attempt_, true)) {
+    slow_attempt_.Drop();
+    ended_ = std::move(connection);
+    return timer_.Set(0, [this] {
+      ended_.reset();
+      if (queued_bytes_ > 0) Connect();
+    });
+  }
   Begin(std::move(connection));
   Greet(micros);
 }
@@ -171,6 +182,7 @@ void Outgoing::TakeReply(const Frame& frame) {
     if (const absl::Status status = callbacks_.check_version(peer_version_); !status.ok()) return End(status);
   }
   stage_ = Stage::kUp;
+  has_discarded_attempt_ = false;
   reconnect_micros_ = options_.reconnect_min_micros;
   progress_.OnUp();
   queued_bytes_ += std::exchange(repeatable_bytes_, 0);

@@ -140,6 +140,7 @@ class Outgoing final : private ConnectionHandler {
   Timer timer_;  // Of the connection's next test, or of the next attempt to make one.
   LinkProgress progress_;
   uint64_t backlog_steps_ = 0;
+  bool has_discarded_attempt_ = false;  // Since the last connection was up, a late attempt has come to nothing.
   // These are the tokens of the unconfirmed frames that were sent after and before the last ping, respectively.
   std::vector<TransitToken> unpinged_tokens_;
   std::vector<TransitToken> pinged_tokens_;

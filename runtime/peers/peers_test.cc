@@ -157,6 +157,20 @@ TEST_F(PeersTest, AConnectionOpensAlthoughARoundTripOutlastsAnAttempt) {
   EXPECT_FALSE(two->received.empty());
 }
 
+TEST_F(PeersTest, OnlyTheFirstLateAttemptIsDiscardedIfNoFrameWaits) {
+  two->options.hello_timeout_micros = 60'000'000;
+  two->peers.reset();
+  two->peers = std::make_unique<Peers>(clock, two->entropy, two->host, two->options, two.get());
+  ASSERT_TRUE(two->peers->Listen().ok());
+  lines.delay_micros = 2 * one.options.hello_timeout_micros;
+  Meet();
+  for (const int connected : {0, 1}) {
+    one.peers->Send(Beat(1));
+    clock.Advance(10 * lines.delay_micros);
+    EXPECT_EQ(one.connected, connected) << one.trouble;
+  }
+}
+
 TEST_F(PeersTest, OnlyAPeerWhoseConnectionsCloseAndWhosePortRefusesIsGone) {
   const auto talk = [this] {
     one.peers->Send(Beat(1));
