@@ -32,22 +32,27 @@ Definition story :=
 Example a_cluster_works : has_value (story (founded_by [1; 2; 3])) = true.
 Proof. vm_compute. reflexivity. Qed.
 
-(* The second run shows that a node can halt although no data was lost. Its snapshot reaches the disk before the term in
-   which the snapshot's last entry was committed. After a crash, it is in an earlier term again, and takes a late
-   message of a deposed leader for a conflict with a committed entry. *)
-Definition needless_halt :=
-  for_all [1; 2; 3; 4; 5] boot ;; time_out 1 ;; settle [1; 2; 3; 4; 5] ;;
+(* In the second run, node 3 learns of a commit while the term of that commit is not on its disk. If it applies the
+   entry, and a snapshot gets to the disk first, a crash takes it back to an earlier term. It then takes a late message
+   of a deposed leader for a conflict with a committed entry. *)
+Definition late_message (revision : N) :=
+  for_all [1; 2; 4; 5] boot ;; boot_with (set_Options_rules_revision revision options) 3 ;;
+  time_out 1 ;; settle [1; 2; 3; 4; 5] ;;
   (* Entry 2 of term 1 reaches only node 3. Node 2 wins term 2, and its own entry 2 reaches nobody. *)
   propose 1 ;; settle [1; 3] ;; time_out 2 ;; round [2; 4; 5] ;; round [2; 4; 5] ;; leads 2 2 ;; deliver_new [] ;;
   (* Node 1 commits the older entry in term 3, and node 4 succeeds it. *)
   on 1 (PowerOff 0) ;; boot 1 ;; time_out 1 ;; complete_writes 1 ;; time_out 1 ;; settle [1; 4; 5] ;;
   time_out 4 ;; settle [1; 4; 5] ;;
-  (* Node 3 hears from both and applies entry 2, while none of its writes completes. *)
-  deliver_entries 3 3 ;; deliver_entries 3 4 ;; tell 3 (Event_Applied (mk_input_Applied 2)) ;; take_snapshot 3 2 ;;
-  on 3 (PowerOff 0) ;; boot 3 ;; deliver_entries 3 2 ;; expect 3 State_halted.
+  (* Node 3 hears from both while none of its writes completes, and takes a snapshot of all that it has applied. *)
+  deliver_entries 3 3 ;; deliver_entries 3 4 ;; expect 3 (fun x => 2 <=? State_commit_index x) ;; snapshot_all 3 ;;
+  restart 3 ;; deliver_entries 3 2.
 
-Example a_snapshot_can_cause_a_halt : has_value (needless_halt (founded_by [1; 2; 3; 4; 5])) = true.
-Proof. vm_compute. reflexivity. Qed.
+Definition halts (revision : N) := option_map (fun s => option_map State_halted (up (scene s) (node 3)))
+  (late_message revision (founded_by [1; 2; 3; 4; 5])).
+
+(* Revision 0 of the rules, which only replays old recordings, applies such an entry. The current one waits. *)
+Example a_late_message_causes_no_halt : halts kRulesRevision = Some (Some false) /\ halts 0 = Some (Some true).
+Proof. vm_compute. now split. Qed.
 
 (* The host allows each run of Hazards.v, and the core withstands it. *)
 Example hazards_do_no_harm : map violates hazards = map (fun _ => Some false) hazards.

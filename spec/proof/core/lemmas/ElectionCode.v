@@ -128,12 +128,12 @@ Proof. start. run; move write_ballot; exact Hinv. Qed.
   post (QuorumCheckTimeout c) sound).
 Proof. start. run. steady_loop. Qed.
 
-#[export] Instance defer_spec : Spec DeferIfOutranked (forall x m request,
-  post (DeferIfOutranked x m request) (fun y => inert (view_with x host_before) (view_with y host_before))).
-Proof. start. run. Qed.
-
 #[export] Instance ask_again_spec : Spec AskAgain (forall c voter, Inv (view_of c) -> post (AskAgain c voter) sound).
 Proof. start. run; auto; (move set_votes; [exact Hinv | easy]). Qed.
+
+#[export] Instance rivalry_spec : Spec SettleRivalry (forall c m request, Inv (view_of c) ->
+  post (SettleRivalry c m request) sound).
+Proof. start. run. Qed.
 
 Definition asks_for_vote (t : N) (m : Message) (r : RequestVote) := Message_source m <> kNoNode /\
   (RequestVote_pre_vote r = false -> RequestVote_election_term r = t -> let p := RequestVote_last_log r in

@@ -24,13 +24,18 @@ Definition founded_by (nodes : list N) :=
   Build_stage (new_cluster (set_Configuration_voters (mk_NodeSet voters) Configuration_default) voters) 0.
 
 Definition options := set_Options_check_quorum false (set_Options_pre_vote false Options_default).
-Definition boot n := given_host n (fun h => on n (Boot options 1 (size (items (saved_snapshot (disk h)))) 1)).
+Definition boot_with o n := given_host n (fun h => on n (Boot o 1 (size (items (saved_snapshot (disk h)))) 1)).
+Definition boot := boot_with options.
 Definition tell n e := on n (Tell (mk_Input e (mk_Now 0 0))).
 Definition time_out n := tell n (Event_ElectionTimeout (mk_input_ElectionTimeout false)).
 Definition heartbeat n := tell n (Event_HeartbeatTimeout mk_input_HeartbeatTimeout).
 Definition propose n := tell n (Event_Propose (mk_input_Propose [mk_input_Proposal 1 10])).
 Definition take_snapshot n i :=
   on n (StoreSnapshot i) ;; tell n (Event_SnapshotTaken (mk_input_SnapshotTaken i 1 true)).
+
+Definition snapshot_all n : schedule := fun s =>
+  let i := State_apply_index (content State_default (up (scene s) (node n))) in
+  (tell n (Event_Applied (mk_input_Applied i)) ;; if i =? 0 then nothing else take_snapshot n i) s.
 
 Definition complete_writes n := given_host n (fun h =>
   for_all (queue h) (fun w => on n Flush ;; tell n (Event_WriteDone (mk_input_WriteDone (fst w))))).
