@@ -41,7 +41,8 @@ Definition true_clocks (duration : nat) := {| clock := fun _ t => t; lease := du
 (* The translator cannot invent time, restarts or outcomes. It may invent requests where a recording has a gap. *)
 Definition may_propose (d : disk) (a : client_action) :=
   match a with
-  | Timed (Wait _) | Timed (Raft (Crash _)) | Apply _ _ | Reject _ _ | Done _ _ _ _ | Return _ _ _ => false
+  | Timed (Wait _) | Timed (Raft (Crash _ | Restore _))
+  | Apply _ _ | Reject _ _ | Done _ _ _ _ | Return _ _ _ => false
   | Invoke _ _ | Abandon _ => negb (is_recorded d)
   | Timed _ | Propose _ _ | Confirm _ _ _ | ConfirmByLease _ _ => true
   end.

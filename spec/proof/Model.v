@@ -90,8 +90,11 @@ Record node := {
   disk_ballot : ballot; ballot_queue : list ballot;
   disk_log : entries; log_queue : list (nat * entry) }.
 
+(* A leader was elected in this term, or has committed this log in it. The log of an election is empty. *)
+Record decision := { decider : nat; decision_term : nat; decision_log : entries }.
+
 (* The network keeps every message for ever, so a message may be lost, delayed, duplicated or sent to the wrong node. *)
-Record state := { nodes : table node; network : list message; reads_asked : nat }.
+Record state := { nodes : table node; network : list message; reads_asked : nat; decisions : list decision }.
 
 (* Boilerplate that enables [==] and [x.[field := value]] for the types above. *)
 #[export] Instance configuration_comparable : Comparable configuration. Proof. derive_comparable. Defined.
@@ -110,7 +113,7 @@ Definition boot (b : ballot) (l : entries) (c : nat) :=
      installing := None; outbox := []; granted := []; matched := []; answered := []; reads := [];
      config := (0, Build_configuration [] []); disk_ballot := b; ballot_queue := []; disk_log := l; log_queue := [] |}.
 
-Definition initial := {| nodes := []; network := []; reads_asked := 0 |}.
+Definition initial := {| nodes := []; network := []; reads_asked := 0; decisions := [] |}.
 Definition get (s : state) (n : nat) := lookup (boot (Build_ballot 0 None) [] 0) (nodes s) n.
 
 Definition committed_log (x : node) := up_to (commit x) (log x).
@@ -118,6 +121,14 @@ Definition committed_in_own_term (x : node) := last_term (committed_log x) =? te
 Definition is_durable (x : node) (i : nat) := forallb (fun write => i <? index (snd write)) (log_queue x).
 Definition quorum_reached (x : node) (progress : table nat) (goal : nat) :=
   quorum (snd (config x)) (fun n => goal <=? lookup 0 progress n).
+
+Definition decision_of (n : nat) (x : node) :=
+  Build_decision n (term x) (if committed_in_own_term x then committed_log x else []).
+Definition has_had_leader (s : state) (t : nat) := existsb (fun d => decision_term d =? t) (decisions s).
+
+(* Returns true if the log k was committed in term t or an earlier one. *)
+Definition is_settled (s : state) (t : nat) (k : entries) :=
+  existsb (fun d => (decision_term d <=? t) && (up_to (last_index k) (decision_log d) == k)) (decisions s).
 
 (** * Actions *)
 
@@ -127,7 +138,7 @@ Inductive action :=
 | BeginRound | AskRead | BeginRead (id : nat)
 | Send (b : body) | Transmit (m : message) | Receive (m : message)
 | BeginInstall (from t : nat) (snapshot : entries) | FinishInstall | AbortInstall
-| WriteBallot | WriteEntry (torn : bool) | Crash (snapshot_index : nat).
+| WriteBallot | WriteEntry (torn : bool) | Crash (snapshot_index : nat) | Restore (snapshot : entries).
 
 (* Every precondition has a name, so that a refusal can report it and Counterexamples.v can switch it off. *)
 Inductive guard :=
@@ -337,13 +348,25 @@ Definition node_step (s : state) (self : nat) (x : node) (a : action) : result n
   | Crash c =>  (* The node loses its memory and its queues, and restarts. *)
       require snapshot_is_committed : (c <=? commit x) && is_durable x c;
       Ok (boot (disk_ballot x) (disk_log x) c)
+
+  (* The node relies on a snapshot that it has got earlier, maybe in another term or before a crash. If its log lacks
+     the snapshot, it begins an installation. The guard is not local, so the trace checker allows no such action. The
+     proof about the core shows that it holds. *)
+  | Restore k =>
+      require snapshot_is_committed : is_settled s (term x) k;
+      require not_installing : match installing x with None => true | Some _ => false end;
+      Ok (if holds (log x) (last_index k) (last_term k)
+          then x.[role := Follower].[commit := max (commit x) (last_index k)]
+                .[verified := max (verified x) (if has_had_leader s (term x) then last_index k else 0)]
+          else x.[role := Follower].[installing := Some (term x, k)])
   end.
 
 Definition step (s : state) (n : nat) (a : action) : result state :=
   do x <- node_step s n (get s n) a;
   Ok {| nodes := update (nodes s) n x;
         network := match a with Transmit m => m :: network s | _ => network s end;
-        reads_asked := match a with AskRead => reads_asked s + 1 | _ => reads_asked s end |}.
+        reads_asked := match a with AskRead => reads_asked s + 1 | _ => reads_asked s end;
+        decisions := match a with BecomeLeader | Commit _ => decision_of n x :: decisions s | _ => decisions s end |}.
 
 (* [leads_to s z] says that some sequence of steps, possibly empty, takes s to z. *)
 Inductive leads_to (s : state) : state -> Prop :=

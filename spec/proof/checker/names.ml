@@ -93,7 +93,7 @@ let action_kind = function
       | UpdateTerm _ -> 0 | Campaign -> 1 | BecomeLeader -> 2 | StepDown -> 3 | Append (_, None) -> 4
       | Append (_, Some { outgoing = []; _ }) -> 5 | Append _ -> 6 | Commit _ -> 7 | BeginRound -> 8 | AskRead -> 9
       | BeginRead _ -> 10 | Transmit _ -> 11 | BeginInstall _ -> 12 | FinishInstall -> 13 | AbortInstall -> 14
-      | WriteBallot -> 15 | WriteEntry false -> 16 | WriteEntry true -> 17 | Crash _ -> 18
+      | WriteBallot -> 15 | WriteEntry false -> 16 | WriteEntry true -> 17 | Crash _ | Restore _ -> 18
       | Send body -> 23 + body_kind body
       | Receive message -> 31 + body_kind message.content)
   | Invoke _ -> 9 | Return _ -> 22 | Propose _ -> 39 | Confirm _ -> 40 | Apply _ -> 41 | Timed (Wait _) -> 46

@@ -1,4 +1,4 @@
-(* Runs without snapshots in which one mistake of the core would falsify a theorem of CoreTheorems.v.
+(* Runs in which one mistake of the core would falsify a theorem of CoreTheorems.v.
 
    tests/proof/refutations.txt names such a mistake for each run, so the statements and the host can expose real bugs.
    *)

@@ -71,14 +71,12 @@ Record host := {
   queue : list (N * write);     (* These writes have not reached the disk, oldest first, with their ids. *)
   held : list (N * Message);    (* Each of these messages waits for a write. *)
   install : installation;
-  stopped : bool;               (* The core has halted, and gets no more inputs until it restarts. *)
   (* These two record what all Apply and Outcome effects have said so far. *)
   applied_entries : list (N * option full_entry); outcomes : list effect_Outcome }.
 
-Definition with_writes (h : host) d q m := Build_host d q m (install h) (stopped h) (applied_entries h) (outcomes h).
+Definition with_writes (h : host) d q m := Build_host d q m (install h) (applied_entries h) (outcomes h).
 Definition with_disk (h : host) d := with_writes h d (queue h) (held h).
-Definition with_install (h : host) i :=
-  Build_host (disk h) (queue h) (held h) i (stopped h) (applied_entries h) (outcomes h).
+Definition with_install (h : host) i := Build_host (disk h) (queue h) (held h) i (applied_entries h) (outcomes h).
 Definition enqueue (h : host) (id : N) (w : write) := with_writes h (disk h) (queue h ++ [(id, w)]) (held h).
 Definition is_queued (q : list (N * write)) (id : N) := existsb (fun w => fst w =? id) q.
 
@@ -92,16 +90,15 @@ Definition perform (h : host) (e : Effect) :=
   | Effect_Send (mk_effect_Send m after) => with_writes h d (queue h) ((after, m) :: held h)
   | Effect_Apply (mk_effect_Apply first final) =>  (* The entries are read from the disk. *)
       let entry i := (N.of_nat i, nth_error (items (saved_log d)) (i - 1)) in
-      Build_host d (queue h) (held h) (install h) (stopped h)
+      Build_host d (queue h) (held h) (install h)
         (map entry (seq (N.to_nat first) (N.to_nat (final + 1 - first))) ++ applied_entries h) (outcomes h)
-  | Effect_Outcome o => Build_host d (queue h) (held h) (install h) (stopped h) (applied_entries h) (o :: outcomes h)
+  | Effect_Outcome o => Build_host d (queue h) (held h) (install h) (applied_entries h) (o :: outcomes h)
   | Effect_CompactLog (mk_effect_CompactLog p) =>
       if LogPosition_eqb (end_of (cut (LogPosition_index p) (saved_log d))) p then h
       else with_disk h (with_log d (saved_snapshot d))
   | Effect_InstallSnapshot (mk_effect_InstallSnapshot p _) => with_install h (Asked p (map fst (queue h)))
-  | Effect_Halt _ => Build_host d (queue h) (held h) (install h) true (applied_entries h) (outcomes h)
   | Effect_LoadEntries _ | Effect_SetTimer _ | Effect_TakeSnapshot _ | Effect_StoreSnapshotChunk _
-  | Effect_ConfigurationChanged _ | Effect_RoleChanged _ => h
+  | Effect_ConfigurationChanged _ | Effect_RoleChanged _ | Effect_Halt _ => h
   end.
 
 Definition flush (h : host) :=
@@ -111,6 +108,14 @@ Definition flush (h : host) :=
 Definition abandon (kept parts : nat) (h : host) :=
   let d := match kept, queue h with O, (_, w) :: _ => write_partly parts w (disk h) | _, _ => disk h end in
   with_writes h d (firstn kept (queue h)) (filter (fun m => negb (is_queued (skipn kept (queue h)) (fst m))) (held h)).
+
+(* Returns the entries of a state machine that began with the entries l, and has applied [count] more. *)
+Fixpoint applied_onto (h : host) (l : list full_entry) (count : nat) :=
+  match count, find (fun a => fst a =? size l + 1) (applied_entries h) with
+  | O, _ => Some l
+  | S more, Some (_, Some e) => applied_onto h (l ++ [e]) more
+  | S _, _ => None
+  end.
 
 (* Says whether the host may report the event, and returns the host afterwards. *)
 Definition report (h : host) (e : Event) : option host :=
@@ -133,7 +138,7 @@ Record cluster := { servers : list (NodeId * server); sent : list Message; snaps
 
 Definition new_server (c : Configuration) :=
   let l := Build_full_log c [] in
-  Build_server None (Build_host (Build_drive 0 kNoNode l l) [] [] NoInstallation false [] []).
+  Build_server None (Build_host (Build_drive 0 kNoNode l l) [] [] NoInstallation [] []).
 
 (* The [founders] start from the disk that Founding makes for [founding]. All other nodes start from an empty one. *)
 Definition new_cluster (founding : Configuration) (founders : list NodeId) :=
@@ -163,7 +168,6 @@ Inductive host_action :=
 | StoreInstallation (position : nat) (empties_log : bool).
 
 Definition step_core (c : cluster) (n : NodeId) (x : State) (h : host) (input : Input) :=
-  if stopped h then None else
   match Step x input (mk_EffectSink []) with
   | Done (y, sink) => Some (put_server c n (Some y) (fold_left perform (EffectSink_effects_ sink) h))
   | Overflow | Undefined => None
@@ -191,12 +195,16 @@ Definition act (c : cluster) (n : NodeId) (a : host_action) : option cluster :=
       then step_core c n x (abandon kept parts h) (mk_Input (Event_WriteFailed (mk_input_WriteFailed id)) now) else None
   | Some _, PowerOff parts =>
       Some (put_server c n None
-              (Build_host (disk (abandon 0 parts h)) [] [] NoInstallation false (applied_entries h) (outcomes h)))
+              (Build_host (disk (abandon 0 parts h)) [] [] NoInstallation (applied_entries h) (outcomes h)))
   | Some x, StoreSnapshot i =>
-      if (size (items (saved_snapshot d)) <? i) && existsb (fun e => fst e =? i) (applied_entries h) then
-        let z := put_server c n (Some x) (with_disk h (with_snapshot d (cut i (saved_log d)))) in
-        Some (Build_cluster (servers z) (sent z) (cut i (saved_log d) :: snapshots z))
-      else None
+      let old := saved_snapshot d in
+      match applied_onto h (items old) (N.to_nat (i - size (items old))) with
+      | Some l =>
+          let s := Build_full_log (origin old) l in
+          let z := put_server c n (Some x) (with_disk h (with_snapshot d s)) in
+          Some (Build_cluster (servers z) (sent z) (s :: snapshots z))
+      | None => None
+      end
   | Some x, StoreInstallation position empties_log =>  (* It may fail after the snapshot is stored. *)
       match install h, nth_error (snapshots c) position with
       | Asked p earlier, Some s =>

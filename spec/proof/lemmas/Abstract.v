@@ -26,6 +26,13 @@ Definition acked (acks : list (nat * entries)) t p := exists whole, In (t, whole
 (* A log that ends at index i in term t is at least as up to date as l. *)
 Definition not_ahead (l : entries) t i := last_term l < t \/ last_term l = t /\ length l <= i.
 
+(* The leader of term t or an earlier one has had the log k, and so has every later leader up to term t. *)
+Definition offered (H : history) t (k : entries) := exists u, u <= t /\ k << leader_log H u /\
+  forall w n start, u < w <= t -> elected H w = Some (n, start) -> k << start.
+
+Lemma offered_now H t k : k << leader_log H t -> offered H t k.
+Proof. exists t. repeat split; auto. lia. Qed.
+
 (* The steps that a replica takes by itself. *)
 Inductive local (H : history) : replica -> replica -> Prop :=
 | Stay x : local H x x
@@ -42,7 +49,7 @@ Inductive local (H : history) : replica -> replica -> Prop :=
     (forall w k, In (w, k) im' -> In (w, k) im \/ w <= t /\ exists w0, w0 <= w /\ In (w0, k) im) ->
     local H (Replica t v f c l im ak vs) (Replica t v f c l im' ak vs)
 | Write t v f c l im ak vs k :
-    k << leader_log H t -> ~ k << l ->
+    offered H t k -> ~ k << l ->
     local H (Replica t v f c l im ak vs) (Replica t v f c l ((t, k) :: (t, tl k) :: im) ak vs)
 | Load t v f c l im ak vs w k :
     In (w, k) im -> local H (Replica t v f c l im ak vs) (Replica t v f c k im ak vs)

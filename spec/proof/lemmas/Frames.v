@@ -24,15 +24,6 @@ Proof.
   destruct (holds (log w) _ _); [|passed Hz Hnew]; finished Hz; to_props; auto using settled_add.
 Qed.
 
-(* This tactic leaves one goal for each way in which the action a can succeed. It does not open [follow]. *)
-Ltac each_action a Hstep :=
-  destruct a as [?| | | |? ?|?| | |?|?|?|[? ? []]|? ? ?| | | |[]|?]; cbn [node_step receive content] in Hstep;
-  repeat match type of Hstep with
-         | (if _ || negb (all_guards _) then _ else _) = _ => apply guard_passed in Hstep as [? Hstep]
-         | match ?subject with _ => _ end = _ => destruct subject eqn:?; try discriminate
-         end;
-  try finished Hstep.
-
 Section Frames.
 Variable founders : configuration.
 Notation node_step := (node_step all_guards founders).
@@ -126,6 +117,7 @@ Proof.
   1-2: intros k []; split; [node_fields; lia | assumption].
   - unfold committed_log. node_fields. destruct e; cbn [up_to last_index]; now rewrite ?Nat.leb_refl.
   - unfold settled, is_durable. node_fields. replace (log_queue x). now intros k [? []%andb_prop].
+  - intros k []. split; [node_fields; lia | assumption].
 Qed.
 
 (* A message mentions no entry and no round that the leader of its term has not yet made. *)

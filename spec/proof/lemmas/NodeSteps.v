@@ -149,7 +149,8 @@ Proof.
   assert (Hput : put (log x) e = e :: older) by eauto using put_after, log_indexed.
   split; [|exact Hput]. destruct Hsound as [Hok _]. exists ak, vs. split.
   - replicas. rewrite stages_push, (queue_drains _ _ _ _ _ _ Hok), Hput, Hidle.
-    eapply Then; [apply Write; eassumption|]. eapply Then; [eapply Load; now left|].
+    eapply Then; [apply (Write H) with (k := e :: older); auto using offered_now|].
+    eapply Then; [eapply Load; now left|].
     apply Forget. intros w k Hin. left. cbn [In pending_snapshot] in *. rewrite !in_app_iff in *. cbn [In] in *. tauto.
   - changed_clauses Hok; rewrite ?Hput; try congruence.
     + now rewrite drained_push, Hdrains.
@@ -227,7 +228,7 @@ Qed.
 (** * Snapshots *)
 
 Lemma begin_install x ak vs k :
-  sound x ak vs -> role x = Follower -> k << leader_log H (term x) -> committed H k -> ~ k << log x ->
+  sound x ak vs -> role x = Follower -> offered H (term x) k -> committed H k -> ~ k << log x ->
   follows x ak vs x.[installing := Some (term x, k)].
 Proof.
   intros [Hok _] Hrole Hleader Hcommitted Hnew. exists ak, vs. split.
@@ -235,7 +236,7 @@ Proof.
     cbn [In] in *. rewrite in_app_iff in *. cbn in Hin. tauto.
   - changed_clauses Hok. intros t l [= _ <-]. do 2 (split; [assumption|]).
     destruct Hverified as (p & Hp & Hlength & Hmatches). exists p. do 2 (split; [assumption|]).
-    destruct (prefix_comparable _ _ _ Hmatches Hleader); [assumption | exfalso; chain].
+    destruct (offered_comparable _ _ _ _ _ _ I Hleader Hmatches); [assumption | exfalso; chain].
 Qed.
 
 Lemma disk_term_le x ak vs : sound x ak vs -> ballot_term (disk_ballot x) <= term x.

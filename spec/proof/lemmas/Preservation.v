@@ -96,22 +96,32 @@ Qed.
 
 (** * Local steps *)
 
-(* A write that conflicts with the log drops only what the leader of this term was elected without. *)
+Lemma offered_comparable H N t k p : invariant H N -> offered H t k -> p << leader_log H t -> p << k \/ k << p.
+Proof.
+  intros I (u & Hu & Hk & Hlater) Hp. destruct (Nat.eq_dec u t) as [->|]; [eauto using prefix_comparable|].
+  destruct (elected H t) as [[j start]|] eqn:Helected.
+  - pose proof (start_kept _ _ _ _ _ _ (all_elections _ _ _ I _ _ _ Helected)).
+    apply Hlater in Helected; [|lia]. apply (prefix_comparable _ _ _ Hp). chain.
+  - apply (all_terms _ _ _ I) in Helected as [Hempty _]. rewrite Hempty in Hp. apply prefix_of_nil in Hp as ->. auto.
+Qed.
+
+(* A write that conflicts with the log drops only what some leader up to this term was elected without. *)
 Lemma write_keeps H N x k t p :
-  invariant H N -> replica_ok H x -> k << leader_log H (current_term x) -> ~ k << memory x ->
+  invariant H N -> replica_ok H x -> offered H (current_term x) k -> ~ k << memory x ->
   acked (acks x) t p -> p << tl k \/ lost H t (S (current_term x)) p.
 Proof.
-  intros I Hx Hk Hnew Hack.
+  intros I Hx (u & Hu & Hk & Hlater) Hnew Hack. destruct (acks_ok _ _ _ Hx _ _ Hack) as [Ht Hp].
   destruct (image_keeps _ _ _ _ _ (memory_ok _ _ _ Hx) _ _ Hack) as [Hmemory|]; [|auto].
-  destruct (prefix_decidable p (leader_log H (current_term x))) as [Hleader_has|Hleader_lacks].
-  - left. destruct (prefix_comparable _ _ _ Hleader_has Hk) as [Hpk|]; [|exfalso; chain].
-    destruct k; [assumption|]. destruct (prefix_of_cons _ _ _ Hpk) as [->|]; tauto.
-  - right. destruct (acks_ok _ _ _ Hx _ _ Hack) as [Ht Hp]. assert (t <> current_term x) by (intros ->; tauto).
-    destruct (elected H (current_term x)) as [[n start]|] eqn:Helected.
-    + pose proof (start_kept _ _ _ _ _ _ (all_elections _ _ _ I _ _ _ Helected)).
-      exists (current_term x), n, start. split; [lia|]. split; [assumption | intro; chain].
-    + apply (all_terms _ _ _ I) in Helected as [Hempty _]. rewrite Hempty in Hk.
-      apply prefix_of_nil in Hk as ->. now destruct Hnew.
+  assert (Hbelow : p << k \/ k << p -> p << tl k).
+  { intros [Hpk|]; [|exfalso; chain]. destruct k; [assumption|]. destruct (prefix_of_cons _ _ _ Hpk) as [->|]; tauto. }
+  destruct (le_lt_dec u t).
+  { left. apply Hbelow, (offered_comparable H N t); auto. exists u. repeat split; auto. intros w ? ? ?. apply Hlater. lia. }
+  destruct (prefix_decidable p (leader_log H u)); [eauto using prefix_comparable | right].
+  destruct (elected H u) as [[n start]|] eqn:Helected.
+  - pose proof (start_kept _ _ _ _ _ _ (all_elections _ _ _ I _ _ _ Helected)).
+    exists u, n, start. split; [lia|]. split; [assumption | intro; chain].
+  - apply (all_terms _ _ _ I) in Helected as [Hempty _]. rewrite Hempty in Hk.
+    apply prefix_of_nil in Hk as ->. now destruct Hnew.
 Qed.
 
 Lemma local_preserves H N x y : invariant H N -> local H x y -> replica_ok H x -> replica_ok H y.
@@ -137,9 +147,9 @@ Proof.
     split; [assumption|]. eapply image_extends; eauto.
   (* Write *)
   - pose proof (fun w p => write_keeps H N _ k w p I Hx Hk Hnew) as Hkeeps. abstract_fields.
-    pose proof (prefix_tail k) as Htail.
-    destruct (in_leader_log _ _ _ k t I Hk), (in_leader_log _ _ _ (tl k) t I); [chain|].
-    intros w j [[= <- <-]|[[= <- <-]|]]; [| |auto]; (split; [lia|]); constructor; auto.
+    pose proof (prefix_tail k) as Htail. destruct Hk as (u & Hu & Hk & _).
+    destruct (in_leader_log _ _ _ k u I Hk), (in_leader_log _ _ _ (tl k) u I); [chain|].
+    intros w j [[= <- <-]|[[= <- <-]|]]; [| |auto]; (split; [lia|]); constructor; auto; try lia.
     intros w p [|]%Hkeeps; [left; chain | auto].
   (* Load *)
   - apply Himages in Himage as [Hw Himage]. eapply image_extends; eauto.

@@ -1,6 +1,16 @@
 (* ReadIndex: the index that a leader confirms for a read covers everything that was committed when it was requested. *)
 From Lockstep Require Export Safety.
 
+(* This tactic leaves one goal for each way in which the action a can succeed. It does not open [follow]. *)
+Ltac each_action a Hstep :=
+  destruct a as [?| | | |? ?|?| | |?|?|?|[? ? []]|? ? ?| | | |[]|?|?]; cbn [node_step receive content] in Hstep;
+  repeat match type of Hstep with
+         | (if _ || negb (all_guards _) then _ else _) = _ => apply guard_passed in Hstep as [? Hstep]
+         | match ?subject with _ => _ end = _ => destruct subject eqn:?; try discriminate
+         end;
+  try (finished Hstep;
+       try match goal with |- context [if holds ?l ?i ?t then _ else _] => destruct (holds l i t) end).
+
 Section Reads.
 Variable founders : configuration.
 Notation reachable := (reachable all_guards founders).
@@ -49,14 +59,14 @@ Lemma where_reads_come_from s n x a y :
   (forall m, In m (outbox y) -> In m (outbox x) \/
      exists b, may_send all_guards x b = Ok tt /\ m = Build_message n (term x) b).
 Proof.
-  intros Hstep. destruct a as [t| | | | | | | |id|b|m|[from t []]|from t k| | | |[]|c];
+  intros Hstep. destruct a as [t| | | | | | | |id|b|m|[from t []]|from t k| | | |[]|c|k];
     cbn [Model.node_step receive content] in Hstep.
   all: repeat match type of Hstep with
        | (if _ || negb (all_guards _) then _ else _) = _ => apply guard_passed in Hstep as [? Hstep]
        | follow _ _ _ _ _ _ = _ => apply follow_keeps in Hstep as (_ & -> & -> & ->); auto
        | match ?subject with _ => _ end = _ => destruct subject eqn:?; try discriminate
        end.
-  all: finished Hstep; node_fields; split; auto; try easy.
+  all: finished Hstep; try destruct (holds _ _ _); node_fields; split; auto; try easy.
   - (* BeginRead *) intros r [<-|]; to_props; auto 7.
   - (* Send *) destruct value. intros m [<-|]; eauto.
 Qed.

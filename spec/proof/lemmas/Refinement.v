@@ -131,6 +131,36 @@ Proof.
   - (* ReadReply *) finished Hreceive. eauto using follows_refl.
 Qed.
 
+Lemma decision_offered d t k : In d (decisions s) -> decision_term d <= t -> k << decision_log d ->
+  committed H k /\ offered H t k /\ valid founders H k /\ forall j, leads H j t -> k << leader_log H t.
+Proof.
+  intros [_ Hd]%(proj1 (Forall_forall _ _) (all_decisions _ _ _ _ R)) Ht Hk. destruct Hd as [Hd|(Hterm & m & Hcommit)].
+  { rewrite Hd in Hk. apply prefix_of_nil in Hk as ->. repeat split; auto using offered_now. now left. }
+  split; [right; eauto|]. split; [|split; [eauto using valid_prefix, commit_valid|]].
+  - destruct (all_commits _ _ _ I _ _ Hcommit) as [_ ? ? _]. exists (last_term (decision_log d)).
+    split; [lia|]. split; [chain|]. intros w j start [? _] ?. eapply prefix_trans, leader_complete; eauto.
+  - intros j Hj. eapply prefix_trans, commit_in_leader_log; eauto. lia.
+Qed.
+
+Lemma restore_follows k y : node_step s n x (Restore k) = Ok y -> follows H net n x ak vs y.
+Proof.
+  intros Hstep. passed Hstep Hsettled. passed Hstep Hidle. finished Hstep. pose proof related_sound as Hsound.
+  apply existsb_exists in Hsettled as (d & Hd & [Ht%Nat.leb_le Hk]%andb_prop).
+  apply (proj1 (equal_true _ k)) in Hk.
+  destruct (decision_offered d (term x) k) as (Hcommitted & ? & Hvalid & Hleaders); [easy | easy | now rewrite <- Hk |].
+  pose proof (holds_iff_prefix founders H _ _ Hvalid (log_valid _ _ _ _ _ _ _ Hsound)) as Hcheck.
+  rewrite (indexed_last k) by eauto using valid_indexed.
+  apply (follows_then founders H N net n I x ak vs x.[role := Follower]); eauto using step_down.
+  intros ak' vs' Hsound'. destruct (holds _ _ _).
+  2: { apply (begin_install _ _ _ _ _ I _ _ _ k Hsound'); auto. cbn. now rewrite <- Hcheck. }
+  exists ak', vs'. split; [replicas; apply Stay|]. destruct Hsound' as [Hok _]. changed_clauses Hok.
+  - apply prefix_with_max; [easy|]. exists k. tauto.
+  - apply prefix_with_max; [easy|]. destruct (has_had_leader _ _) eqn:Hled; [|now apply prefix_with_zero].
+    apply existsb_exists in Hled as (e & [He _]%(proj1 (Forall_forall _ _) (all_decisions _ _ _ _ R)) & Hterm%Nat.eqb_eq).
+    rewrite Hterm in He. exists k. intuition eauto.
+  - now destruct (installing x).
+Qed.
+
 Definition changes_history (a : action) :=
   match a with BecomeLeader | Append _ _ | Commit _ | BeginRound => true | _ => false end.
 
@@ -138,8 +168,8 @@ Lemma quiet_action_follows a y : changes_history a = false -> node_step s n x a 
 Proof.
   intros Hquiet Hstep. pose proof related_sound as Hsound. pose proof Hsound as [Hok _].
   pose proof (follows_refl _ _ _ _ _ _ _ Hsound) as Hstay.
-  destruct a as [t| | | | | | | |id|b|m|[from t b]|from t k| | | |torn|c]; try discriminate;
-    cbn [Model.node_step] in Hstep.
+  destruct a as [t| | | | | | | |id|b|m|[from t b]|from t k| | | |torn|c|k]; try discriminate;
+    [..|now apply (restore_follows k)]; cbn [Model.node_step] in Hstep.
   - (* UpdateTerm *) passed Hstep Ht. finished Hstep. to_props. eapply update_term; eauto.
   - (* Campaign *)
     finished Hstep. apply (follows_then founders H N net n I x ak vs x.[installing := None]); eauto using abort_install.
@@ -156,7 +186,7 @@ Proof.
     passed Hstep Hm. passed Hstep Ht. passed Hstep Hnew. finished Hstep. to_props. subst t.
     destruct (snapshot_sound _ _ _ Hm) as (Hk & Hcommitted & Hvalid & Hlast).
     apply (follows_then founders H N net n I x ak vs x.[role := Follower]); eauto using step_down.
-    intros ak' vs' Hsound'. apply (begin_install _ _ _ _ _ _ _ k Hsound'); auto. cbn.
+    intros ak' vs' Hsound'. apply (begin_install _ _ _ _ _ I _ _ _ k Hsound'); auto using offered_now. cbn.
     rewrite <- (holds_iff_prefix founders H), <- Hlast by eauto using log_valid. congruence.
   - (* FinishInstall *)
     destruct (installing x) as [[t k]|] eqn:Hinstalling; [passed Hstep Ht|]; finished Hstep; [|assumption].
@@ -179,7 +209,7 @@ Proof.
     commit y = commit x).
   2: { destruct Hsame as ([]%(all_leaders _ _ _ _ R) & Ht & Hl & Hc & Hr & Hi).
   constructor; now rewrite ?Ht, ?Hl, ?Hc, ?Hr, ?Hi. }
-  destruct a as [t| | | | | | | |id|b|m|[from t []]|from t k| | | |[]|c]; try discriminate;
+  destruct a as [t| | | | | | | |id|b|m|[from t []]|from t k| | | |[]|c|k]; try discriminate;
     cbn [Model.node_step receive content] in Hstep.
   all: repeat match type of Hstep with
        | (if _ || negb (all_guards _) then _ else _) = _ => apply guard_passed in Hstep as [_ Hstep]
@@ -188,7 +218,7 @@ Proof.
          [edestruct Hinstall; [reflexivity|]|]
        | match ?subject with _ => _ end = _ => destruct subject; try discriminate
        end.
-  all: finished Hstep; node_fields; try congruence; auto 6.
+  all: finished Hstep; try destruct (holds _ _ _); node_fields; try congruence; auto 6.
 Qed.
 
 (** * Actions of a leader *)
@@ -391,14 +421,42 @@ Proof.
   destruct a; cbn; repeat split; auto using incl_refl, incl_tl; try lia. intros m' [<-|]; auto.
 Qed.
 
+Lemma decision_extends H G d : extends H G -> decision_ok H d -> decision_ok G d.
+Proof.
+  intros X [[start ?%(elections_stay _ _ X)] Hlog]. split; [now exists start|].
+  destruct Hlog as [|(? & m & ?%(commits_stay _ _ X))]; eauto.
+Qed.
+
+Lemma decisions_after s n a z : step s n a = Ok z ->
+  decisions z = decisions s \/ decisions z = decision_of n (get z n) :: decisions s /\ role (get z n) = Leader.
+Proof.
+  unfold Model.step. destruct (node_step s n (get s n) a) as [y|] eqn:Hstep; [|discriminate]. intros [= <-].
+  unfold get. cbn [nodes decisions]. rewrite lookup_update, Nat.eqb_refl.
+  destruct a; auto; right; (split; [easy|]); passed Hstep Hrole; repeat apply guard_passed in Hstep as [_ Hstep];
+    finished Hstep; now to_props.
+Qed.
+
+Lemma decision_sound H net n x ak vs :
+  node_ok H net n x ak vs -> leader_ok founders H n x -> indexed (log x) -> decision_ok H (decision_of n x).
+Proof.
+  intros [_ _ _ (p & Hp & Hlength & _)] Hleader Hindexed. split; [apply Hleader|].
+  unfold decision_of, committed_in_own_term, committed_log. rewrite <- Hlength, up_to_length by easy. cbn.
+  destruct (Nat.eqb_spec (last_term p) (term x)); eauto using commit_is_own.
+Qed.
+
 Theorem step_refines s H N n a z :
   related s H N -> step s n a = Ok z ->
   exists G y, abstract_step founders H N n G y /\ only_appends s H n a G /\ related z G (assign N n y).
 Proof.
-  intros R (y & Hstep & Hget & Hgrows & Hnew & _)%step_inversion.
+  intros R Hstep. pose proof (decisions_after _ _ _ _ Hstep) as Hdecisions.
+  apply step_inversion in Hstep as (y & Hstep & Hget & Hgrows & Hnew & _).
   destruct (node_step_matched s H N n R a y Hstep) as (G & ak & vs & Habstract & Hok & Hleader & Hvotes & Happends).
   destruct (abstract_step_preserves _ _ _ _ _ _ (abstract_invariant _ _ _ _ R) Habstract) as (J & X & _).
   exists G, (abstract y ak vs). do 2 (split; [assumption|]). constructor; [assumption | ..].
+  5: { pose proof (Forall_impl _ (fun d => decision_extends H G d X) (all_decisions _ _ _ _ R)).
+       rewrite Hget, Nat.eqb_refl in Hdecisions. destruct Hdecisions as [->|[-> ?]]; [|constructor]; auto.
+       eapply decision_sound; eauto. pose proof (memory_ok _ _ _ (all_replicas _ _ _ J n)) as [Hvalid _ _].
+       rewrite assign_same in Hvalid. eapply valid_indexed, Hvalid. }
   4: { intros t j start (Q & ? & ?)%Hvotes. eauto. }
   all: intros j; rewrite Hget; destruct (Nat.eqb_spec n j) as [<-|Hother];
     rewrite ?assign_same, ?assign_other by auto; auto.
@@ -411,7 +469,7 @@ Qed.
 
 Lemma initial_related : related initial empty_history (fun _ => empty_replica).
 Proof.
-  constructor; [apply initial_invariant | reflexivity | | discriminate..].
+  constructor; [apply initial_invariant | reflexivity | | discriminate | discriminate | constructor].
   intros n. constructor; cbn; auto using empty_backed, prefix_with_zero; try easy.
   - now intros b c [<-|[<-|[]]].
   - apply prefix_with_zero. now left.

@@ -137,12 +137,16 @@ Definition votes_sent founders (H : history) (net : list message) :=
 (* Some leader has appended the entry e. *)
 Definition created (H : history) (e : entry) := exists t, In e (leader_log H t).
 
+Definition decision_ok (H : history) (d : decision) := leads H (decider d) (decision_term d) /\
+  (decision_log d = [] \/ last_term (decision_log d) = decision_term d /\ exists m, In (decision_log d, m) (commits H)).
+
 Record related founders (s : state) (H : history) (N : nat -> replica) := {
   abstract_invariant : invariant founders H N;
   all_abstract : forall n, N n = abstract (get s n) (acks (N n)) (votes (N n));
   all_nodes : forall n, node_ok H (network s) n (get s n) (acks (N n)) (votes (N n));
   all_leaders : forall n, role (get s n) = Leader -> leader_ok founders H n (get s n);
-  all_votes_sent : votes_sent founders H (network s) }.
+  all_votes_sent : votes_sent founders H (network s);
+  all_decisions : Forall (decision_ok H) (decisions s) }.
 
 (** * Monotonicity *)
 

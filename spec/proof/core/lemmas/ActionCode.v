@@ -2,7 +2,7 @@
 From Lockstep Require Export Specs.
 
 Section Code.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 
 #[export] Instance finish_spec : Spec Finish (forall c id kind reason, wp (Finish c id kind reason) (is_inert c)).
 Proof. start. run. Qed.
@@ -34,7 +34,8 @@ Lemma is_saved_iff (a b : N) x y : (a =? b)%N && NodeId_eqb x y = true -> a = b 
 Proof. now intros [?%N.eqb_eq ?%NodeId_eqb_eq]%andb_prop. Qed.
 
 #[export] Instance save_vote_spec : Spec SaveVote (forall c k j f, Inv (ahead k j f c) ->
-  post (SaveVote c) (fun z => quiet (view_of c) (view_of z) /\ ballot_covered (view_of z) /\ Inv (ahead k j f z))).
+  post (SaveVote c) (fun z => quiet (view_of c) (view_of z) /\ ballot_covered (view_of z) /\
+    install (v_host (view_of z)) = install (v_host (view_of c)) /\ Inv (ahead k j f z))).
 Proof.
   start. run.
   - match goal with H : _ || _ = true |- _ => apply orb_prop in H as [H|H]; absorb H end; auto.
@@ -70,16 +71,21 @@ Proof. start. run. Qed.
   (forall c reason, Inv (view_of c) -> post (EndProposals c reason) (stays steady c)).
 Proof. start. run. inert_loop. Qed.
 
+(* No step gets here. *)
 #[export] Instance halt_spec : Spec Halt
-  (forall c reason peer here there, Inv (view_of c) -> post (Halt c reason peer here there) sound).
-Proof. start. run. inert_loop; move halt; restore. Qed.
+  (forall c reason peer here there, False -> post (Halt c reason peer here there) (fun _ => False)).
+Proof. easy. Qed.
 
 #[export] Instance cancel_spec : Spec Cancel (forall c id, Inv (view_of c) -> post (Cancel c id) sound).
 Proof. start. run. Qed.
 
 #[export] Instance maybe_apply_spec : Spec MaybeApply (forall c, Inv (view_of c) ->
   post (MaybeApply c) (stays quiet c)).
-Proof. start. run; (eapply apply_entries in Hinv; [exact Hinv | normalize_goal; lia ..]). Qed.
+Proof.
+  start. run; (eapply apply_entries in Hinv; [exact Hinv | normalize_goal; try easy; try lia ..]).
+  all: intros Hcurrent%N.eqb_neq; match goal with H : _ && _ = false |- _ => rewrite Hcurrent, andb_true_r in H end.
+  all: now apply N.ltb_ge.
+Qed.
 
 #[export] Instance set_commit_spec : Spec SetCommitIndex (forall c i,
   let v := (view_of c).[v_commit := N.max (v_commit (view_of c)) i] in
@@ -87,6 +93,6 @@ Proof. start. run; (eapply apply_entries in Hinv; [exact Hinv | normalize_goal; 
 Proof. cbv zeta. start. run; try lia; [rewrite N.max_l in Hinv by lia | rewrite N.max_r in Hinv by lia]; restore. Qed.
 
 #[export] Instance applied_spec : Spec Applied (forall c i, Inv (view_of c) -> post (Applied c i) sound).
-Proof. start. run. Qed.
+Proof. start. run. move (set_applied _ i); [restore | lia]. Qed.
 
 End Code.

@@ -1,48 +1,8 @@
-(* Every action of a host that involves no snapshot is a sequence of steps of the model. *)
-From Lockstep Require Export StepCode.
+(* Every action of a host is a sequence of steps of the model. *)
+From Lockstep Require Export StartCode.
 
-Definition no_snapshots (c : cluster) (a : host_action) :=
-  match a with
-  | StoreSnapshot _ | StoreInstallation _ _ | Tell (mk_Input (Event_SnapshotTaken _) _) => False
-  | Deliver position _ => forall m, nth_error (sent c) position = Some m -> ~ is_chunk m
-  | _ => True
-  end.
-
-Section Cluster.
-Variable first : Configuration.
-Hypothesis first_well_formed : well_formed first.
-Notation founders := (model_config first).
-
-(* The node x of the model stands for node n, which has this host, and runs in this state or not at all. *)
-Definition stands_for net n (x : node) (core : option State) (h : host) :=
-  match core with
-  | Some y => exists o L, let v := view_with y h in
-      State_log y = plain_log o L /\ coherent first n net o L v /\ mirrors L x v /\ writes_agree o L x v
-  | None => exists o, (o = first \/ o = Configuration_default) /\ plain_drive o (disk h) /\ queue h = [] /\
-    held h = [] /\
-      x = boot (ballot_of (disk h)) (log_of (disk h)) 0
-  end.
-
-Definition server_ok (s : state) (l : entries) n (core : option State) (h : host) :=
-  stands_for (network s) n (get s (number n)) core h /\ applied_from l (applied_entries h) /\
-    outcomes_true founders s (outcomes h).
-
-(* The state s of the model stands for the cluster c. All entries that were ever applied are in the log l. *)
-Record simulates (s : state) (l : entries) (c : cluster) := {
-  is_reachable : reachable all_guards founders s;
-  was_committed : was founders s (fun x => committed_log x = l);
-  all_explained : Forall (fun m => explained m (fun a => In a (network s))) (sent c);
-  all_servers : forall n, server_ok s l n (up c n) (essence (host_of (server_of c n))) }.
-
-Lemma coherent_grows n net more o L v : coherent first n net o L v -> incl net more -> coherent first n more o L v.
-Proof.
-  intros [? ? ? ? ? ? ? Hcandidate Hleader] Hnet. constructor; auto.
-  - intros [? Hvotes]%Hcandidate. split; [easy|]. each Hvotes. intros b Hb [|]%Hb; [left | right]; auto.
-  - intros (? & Hpeers & ?)%Hleader. split; [easy|]. split; [|easy]. each Hpeers. intros p [|]; [left | right]; auto.
-Qed.
-
-Lemma stands_for_grows net more n x core h : stands_for net n x core h -> incl net more -> stands_for more n x core h.
-Proof. destruct core; [|easy]. intros (o & L & ? & ? & ?) ?. exists o, L. cbv zeta. eauto using coherent_grows. Qed.
+Definition current_rules (c : cluster) (a : host_action) :=
+  match a with Boot options _ _ _ => Options_rules_revision options <> 0%N | _ => True end.
 
 Definition is_waiting (h : host) (m : N * Message) := is_queued (queue h) (fst m).
 Definition released (h : host) := with_writes h (disk h) (queue h) (filter (is_waiting h) (held h)).
@@ -56,163 +16,281 @@ Proof.
     now rewrite Hj | now destruct (NodeId_eqb k j)].
 Qed.
 
-Section Action.
-Variables (s : state) (l : entries) (c : cluster) (n : NodeId) (h0 : host).
-Hypothesis Hsimulates : simulates s l c.
-Local Instance acting : Setting := Build_Setting first n s h0 l first_well_formed (is_reachable _ _ _ Hsimulates).
+Lemma snapshot_performed effects : forall h, saved_snapshot (disk (fold_left perform effects h)) = saved_snapshot (disk h).
+Proof.
+  induction effects as [|e effects IH]; intros h; [easy|]. cbn [fold_left]. rewrite IH.
+  destruct e as [[]|[]|[]|[]| |[]| | |[]| |[]| | | |]; try easy. cbn [perform]. now destruct (LogPosition_eqb _ _).
+Qed.
 
-Definition is_followed (z : cluster) := exists t k, leads_to all_guards founders s t /\ simulates t k z.
-Notation seen := (essence (host_of (server_of c n))).
+Lemma snapshot_abandoned kept parts h : saved_snapshot (disk (abandon kept parts h)) = saved_snapshot (disk h).
+Proof. cbn. now destruct kept, (queue h) as [|[? []]], parts. Qed.
+
+Section Cluster.
+Context {founded : Founded}.
+Notation founders := (model_config founding).
+
+(* The node x of the model stands for node n, which has this host, and runs in this state or not at all. *)
+Definition stands_for s n (x : node) (core : option State) (h : host) :=
+  match core with
+  | Some y => exists (ghost : Ghost) L, let v := view_with y h in
+      shows (State_log y) L /\ coherent n s L v /\ mirrors n s L x v /\ writes_agree L x v
+  | None => good_drive (disk h) /\ queue h = [] /\ held h = [] /\ install h = NoInstallation /\
+      x = boot (ballot_of (disk h)) (log_of (disk h)) 0
+  end.
+
+Definition keeps_snapshot s n (l : full_log) := good_log l /\ stable s (number n) (lift (items l)).
+Definition is_snapshot s (l : full_log) := good_log l /\ exists t, settled s t (lift (items l)).
+
+Definition server_ok (s : state) n (core : option State) (h : host) :=
+  stands_for s n (get s (number n)) core h /\ applied_from s (number n) (applied_entries h) /\
+  outcomes_true founders s (outcomes h) /\ keeps_snapshot s n (saved_snapshot (disk h)).
+
+(* The state s of the model stands for the cluster c. *)
+Record simulates (s : state) (c : cluster) := {
+  is_regular : regular founders s;
+  all_explained : Forall (fun m => explained m (fun a => In a (network s)) /\ is_informed s m) (sent c);
+  all_snapshots : Forall (is_snapshot s) (snapshots c);
+  all_servers : forall n, server_ok s n (up c n) (essence (host_of (server_of c n))) }.
+
+Section Growth.
+Variables (s z : state).
+Hypothesis Hz : grows s z.
+
+Lemma informed_later m : is_informed s m -> is_informed z m.
+Proof. unfold is_informed. destruct (Message_body m); cbn; eauto using heard_later. Qed.
+
+Lemma comes_later n t i K : comes n s t i K -> comes n z t i K.
+Proof. intros (? & ? & ? & ? & ?). do 3 (split; [easy|]). eauto using heard_later, settled_later. Qed.
+
+Lemma coherent_later (ghost : Ghost) n L v : coherent n s L v -> coherent n z L v.
+Proof.
+  pose proof Hz as [Hnet Hdecisions _]. intros [? ? ? Hincoming ? ? ? Hcandidate Hleader ? ? Hverified ? ? Hheld].
+  constructor; eauto using led_later.
+  - intros ? ?. destruct Hincoming; eauto using comes_later.
+  - intros [? Hvotes]%Hcandidate. split; [easy|]. each Hvotes. intros b Hb [|]%Hb; [left | right]; auto.
+  - intros (? & Hpeers & ?)%Hleader. split; [easy|]. split; [|easy]. each Hpeers. intros p (Hmatch & ? & ?).
+    split; [destruct Hmatch; [left | right]; auto | eauto using heard_later].
+  - intros []%Hverified. eauto using led_later.
+  - each Hheld. intros w. apply informed_later.
+Qed.
+
+Lemma stands_for_later n x core h : stands_for s n x core h -> stands_for z n x core h.
+Proof.
+  destruct core; [|easy]. intros (ghost & L & ? & ? & [? ? ? ? ? ? ? Hi] & ?). exists ghost, L. split; [easy|].
+  split; [now apply coherent_later|]. split; [constructor; try easy | easy]. unfold installs in *.
+  destruct (is_installing _); [|easy]. destruct Hi as (? & t & K & ? & ? & ?). eauto 8 using comes_later.
+Qed.
+
+Lemma keeps_snapshot_later n l : keeps_snapshot s n l -> keeps_snapshot z n l.
+Proof. intros []. split; eauto using stable_later. Qed.
+
+Lemma is_snapshot_later l : is_snapshot s l -> is_snapshot z l.
+Proof. intros [? []]. split; eauto using settled_later. Qed.
+
+End Growth.
+
+Section Action.
+Variables (s : state) (c : cluster) (n : NodeId) (h0 : host).
+Hypothesis Hsimulates : simulates s c.
+Local Instance acting : Setting := Build_Setting _ n s h0 (is_regular _ _ Hsimulates).
+
+Definition is_followed (z : cluster) := exists t, leads_to all_guards founders s t /\ simulates t z.
+Notation now := (host_of (server_of c n)).
+Notation seen := (essence now).
 
 Lemma begins : becomes (applied_entries seen) (outcomes seen) [] (get s (number n)).
-Proof.
-  exists s, l. destruct (all_servers _ _ _ Hsimulates n) as (_ & ? & ?). repeat split; auto using no_step, incl_refl.
-  apply Hsimulates.
-Qed.
+Proof. exists s. destruct (all_servers _ _ Hsimulates n) as (_ & ? & ? & _). constructor; try easy; [constructor | apply Hsimulates]. Qed.
+
+Lemma snapshot_kept : keeps_snapshot s n (saved_snapshot (disk now)).
+Proof. apply (all_servers _ _ Hsimulates n). Qed.
 
 Lemma ends core h net x : becomes (applied_entries h) (outcomes (essence h)) net x ->
-  stands_for (network s) n x core (essence (released h)) ->
-  (forall m, In m (held h) -> is_waiting h m = false -> explained (snd m) (fun a => In a net)) ->
-    is_followed (put_server c n core h).
+  stands_for s n x core (essence (released h)) -> keeps_snapshot s n (saved_snapshot (disk h)) ->
+  (forall m, In m (held h) -> is_waiting h m = false -> explained (snd m) (fun a => In a net) /\ is_informed s (snd m)) ->
+  is_followed (put_server c n core h).
 Proof.
-  intros (t & k & Ht & Hx & Hothers & [Hnet Hold]%incl_app_inv & Hk & Hwas & ? & ?) Hstands Hsent. exists t, k.
-  split; [easy|].
-  constructor; [eapply leads_to_trans; [apply Hsimulates | exact Ht] | easy | |].
+  intros [t Harrives] Hstands Hsnapshot Hsent. pose proof (reached_grows _ _ _ _ _ Harrives : grows s t) as Hgrows.
+  destruct Harrives as [Ht ? Hx Hothers Hnet ? ?]. exists t. split; [easy|]. constructor; [easy | | |].
   - apply Forall_app. split.
-    + apply Forall_map, Forall_forall. intros m [Hm ?%negb_true_iff]%filter_In.
-      eapply explained_weaken; [now apply Hsent | exact Hnet].
-    + generalize (all_explained _ _ _ Hsimulates). apply Forall_impl. intros m Hm.
-      eapply explained_weaken; [exact Hm | exact Hold].
+    + apply Forall_map, Forall_forall. intros m [Hm Hwaits%negb_true_iff]%filter_In. destruct (Hsent m Hm Hwaits).
+      eauto using explained_weaken, informed_later.
+    + eapply Forall_impl, Hsimulates. intros m [Hm ?]. split; [apply (explained_weaken _ _ _ Hm), Hgrows | eauto using informed_later].
+  - eapply Forall_impl, Hsimulates. apply (is_snapshot_later _ _ Hgrows).
   - intros j. unfold up, server_ok. rewrite server_of_put. destruct (NodeId_eqb n j) eqn:Hj.
-    + apply NodeId_eqb_eq in Hj as <-. cbn [self acting] in Hx. rewrite Hx. split; [|easy].
-      eapply stands_for_grows; eassumption.
+    + apply NodeId_eqb_eq in Hj as <-. cbn [self acting] in Hx. rewrite Hx.
+      split; [exact (stands_for_later _ _ Hgrows _ _ _ _ Hstands)|]. do 2 (split; [easy|]). now apply (keeps_snapshot_later s).
     + apply NodeId_eqb_neq in Hj. rewrite Hothers by (intros ?%number_injective; now subst).
-      destruct (all_servers _ _ _ Hsimulates j) as (? & ? & ?).
-      split; [eapply stands_for_grows | split; [eapply applied_from_longer | eapply outcomes_true_later]]; eassumption.
+      destruct (all_servers _ _ Hsimulates j) as (? & ? & ? & ?).
+      split; [|split; [|split]]; eauto using stands_for_later, applied_from_later, outcomes_true_later, keeps_snapshot_later.
 Qed.
 
-Lemma release o L v messages : incl messages (held (v_host v)) -> forall x, linked o L [] x v ->
-  exists net y, linked o L net y v /\ forall m, In m messages -> is_waiting (v_host v) m = false ->
+Lemma release (ghost : Ghost) L v messages : incl messages (held (v_host v)) -> forall x, linked L [] x v ->
+  exists net y, linked L net y v /\ forall m, In m messages -> is_waiting (v_host v) m = false ->
     explained (snd m) (fun a => In a net).
 Proof.
   induction messages as [|m messages IH]; intros Hheld x Hx; [now exists [], x|].
   apply incl_cons_inv in Hheld as [Hm Hheld].
   destruct (IH Hheld x Hx) as (net & y & Hy & Hsent). destruct (is_waiting (v_host v) m) eqn:Hwaits.
   { exists net, y. split; [easy|]. intros a [<-|]; [congruence | auto]. }
-  destruct (proj1 (Forall_forall _ _) (held_are_sure _ _ _ _ _ _ _ _ _ _ _ (is_written _ _ _ _ _ Hy)) m Hm) as
-    (? & ? & Hbody).
-  destruct (model_body _ _) as [b|] eqn:Hb.
-  - destruct (Hbody b eq_refl) as [Hout Hsure]. destruct (transmit _ _ _ _ _ _ Hy Hout) as (z & Hz & _);
-      [eapply sure_done; eassumption|].
-    eexists _, z. split; [exact Hz|]. intros a [<-|] ?; [|eapply explained_weaken; [now apply Hsent | now right]].
-    repeat split; auto. rewrite Hb. intros ? [= <-]. now left.
-  - exists net, y. split; [easy|]. intros a [<-|] ?; [|auto]. repeat split; auto. now rewrite Hb.
+  destruct (proj1 (Forall_forall _ _) (held_are_sure _ _ _ _ _ _ _ _ _ _ (is_written _ _ _ _ Hy)) m Hm) as
+    (? & K & ? & Hout & Hsure).
+  destruct (transmit _ _ _ _ _ Hy Hout) as (z & Hz & _); [eapply sure_done; eassumption|].
+  eexists _, z. split; [exact Hz|]. intros a [<-|] ?; [|eapply explained_weaken; [now apply Hsent | now right]].
+  split; [easy|]. exists K. split; [easy | now left].
 Qed.
 
-Lemma ends_running y h : Inv (view_with y (essence h)) -> is_followed (put_server c n (Some y) h).
+Lemma ends_running (ghost : Ghost) y h : Inv (view_with y (essence h)) -> keeps_snapshot s n (saved_snapshot (disk h)) ->
+  is_followed (put_server c n (Some y) h).
 Proof.
-  intros (o & L & x & Hlog & Hx). destruct (release _ _ _ _ (incl_refl _) _ Hx) as (net & z & [C X M W] & Hsent).
-  apply (ends _ _ net z); [exact X | | exact Hsent]. exists o, L. split; [easy|]. split; [now destruct C|].
-  split; [now destruct M|].
-  eapply fewer_held_ok; [exact W | apply incl_filter].
+  intros (L & x & Hlog & Hx) ?. destruct (release _ _ _ _ (incl_refl _) _ Hx) as (net & z & [C X M W] & Hsent).
+  apply (ends _ _ net z); [exact X | | easy |].
+  - exists ghost, L. split; [easy|]. split; [|split; [now destruct M | eapply fewer_held_ok; [exact W | apply incl_filter]]].
+    destruct C. constructor; try assumption. eapply incl_Forall; [apply incl_filter | eassumption].
+  - intros m Hm ?. split; [now apply Hsent | exact (proj1 (Forall_forall _ _) (held_informed _ _ _ _ C) m Hm)].
 Qed.
 
-Lemma begins_running y : up c n = Some y -> Inv (view_with y seen).
+Lemma begins_running y : up c n = Some y -> exists ghost : Ghost, Inv (view_with y seen).
 Proof.
-  intros Hup. destruct (all_servers _ _ _ Hsimulates n) as [H _]. rewrite Hup in H.
-  destruct H as (o & L & ? & ? & ? & ?).
-  exists o, L, (get s (number n)). split; [easy|]. constructor; auto. exact begins.
+  intros Hup. destruct (all_servers _ _ Hsimulates n) as [H _]. rewrite Hup in H. destruct H as (ghost & L & ? & ? & ? & ?).
+  exists ghost, L, (get s (number n)). split; [easy|]. constructor; auto. exact begins.
 Qed.
 
-Lemma step_follows y input z : up c n = Some y -> stopped h0 = stopped seen -> may_come seen (Input_event input) ->
-  step_core c n y h0 input = Some z -> is_followed z.
+Lemma step_follows y input z : up c n = Some y -> saved_snapshot (disk h0) = saved_snapshot (disk now) ->
+  may_come seen (Input_event input) -> step_core c n y h0 input = Some z -> is_followed z.
 Proof.
-  unfold step_core. intros H%begins_running -> Hevent. destruct (stopped seen) eqn:Hstopped; [easy|].
-  pose proof (step_preserves _ _ _ H Hstopped Hevent) as Hstep. destruct (Step _ _ _) as [[]| |]; try easy.
-  intros [= <-].
-  now apply ends_running.
+  unfold step_core. intros [old H]%begins_running Hsame Hevent. pose proof (step_preserves _ _ _ _ H Hevent) as Hstep.
+  destruct (Step _ _ _) as [[]| |]; try easy. intros [= <-]. destruct Hstep as [ghost ?].
+  apply (ends_running ghost); [easy|]. rewrite snapshot_performed, Hsame. exact snapshot_kept.
 Qed.
 
-Lemma flush_follows y : up c n = Some y -> is_followed (put_server c n (Some y) (flush (host_of (server_of c n)))).
+Lemma flush_follows y : up c n = Some y -> is_followed (put_server c n (Some y) (flush now)).
 Proof.
-  intros H%begins_running. apply ends_running. unfold flush. destruct (queue _) as [|[i w] q] eqn:Hq; [easy|].
-  destruct H as (o & L & x & ? & [C X M W]). exists o, L, x. split; [easy|].
-  constructor; [now destruct C | easy | now destruct M|].
-  exact (flush_ok _ _ _ _ _ _ _ _ _ _ _ W _ _ _ Hq).
+  intros [ghost H]%begins_running. pose proof snapshot_kept. unfold flush.
+  destruct (queue _) as [|[i w] q] eqn:Hq; (apply (ends_running ghost); [|now destruct w || easy]); [easy|].
+  destruct H as (L & x & ? & [C X M W]). edestruct (known_write _ _ _ _ _ _ (S match w with PutEntries _ new => length new | _ => 0 end) M Hq) as [Hknown Hkept].
+  exists L, x. split; [easy|]. constructor; [now destruct C | easy | |].
+  - destruct M. constructor; try assumption. eapply installs_later; [eassumption | | exact Hkept]. cbn. rewrite Hq. auto using in_cons.
+  - apply (flush_ok _ _ _ _ _ _ _ _ _ _ W) in Hq. unfold write_wholly in Hq. rewrite <- Hknown in Hq. exact Hq.
 Qed.
 
-Lemma crash_follows y parts : up c n = Some y -> let h := host_of (server_of c n) in
-  is_followed (put_server c n None (Build_host (disk (abandon 0 parts h)) [] [] NoInstallation false (applied_entries h)
-    (outcomes h))).
+Lemma crash_follows y parts : up c n = Some y ->
+  is_followed (put_server c n None (Build_host (disk (abandon 0 parts now)) [] [] NoInstallation (applied_entries now) (outcomes now))).
 Proof.
-  intros (o & L & x & _ & H)%begins_running h. pose proof H as [C _ _ W].
-  destruct (crash_leaves _ _ _ _ _ _ _ _ _ _ _ (disk (abandon 0 parts h)) _ _ _ _ _ (lags_now _ _ _ _ _ H)) as [X ?].
-  - pose proof (zero_not_queued _ _ _ _ _ _ _ _ _ _ _ W) as Hzero. cbn in *. fold h in Hzero |- *.
-    destruct (queue h) as [|[]]; [easy|]. left. eauto.
-  - eapply ends; [exact X | | easy]. exists o. split; [apply C | easy].
+  intros (ghost & H)%begins_running. set (d := disk (abandon 0 parts now)).
+  enough (becomes (applied_entries seen) (outcomes seen) [] (boot (ballot_of d) (log_of d) 0) /\ good_drive d) as [X ?].
+  { eapply ends; [exact X | easy | | easy]. cbn [disk]. unfold d. rewrite snapshot_abandoned. exact snapshot_kept. }
+  exact (crash _ parts H).
 Qed.
 
-Lemma boot_follows options token base bytes y sink : up c n = None -> let h := host_of (server_of c n) in
-  Start n options token (durable_state (disk h) base bytes) (mk_EffectSink []) = Done (Some y, sink) ->
-  is_followed (put_server c n (Some y) (fold_left perform (EffectSink_effects_ sink) h)).
+Lemma boot_follows options token limit bytes y sink : up c n = None -> Options_rules_revision options <> 0%N ->
+  Start n options token (durable_state (disk now) limit bytes) (mk_EffectSink []) = Done (Some y, sink) ->
+  is_followed (put_server c n (Some y) (fold_left perform (EffectSink_effects_ sink) now)).
 Proof.
-  intros Hup h Hstart. destruct (all_servers _ _ _ Hsimulates n) as [H _]. rewrite Hup in H. pose proof begins as X.
-  fold h in H, X.
-  destruct H as (o & Ho & Hplain & Hqueue & Hheld & Hx). rewrite Hx in X.
-  destruct h as [[t v [o' L] snapshot] q waiting].
-  pose proof Hplain as (Horigin & Hsnapshot & Hgood). cbn in Horigin, Hsnapshot, Hgood, Hqueue, Hheld.
-  subst o' snapshot q waiting.
-  pose proof (start_spec n options token t v o L base bytes) as Hspec. cbn [disk] in Hstart. cbv zeta in Hspec.
-  rewrite Hstart in Hspec.
-  destruct (Hspec y eq_refl) as (? & Hview & Heffects). cbn [snd] in Heffects. rewrite Heffects. apply ends_running.
-  rewrite Hview.
-  eexists o, L, _. split; [easy|]. constructor; [now constructor | exact X | now constructor|].
-  constructor; cbn; auto; try easy; try (intros z ->; cbn; auto); rewrite ?size_length; try lia.
-  all: try apply le_n; try now left.
-  intros k Hk. left. now rewrite firstn_all2 by lia.
+  intros Hup Hrevision Hstart. destruct (all_servers _ _ Hsimulates n) as [H _]. rewrite Hup in H. pose proof begins as X.
+  pose proof snapshot_kept as Hsnapshot. destruct H as (Hgood & Hqueue & Hheld & Hinstall & Hx). rewrite Hx in X.
+  pose proof (start_spec n options token (disk now) limit bytes) as Hspec. rewrite Hstart in Hspec.
+  destruct (Hspec y eq_refl) as (? & k & Hk & Hview & Heffects). cbn [snd] in Heffects. rewrite Heffects by easy.
+  assert (Hterm : disk_term s (number n) = saved_term (disk now)) by (unfold disk_term; now rewrite Hx).
+  destruct (started_Inv options _ k bytes _ _ X) as [ghost Hinv]; try easy; try apply Hsnapshot.
+  - cbn. lia.
+  - cbn. rewrite <- Hterm. apply Hsnapshot.
+  - apply (ends_running ghost); [|easy]. rewrite Hview. destruct now. cbn in *. now subst.
+Qed.
+
+(* The invariant of a running node does not mention the snapshot on its disk. *)
+Lemma snapshot_follows y l : up c n = Some y -> keeps_snapshot s n l ->
+  is_followed (put_server c n (Some y) (with_disk now (with_snapshot (disk now) l))).
+Proof.
+  intros (ghost & L & x & ? & [C X M W])%begins_running Hl. apply (ends_running ghost); [|easy].
+  exists L, x. split; [easy|]. constructor; [now destruct C | easy | now destruct M | exact W].
+Qed.
+
+Lemma applied_onto_kept o count : forall K l, applied_onto now K count = Some l -> keeps_snapshot s n (Build_full_log o K) ->
+  keeps_snapshot s n (Build_full_log o l).
+Proof.
+  induction count as [|count IH]; intros K l; cbn [applied_onto]; [now intros [= <-]|].
+  destruct (find _ _) as [[i [e|]]|] eqn:Hfound; try easy. intros Hl [[Ho HK] Hstable]. apply (IH _ _ Hl).
+  apply find_some in Hfound as [Hin Hi%N.eqb_eq]. destruct (all_servers _ _ Hsimulates n) as (_ & Hall & _).
+  apply (proj1 (Forall_forall _ _) Hall) in Hin as (? & k & [= <-] & ? & Hk & (newer & older & ->)%in_split). cbn in *.
+  split; [split; [easy | now apply Forall_snoc]|]. apply (settled_prefix _ _ _ (model_entry i e :: older)) in Hk; [|auto].
+  pose proof (is_regular _ _ Hsimulates) as Hs. destruct (settled_indexed _ _ Hs _ _ Hk) as [Hindex _]. cbn in Hindex.
+  assert (Hsame : lift K = older).
+  { apply prefix_same_length; [eapply (settled_by_length _ _ Hs); eauto using settled_prefix|]; rewrite lift_length;
+      unfold size in *; lia. }
+  cbn [items]. rewrite lift_snoc, Hsame. now replace (S _) with (N.to_nat i) by (unfold size in *; lia).
+Qed.
+
+Lemma installation_follows y p earlier l (empties : bool) : up c n = Some y -> install now = Asked p earlier ->
+  In l (snapshots c) -> end_of l = p -> existsb (is_queued (queue now)) earlier = false ->
+  is_followed (put_server c n (Some y)
+    (if empties then with_install (with_disk now (with_log (with_snapshot (disk now) l) l)) (Installed p)
+     else with_disk now (with_snapshot (disk now) l))).
+Proof.
+  intros Hup Hasked [Hgood [u Hl]]%(proj1 (Forall_forall _ _) (all_snapshots _ _ Hsimulates)) Hend Hearlier.
+  destruct (begins_running _ Hup) as (old & L & x & Hlog & [C X M W]). pose proof (same_installation _ _ _ _ _ M) as Hi.
+  unfold installs in Hi. cbn [view_with v_host v_incoming essence install disk queue] in Hi, W. rewrite Hasked in Hi, W.
+  destruct (is_installing _) eqn:Hinstalling; [|easy]. destruct Hi as (? & t & K & ? & HK & ? & -> & Hqueue).
+  pose proof HK as (_ & _ & _ & Hheard & Hsettled). assert (Hsame : items l = K).
+  { injection Hend as Hsize%Nat2N.inj _. apply lift_injective, prefix_same_length;
+      [apply (settled_by_length _ _ (is_regular _ _ Hsimulates) _ _ _ _ Hl Hsettled)|]; rewrite !lift_length; lia. }
+  assert (keeps_snapshot s n l) by (split; [|rewrite Hsame; apply (settled_later _ _ _ _ _ Hsettled (grows_refl _))]; easy).
+  destruct empties; [|now apply snapshot_follows].
+  apply (ends_running (Build_Ghost first_members covered base (saved_log (disk now)) base_covered)); [|easy].
+  exists L, x. split; [exact Hlog|]. constructor; [now destruct C | easy | | exact W]. destruct M. constructor; try assumption.
+  unfold installs. cbn [view_with v_incoming]. rewrite Hinstalling. split; [easy|]. exists t, K. do 6 (split; [easy|]).
+  apply forallb_forall. intros w Hw. destruct (proj1 (Forall_forall _ _) Hqueue w Hw) as [|Hin]; [easy|].
+  apply not_true_iff_false in Hearlier as []. apply existsb_exists. exists (fst w). split; [easy|].
+  apply existsb_exists. exists w. split; [easy | apply N.eqb_refl].
 Qed.
 
 End Action.
 
-Lemma act_follows s l c n a z : simulates s l c -> no_snapshots c a -> act c n a = Some z -> is_followed s z.
+Lemma act_follows s c n a z : simulates s c -> current_rules c a -> act c n a = Some z -> is_followed s z.
 Proof.
   intros H Ha. unfold act. fold (up c n). set (h := host_of (server_of c n)).
-  destruct (up c n) as [y|] eqn:Hup, a as [options token base bytes|[e now]|position now| |id kept parts now|parts| |];
+  destruct (up c n) as [y|] eqn:Hup, a as [options token base bytes|[e now]|position now| |id kept parts now|parts|i|position empties];
     try easy.
-  - cbn [Input_event]. destruct (report h e) as [h'|] eqn:Hreport; [|easy]. intros Hstep.
-    assert (Hsame : essence h' = essence h /\ may_come (setting := acting s l c n h' H) (essence h') e).
-    { destruct e as [| | | |[id]| | | | | | | | | |[p []]| |]; cbn in Hreport; try easy;
-        try (now injection Hreport as <-).
-      - destruct (is_queued _ _) eqn:Hid; [easy|]. now injection Hreport as <-.
-      - destruct (match install h with Installed _ => _ | _ => _ end); [now injection Hreport as <- | easy].
-      - destruct (match install h with Installed _ => _ | _ => _ end); [now injection Hreport as <- | easy]. }
-    destruct Hsame as [Hsame Hevent]. rewrite Hsame in Hevent.
-    exact (step_follows s l c n h' H y (mk_Input e now) z Hup (f_equal stopped Hsame) Hevent Hstep).
-  - destruct (nth_error _ _) as [m|] eqn:Hm; [|easy]. apply (step_follows s l c n h H); [easy..|]. split; [easy|].
-    split; [|auto].
-    exact (proj1 (Forall_forall _ _) (all_explained _ _ _ H) m (nth_error_In _ _ Hm)).
-  - intros [= <-]. now apply (flush_follows s l c n h H).
+  - cbn [Input_event]. destruct (report h e) as [h'|] eqn:Hreport; [|easy].
+    enough (disk h' = disk h /\ may_come (setting := acting s c n h' H) (essence h) e) as [Hdisk Hevent].
+    { apply (step_follows s c n h' H y (mk_Input e now) z Hup); [now rewrite Hdisk | easy]. }
+    destruct e as [| | | |[id]| | | | | | | |[? ? []]| |[p []]| |]; cbn in Hreport; try easy; try (now injection Hreport as <-).
+    + destruct (is_queued _ _) eqn:Hid; [easy|]. now injection Hreport as <-.
+    + destruct (_ <=? _)%N; [now injection Hreport as <- | easy].
+    + destruct (install h) as [| |q] eqn:Hi; try easy. destruct (LogPosition_eqb p q) eqn:Hq; [|easy].
+      apply LogPosition_eqb_eq in Hq as <-. now injection Hreport as <-.
+    + destruct (install h) eqn:Hi; try easy; injection Hreport as <-; repeat split; cbn; congruence.
+  - destruct (nth_error _ _) as [m|] eqn:Hm; [|easy]. apply (step_follows s c n h H); [easy..|]. split; [easy|].
+    exact (proj1 (Forall_forall _ _) (all_explained _ _ H) m (nth_error_In _ _ Hm)).
+  - intros [= <-]. now apply (flush_follows s c n h H).
   - destruct (_ && _) eqn:Hguard; [|easy]. apply andb_prop in Hguard as [?%N.ltb_lt Hlater].
-    apply (step_follows s l c n _ H); [easy..|]. exists kept, parts. repeat split; [easy|].
+    apply (step_follows s c n _ H); [easy | apply snapshot_abandoned |]. exists kept, parts. repeat split; [easy|].
     apply Forall_forall. intros w Hw. apply N.leb_le. exact (proj1 (forallb_forall _ _) Hlater w Hw).
-  - intros [= <-]. now apply (crash_follows s l c n h H y).
+  - intros [= <-]. now apply (crash_follows s c n h H y).
+  - destruct (applied_onto _ _ _) as [l|] eqn:Hl; [|easy]. intros [= <-].
+    apply (applied_onto_kept s c n h H (origin (saved_snapshot (disk h)))) in Hl; [|apply (snapshot_kept s c n h H)].
+    destruct (snapshot_follows s c n h H y _ Hup Hl) as (t & Ht & []). exists t. split; [easy|]. constructor; try assumption.
+    constructor; [|easy]. apply (is_snapshot_later s); [apply (run_grows founders); [apply H | easy]|].
+    destruct Hl. split; eauto.
+  - destruct (install h) eqn:Hi, (nth_error (snapshots c) position) as [l|] eqn:Hl; try easy.
+    destruct (_ && _) eqn:Hguard; [|easy].
+    intros [= <-]. apply andb_prop in Hguard as [?%LogPosition_eqb_eq ?%negb_true_iff].
+    eapply (installation_follows s c n h H); eauto using nth_error_In.
   - destruct (Start _ _ _ _ _) as [[[y|] sink]| |] eqn:Hstart; try easy. intros [= <-].
-    eapply (boot_follows s l c n h H); eassumption.
+    eapply (boot_follows s c n h H); eassumption.
 Qed.
 
-Lemma later_follows s l c z : simulates s l c -> later_by no_snapshots c z -> is_followed s z.
+Lemma later_follows s c z : simulates s c -> later_by current_rules c z -> is_followed s z.
 Proof.
-  intros H. induction 1 as [|y n a z _ (t & k & ? & Ht) Ha Hz]; [exists s, l; auto using no_step|].
-  destruct (act_follows _ _ _ _ _ _ Ht Ha Hz) as (u & j & ? & ?). exists u, j. eauto using leads_to_trans.
+  intros H. induction 1 as [|y n a z _ (t & ? & Ht) Ha Hz]; [exists s; auto using no_step|].
+  destruct (act_follows _ _ _ _ _ Ht Ha Hz) as (u & ? & ?). exists u. eauto using leads_to_trans.
 Qed.
 
-Lemma new_cluster_simulated nodes : simulates initial [] (new_cluster first nodes).
+Lemma new_cluster_simulated nodes : simulates initial (new_cluster founding nodes).
 Proof.
-  constructor; [constructor | exists initial, 0; repeat constructor | constructor|]. intros n. unfold up.
-  assert (exists o, (o = first \/ o = Configuration_default) /\ server_of (new_cluster first nodes) n = new_server o) as
-    (o & ? & ->).
-  { unfold server_of. cbn. induction nodes; cbn; [|destruct (NodeId_eqb _ _)]; eauto. }
-  split; [|split; constructor]. exists o. repeat split; [easy | constructor].
+  constructor; [apply initial_regular | constructor..|]. intros n. unfold up.
+  assert (exists o, is_origin o /\ server_of (new_cluster founding nodes) n = new_server o) as (o & ? & ->).
+  { unfold server_of, is_origin. cbn. induction nodes; cbn; [|destruct (NodeId_eqb _ _)]; eauto. }
+  repeat split; try easy; now constructor.
 Qed.
 
 End Cluster.

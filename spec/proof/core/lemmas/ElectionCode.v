@@ -14,12 +14,12 @@ Qed.
     Forall (fun b => In b (CandidateState_votes candidacy) \/ b = mk_Vote voter granted) (CandidateState_votes z))).
 Proof. start. run; try apply Forall_insert; auto; apply Forall_forall; auto. Qed.
 
-#[export] Instance tally_spec : Spec Tally (forall x o L, State_log x = plain_log o L -> post (Tally x) (fun r =>
+#[export] Instance tally_spec {ghost : Ghost} : Spec Tally (forall x L, shows (State_log x) L -> post (Tally x) (fun r =>
   r = VoteResult_kWon ->
-  forms_quorum (ConfigurationEntry_configuration (newest_change o L))
+  forms_quorum (ConfigurationEntry_configuration (newest_change L))
     (has_granted (CandidateState_votes (State_candidacy x))))).
 Proof.
-  intros x o L. revert x. start.
+  intros x L. revert x. start.
   match goal with |- context [has_granted ?votes] =>
     pose proof ((fun c vote => quorum_vote c vote (has_granted votes)) : Spec Configuration_QuorumVote _) end.
   run. intros id. run. loop (fun _ : unit => True); [|easy].
@@ -28,15 +28,15 @@ Proof.
 Qed.
 
 Section Code.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
 
-#[export] Instance become_follower_spec : Spec BecomeFollower (forall c leader reason, Inv (view_of c) ->
-  post (BecomeFollower c leader reason) (fun z => let v := view_of c in let w := view_of z in
+#[export] Instance become_follower_spec : Spec BecomeFollower (forall c reason, Inv (view_of c) ->
+  post (BecomeFollower c kNoNode reason) (fun z => let v := view_of c in let w := view_of z in
     v_role w = Role_kFollower /\ v_id w = v_id v /\ v_term w = v_term v /\ v_vote w = v_vote v /\ v_log w = v_log v /\
-      Inv w)).
+    v_leader w = kNoNode /\ Inv w)).
 Proof.
-  start. run; [|know Inv_idle as Hidle; absorb Hidle]; (move (step_down _ Role_kFollower); [exact Hinv | auto]).
+  start. run; [|know Inv_idle as Hidle; absorb Hidle]; (move (step_down _ Role_kFollower kNoNode); [exact Hinv | auto]).
 Qed.
 
 #[export] Instance hand_over_spec : Spec HandOverAndStepDown
@@ -46,61 +46,63 @@ Proof. start. run. ignore. run. Qed.
 #[export] Instance update_term_spec : Spec Core.UpdateTerm (forall c t, Inv (view_of c) -> (v_term (view_of c) < t)%N ->
   post (Core.UpdateTerm c t) (fun z => v_term (view_of z) = t /\ v_id (view_of z) = v_id (view_of c) /\
     Inv (view_of z))).
-Proof. start. run; try lia; (move raise_term; [exact Hinv | assumption]). Qed.
-
-Definition is_request o L (t : N) (r : RequestVote) :=
-  forall v dest, v_log v = plain_log o L -> v_term v = t -> sendable v dest (MessageBody_RequestVote r).
-
-#[export] Instance request_spec : Spec RequestOf (forall x o L, State_log x = plain_log o L ->
-  post (RequestOf x) (is_request o L (State_current_term x))).
 Proof.
-  intros x o L. revert x. start. cbv delta [State_last_log]. cbv beta. run. intros v dest Hlog Hterm o' L'.
-  rewrite Hlog.
-  intros [<- <-]%plain_log_injective _. cbn. destruct (Role_eqb _ _); [easy|]. split; [lia|]. intros ? [= <-].
-  split; [apply size_length | easy].
+  start. run; try lia; lazymatch goal with |- Inv ?w => let inc := normal (v_incoming w) in move (raise_term _ _ inc) end.
+  all: first [exact Hinv | eassumption | match goal with H : is_installing _ = _ |- _ => now rewrite H end].
+Qed.
+
+Definition is_request L (t : N) (r : RequestVote) :=
+  forall v dest, shows (v_log v) L -> v_term v = t -> sendable v dest (MessageBody_RequestVote r).
+
+#[export] Instance request_spec : Spec RequestOf (forall x L, shows (State_log x) L ->
+  post (RequestOf x) (is_request L (State_current_term x))).
+Proof.
+  intros x L. revert x. start. cbv delta [State_last_log]. cbv beta. run.
+  intros v dest Hlog Hterm K <-%(shows_once _ _ _ Hlog) _. exists []. cbn. destruct (Role_eqb _ _); [easy|].
+  repeat split; [lia | apply size_length | easy].
 Qed.
 
 #[export] Instance ask_for_votes_spec : Spec AskForVotes (forall c, Inv (view_of c) ->
   post (AskForVotes c) (stays quiet c)).
-Proof. start. run. quiet_loop. auto. Qed.
+Proof. start. run. quiet_loop. match goal with H : is_request _ _ _ |- _ => now apply H end. Qed.
 
 (* The node may begin to campaign. *)
 Notation is_ready c := (v_role (view_of c) <> Role_kLeader /\ is_configured (v_log (view_of c)) /\
-  v_verified (view_of c) = 0%N).
+  v_verified (view_of c) = 0%N /\ v_incoming (view_of c) = None).
 
 #[export] Instance start_election_spec : Spec StartElection
   (forall c transfer, Inv (view_of c) -> is_ready c -> post (StartElection c transfer) sound).
 Proof. start. run; try lia. move campaign. exact Hinv. Qed.
 
-#[export] Instance become_leader_spec : Spec Core.BecomeLeader (forall c o L, v_log (view_of c) = plain_log o L ->
+#[export] Instance become_leader_spec : Spec Core.BecomeLeader (forall c L, shows (v_log (view_of c)) L ->
   Inv (view_of c) -> v_role (view_of c) = Role_kCandidate ->
-  forms_quorum (ConfigurationEntry_configuration (newest_change o L)) (has_granted (v_votes (view_of c))) ->
+  forms_quorum (ConfigurationEntry_configuration (newest_change L)) (has_granted (v_votes (view_of c))) ->
   post (Core.BecomeLeader c) sound).
-Proof. intros c o L. revert c. start. know Inv_peers as Hpeers. run. move win; [exact Hinv | auto]. Qed.
+Proof. intros c L. revert c. start. know Inv_peers as Hpeers. run. move win; [exact Hinv | auto]. Qed.
 
 #[export] Instance count_votes_spec : Spec CountVotes (forall c, Inv (view_of c) ->
   v_role (view_of c) = Role_kCandidate \/ v_role (view_of c) = Role_kPreCandidate -> post (CountVotes c) sound).
 Proof.
-  start. match goal with H : _ \/ _ |- _ => destruct H; subst end; know Inv_campaigner as Hready; absorb Hready; run;
-    auto.
+  start. match goal with H : _ \/ _ |- _ => destruct H; subst end; know Inv_campaigner as Hready; absorb Hready;
+    know Inv_incoming as Hnone; run; auto.
 Qed.
 
 #[export] Instance start_pre_election_spec : Spec StartPreElection
   (forall c, Inv (view_of c) -> is_ready c -> post (StartPreElection c) sound).
 Proof.
-  start. know Inv_idle as Hidle. absorb Hidle. run; [|auto]. move (step_down _ Role_kPreCandidate); [exact Hinv | auto].
+  start. know Inv_idle as Hidle. absorb Hidle. run; [|auto]. move (step_down _ Role_kPreCandidate); [exact Hinv | right; easy].
 Qed.
 
-#[export] Instance stop_following_spec : Spec StopFollowing (forall c, Inv (view_of c) -> wp (StopFollowing c) (fun z =>
+#[export] Instance stop_following_spec : Spec StopFollowing (forall c, Inv (view_of c) ->
+  is_installing (v_incoming (view_of c)) = false -> wp (StopFollowing c) (fun z =>
   v_role (view_of z) = v_role (view_of c) /\ v_log (view_of z) = v_log (view_of c) /\ v_verified (view_of z) = 0%N /\
-    Inv (view_of z))).
-Proof. start. run. move forget_verified. exact Hinv. Qed.
+  v_incoming (view_of z) = None /\ Inv (view_of z))).
+Proof. start. run. move forget_verified. move (set_incoming _ None); [exact Hinv | auto]. Qed.
 
 #[export] Instance campaign_if_blocking_spec : Spec CampaignIfBlocking
   (forall c request, Inv (view_of c) -> post (CampaignIfBlocking c request) sound).
 Proof.
-  start. run; try discriminate.
-  all: unfold is_configured; cbn; intros [= -> Hnone]; unfold newest_change, last_change in *; cbn [items origin] in *.
+  start. run; try discriminate; apply configured_iff; try assumption; intros Hnone.
   all: rewrite Hnone in *; cbn in *; tauto.
 Qed.
 
@@ -129,7 +131,7 @@ Proof. start. run; move write_ballot; exact Hinv. Qed.
 Proof. start. run. steady_loop. Qed.
 
 #[export] Instance ask_again_spec : Spec AskAgain (forall c voter, Inv (view_of c) -> post (AskAgain c voter) sound).
-Proof. start. run; auto; (move set_votes; [exact Hinv | easy]). Qed.
+Proof. start. run; auto; try (match goal with H : is_request _ _ _ |- _ => now apply H end); (move set_votes; [exact Hinv | easy]). Qed.
 
 #[export] Instance rivalry_spec : Spec SettleRivalry (forall c m request, Inv (view_of c) ->
   post (SettleRivalry c m request) sound).
@@ -142,7 +144,7 @@ Definition asks_for_vote (t : N) (m : Message) (r : RequestVote) := Message_sour
 Lemma reply_sendable v dest t pre granted : (granted = true -> pre = false -> v_vote v = dest /\ dest <> kNoNode) ->
   sendable v dest (MessageBody_RequestVoteReply (mk_RequestVoteReply t pre granted)).
 Proof.
-  intros H o L _ _. split; [easy|]. destruct granted, pre; try easy. intros ? [= <-]. destruct H as [<- ?]; try easy.
+  intros H L _ _. exists []. do 2 (split; [easy|]). destruct granted, pre; try easy. destruct H as [<- ?]; try easy.
   now apply model_vote_some.
 Qed.
 
@@ -157,7 +159,7 @@ Proof.
   all: try solve [intuition congruence].
   all: try match goal with H : _ && NodeId_eqb _ _ = false |- _ =>
          now rewrite N.eqb_refl, (proj2 (NodeId_eqb_eq _ _)) in H end.
-  all: eapply (grant _ _ _ (Message_source m) p) in Hinv; [normalize Hinv; exact Hinv | normalize_goal; eauto;
+  all: eapply (grant _ _ (Message_source m) p) in Hinv; [normalize Hinv; exact Hinv | normalize_goal; try show_log; eauto;
     try easy ..].
   all: intros ->; discriminate.
 Qed.

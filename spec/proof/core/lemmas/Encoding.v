@@ -1,6 +1,6 @@
 (* The model has numbers where the core has node ids and commands. These maps to numbers are injective. *)
 From Coq Require Cantor.
-From Lockstep Require Export Safety.
+From Lockstep Require Export Decisions.
 From Lockstep Require Export Host Execution.
 
 Definition injective {A} (f : A -> nat) := forall a b, f a = f b -> a = b.

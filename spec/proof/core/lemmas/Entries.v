@@ -1,4 +1,4 @@
-(* A log of the core that has not been compacted, as a list of entries and as a log of the model. *)
+(* A log of the core as the list of all its entries, even the compacted ones, and as a log of the model. *)
 From Lockstep Require Export Members.
 
 Definition model_entry (i : nat) (e : full_entry) :=
@@ -9,9 +9,6 @@ Fixpoint lift_after (i : nat) (L : list full_entry) : entries :=
   match L with [] => [] | e :: later => lift_after (S i) later ++ [model_entry (S i) e] end.
 Notation lift := (lift_after 0).
 
-Definition plain_log (o : Configuration) (L : list full_entry) :=
-  mk_Log (mk_LogPosition 0 0) (map meta L) (mk_ConfigurationEntry 0 o :: changes_after 0 L).
-Definition newest_change o L := last_change (Build_full_log o L).
 Definition slice (i n : nat) (L : list full_entry) := firstn n (skipn i L).
 
 Definition good_entry (e : full_entry) :=
@@ -127,45 +124,160 @@ Qed.
 Lemma attach_length metas changes : forall i, length (attach i metas changes) = length metas.
 Proof. induction metas; cbn; auto. Qed.
 
-Lemma plain_log_injective o L o' L' : plain_log o L = plain_log o' L' -> o = o' /\ L = L'.
+(** * The end of a list of entries *)
+
+Definition term_of (K : list full_entry) := last (map (fun e => EntryMeta_term (meta e)) K) 0%N.
+Definition position (K : list full_entry) := mk_LogPosition (size K) (term_of K).
+Definition change_of o K := last (changes_after 0 K) (mk_ConfigurationEntry 0 o).
+
+Lemma term_of_lift K : N.to_nat (term_of K) = last_term (lift K).
+Proof. destruct K using rev_ind; [easy|]. unfold term_of. rewrite map_app, lift_snoc. cbn [map]. now rewrite last_last. Qed.
+
+Lemma change_of_app o a b : change_of o (a ++ b) = last (changes_after (size a) b) (change_of o a).
+Proof. unfold change_of. now rewrite changes_app, last_app. Qed.
+
+Lemma change_of_bound o K : (ConfigurationEntry_index (change_of o K) <= size K)%N.
 Proof.
-  intros [= Hmetas -> Hchanges]. split; [easy|].
-  rewrite <- (attach_same L _ 0 (change_at_entry L 0)), <- (attach_same L' _ 0 (change_at_entry L' 0)). congruence.
+  unfold change_of. pose proof (changes_bounds K 0) as H. destruct (changes_after 0 K) as [|c l _] using rev_ind; [cbn; lia|].
+  rewrite last_last. now apply Forall_app in H as [_ []%Forall_inv].
 Qed.
 
-(* A write or a message that has the configurations of its entries stands for these entries. *)
-Lemma attach_slice o L (i : N) n test : (forall c, i < ConfigurationEntry_index c <= i + n -> test c = true) ->
-  attach i (map meta (slice i n L)) (filter test (Log_configurations_ (plain_log o L))) = slice i n L.
-Proof.
-  intros Htest. apply attach_same. intros j e [Hj He]%nth_error_firstn. rewrite nth_error_skipn in He.
-  rewrite <- (change_at_entry L 0 _ _ He). replace (0 + N.of_nat (i + j))%N with (i + N.of_nat j)%N by lia.
-  transitivity (change_at (i + N.of_nat j + 1) (Log_configurations_ (plain_log o L))); unfold change_at.
-  - f_equal. induction (Log_configurations_ _) as [|c l IH]; [easy|]. cbn [filter find].
-    destruct (N.eqb_spec (ConfigurationEntry_index c) (i + N.of_nat j + 1)) as [Hc|Hc].
-    + rewrite Htest by lia. cbn. now rewrite Hc, N.eqb_refl.
-    + apply N.eqb_neq in Hc. destruct (test c); cbn; now rewrite ?Hc.
-  - cbn [plain_log Log_configurations_ find ConfigurationEntry_index]. destruct (N.eqb_spec 0 (i + N.of_nat j + 1));
-      [lia | easy].
-Qed.
+Lemma lift_prefix K L : lift K << lift L -> K = firstn (length K) L.
+Proof. intros H. apply lift_injective. now rewrite <- up_to_lift, <- (lift_length K 0), up_to_length by auto using lift_indexed. Qed.
 
-(* The log has the founders' configuration, or a later one. A node that has just joined has neither. *)
-Definition is_configured (l : Log) := Log_configurations_ l <> [mk_ConfigurationEntry 0 Configuration_default].
+Lemma holds_position K L : lift K << lift L -> holds (lift L) (size K) (term_of K) = true.
+Proof. rewrite size_length, term_of_lift, <- (lift_length K 0). apply prefix_holds, lift_indexed. Qed.
 
-Lemma configured_app o L more : is_configured (plain_log o L) -> is_configured (plain_log o (L ++ more)).
-Proof.
-  unfold is_configured. cbn. rewrite changes_app. intros H [= -> [Hnone _]%app_eq_nil]. now rewrite Hnone in H.
-Qed.
+Class Founded := { founding : Configuration; founding_well_formed : well_formed founding }.
 
-Lemma newest_change_agrees founding o L : well_formed founding -> o = founding \/ o = Configuration_default ->
-  Forall good_entry L -> is_configured (plain_log o L) -> let c := newest_change o L in
-  well_formed (ConfigurationEntry_configuration c) /\
+(* A log begins with the founders' configuration, or with none if its node has joined later. *)
+Definition is_origin {founded : Founded} o := o = founding \/ o = Configuration_default.
+Definition describes {founded : Founded} p c K := p = position K /\ exists o, is_origin o /\ c = change_of o K.
+
+Lemma change_agrees {founded : Founded} o L : is_origin o -> Forall good_entry L -> let c := change_of o L in
+  c <> mk_ConfigurationEntry 0 Configuration_default -> well_formed (ConfigurationEntry_configuration c) /\
   last_config (model_config founding) (lift L) =
   (N.to_nat (ConfigurationEntry_index c), model_config (ConfigurationEntry_configuration c)).
 Proof.
-  intros Hfounding Ho. unfold newest_change, last_change, is_configured.
-  cbn [items origin plain_log Log_configurations_].
+  intros Ho. pose proof founding_well_formed. unfold change_of.
   induction L as [|e L IH] using rev_ind; [now destruct Ho as [-> | ->]|]. intros [HL He%Forall_inv]%Forall_app.
   rewrite changes_app, lift_snoc. unfold good_entry in He. cbn [changes_after last_config model_entry change index].
   destruct (members e); cbn [app option_map]; [|rewrite app_nil_r; auto]. rewrite last_last. intros _. split; [easy|].
   f_equal. unfold size. cbn [ConfigurationEntry_index]. lia.
 Qed.
+
+(** * The core's log *)
+
+(* What the proof knows beyond the core's State. It changes only when a snapshot is taken or installed. *)
+Class Ghost := {
+  first_members : Configuration;  (* The configuration before the first entry. *)
+  covered : list full_entry;      (* The entries of the core's snapshot. *)
+  base : N;                       (* The log is compacted up to this index. *)
+  shadow : full_log;              (* The log on the disk before an installation that the core has not heard of. *)
+  base_covered : base <= length covered }.
+
+Section Logs.
+Context {ghost : Ghost}.
+
+Definition fits L := exists K, L = covered ++ K.
+Definition newest_change L := change_of first_members L.
+Definition core_log (L : list full_entry) :=
+  mk_Log (mk_LogPosition base (term_of (firstn base covered))) (map meta (skipn base L))
+    (change_of first_members (firstn base covered) :: changes_after base (skipn base L)).
+Definition shows (l : Log) L := l = core_log L /\ fits L.
+
+Lemma fits_bounds L : fits L -> base <= length covered <= length L.
+Proof. intros [K ->]. pose proof base_covered. rewrite app_length. lia. Qed.
+
+Lemma fits_first L k : fits L -> k <= length covered -> firstn k covered = firstn k L.
+Proof. intros [K ->] ?. rewrite firstn_app. replace (k - _) with 0 by lia. now rewrite app_nil_r. Qed.
+
+Lemma fits_app L more : fits L -> fits (L ++ more).
+Proof. intros [K ->]. exists (K ++ more). now rewrite app_assoc. Qed.
+
+Lemma fits_firstn L k : fits L -> length covered <= k -> fits (firstn k L).
+Proof. intros [K ->] ?. rewrite firstn_app, firstn_all2 by easy. now eexists. Qed.
+
+Lemma size_base L : fits L -> size (firstn base L) = base.
+Proof. intros ?%fits_bounds. unfold size. rewrite firstn_length. lia. Qed.
+
+Lemma core_log_compacted L : fits L -> core_log L = compacted base (Build_full_log first_members L).
+Proof.
+  intros H. unfold core_log. rewrite (fits_first L base H base_covered). rewrite <- (size_base L H) at 1. reflexivity.
+Qed.
+
+Lemma shows_once l L K : shows l L -> shows l K -> L = K.
+Proof.
+  intros [-> HL] [[= Hmetas Hchanges] HK]. rewrite <- (firstn_skipn base L), <- (firstn_skipn base K).
+  rewrite <- (fits_first L), <- (fits_first K) by auto using base_covered. f_equal.
+  rewrite <- (attach_same (skipn _ L) _ base (change_at_entry _ base)),
+    <- (attach_same (skipn _ K) _ base (change_at_entry _ base)). congruence.
+Qed.
+
+Lemma core_log_app L more : base <= length L -> core_log (L ++ more) =
+  mk_Log (Log_base_ (core_log L)) (Log_entries_ (core_log L) ++ map meta more)
+    (Log_configurations_ (core_log L) ++ changes_after (size L) more).
+Proof.
+  intros. unfold core_log. rewrite skipn_app. replace (base - length L) with 0 by lia. rewrite map_app, changes_app.
+  cbn. do 4 f_equal. unfold size. rewrite skipn_length. lia.
+Qed.
+
+Lemma last_configuration L d : fits L -> last (Log_configurations_ (core_log L)) d = newest_change L.
+Proof.
+  intros H. unfold newest_change. rewrite <- (firstn_skipn base L) at 2.
+  rewrite change_of_app, size_base, <- fits_first by auto using base_covered. apply (last_app [_]).
+Qed.
+
+Lemma first_configuration : (ConfigurationEntry_index (change_of first_members (firstn base covered)) <= base)%N.
+Proof. rewrite <- (size_base covered) at 2; [apply change_of_bound | exists []; now rewrite app_nil_r]. Qed.
+
+(* The configurations up to index k come first. *)
+Lemma split_configurations L (k : N) : base <= k <= length L -> let kept := Log_configurations_ (core_log (firstn k L)) in
+  Log_configurations_ (core_log L) = kept ++ changes_after k (skipn k L) /\
+  Forall (fun c => ConfigurationEntry_index c <= k)%N kept /\
+  Forall (fun c => k < ConfigurationEntry_index c)%N (changes_after k (skipn k L)).
+Proof.
+  intros Hk. assert (Hsize : size (firstn k L) = k) by (unfold size; rewrite firstn_length; lia). repeat split.
+  - rewrite <- (firstn_skipn k L) at 1. now rewrite core_log_app, Hsize by (unfold size in *; lia).
+  - pose proof first_configuration. constructor; [lia|]. eapply Forall_impl, changes_bounds. cbv beta. unfold size in *.
+    rewrite skipn_length. lia.
+  - eapply Forall_impl, changes_bounds. cbv beta. lia.
+Qed.
+
+(* A write or a message that has the configurations of its entries stands for these entries. *)
+Lemma attach_slice L (i : N) n test : (base <= i)%N ->
+  (forall c, i < ConfigurationEntry_index c <= i + n -> test c = true) ->
+  attach i (map meta (slice i n L)) (filter test (Log_configurations_ (core_log L))) = slice i n L.
+Proof.
+  intros Hi Htest. apply attach_same. intros j e [Hj He]%nth_error_firstn. rewrite nth_error_skipn in He.
+  replace (i + j) with (base + (i - base + j)) in He by lia. rewrite <- nth_error_skipn in He.
+  rewrite <- (change_at_entry _ base _ _ He). replace (base + N.of_nat _)%N with (i + N.of_nat j)%N by lia.
+  transitivity (change_at (i + N.of_nat j + 1) (Log_configurations_ (core_log L))); unfold change_at.
+  - f_equal. induction (Log_configurations_ _) as [|c l IH]; [easy|]. cbn [filter find].
+    destruct (N.eqb_spec (ConfigurationEntry_index c) (i + N.of_nat j + 1)) as [Hc|Hc].
+    + rewrite Htest by lia. cbn. now rewrite Hc, N.eqb_refl.
+    + apply N.eqb_neq in Hc. destruct (test c); cbn; now rewrite ?Hc.
+  - cbn [core_log Log_configurations_ find]. pose proof first_configuration. now rewrite (proj2 (N.eqb_neq _ _)) by lia.
+Qed.
+
+(* The log has the founders' configuration, or a later one. A node that has just joined has neither. *)
+Definition is_configured (l : Log) := Log_configurations_ l <> [mk_ConfigurationEntry 0 Configuration_default].
+
+Lemma configured_iff L : fits L ->
+  is_configured (core_log L) <-> newest_change L <> mk_ConfigurationEntry 0 Configuration_default.
+Proof.
+  intros H. rewrite <- (last_configuration L ConfigurationEntry_default H). apply not_iff_compat. split; [now intros ->|].
+  cbn [core_log Log_configurations_]. pose proof (changes_bounds (skipn base L) base) as Hbounds.
+  destruct (changes_after _ _) as [|c l _] using rev_ind; [cbn; congruence|]. rewrite app_comm_cons, last_last. intros ->.
+  apply Forall_app in Hbounds as [_ Hlast%Forall_inv]. cbn in Hlast. lia.
+Qed.
+
+Lemma configured_app L more : fits L -> is_configured (core_log L) -> is_configured (core_log (L ++ more)).
+Proof.
+  intros ?%fits_bounds. unfold is_configured. rewrite core_log_app by lia. cbn. intros Hold [= Hfirst [Hnone _]%app_eq_nil].
+  now rewrite Hfirst, Hnone in Hold.
+Qed.
+
+End Logs.
+
+#[export] Hint Resolve fits_app : core.

@@ -78,6 +78,9 @@ Proof. destruct a, b. unfold NodeId_eqb. cbn. rewrite andb_true_iff, !N.eqb_eq. 
 Lemma NodeId_eqb_neq a b : NodeId_eqb a b = false <-> a <> b.
 Proof. now rewrite <- NodeId_eqb_eq, not_true_iff_false. Qed.
 
+Lemma LogPosition_eqb_eq a b : LogPosition_eqb a b = true <-> a = b.
+Proof. destruct a, b. unfold LogPosition_eqb. cbn. rewrite andb_true_iff, !N.eqb_eq. intuition congruence. Qed.
+
 Lemma Role_eqb_eq a b : Role_eqb a b = true -> a = b.
 Proof. now destruct a, b. Qed.
 
@@ -119,6 +122,8 @@ Ltac absorb H :=
   | effect_Reason_eqb _ _ = false => apply Reason_eqb_neq in H; absorb H
   | has_value (Some _) = _ => first [discriminate H | clear H]
   | has_value None = _ => first [discriminate H | clear H]
+  | has_value ?o = false => try (is_var o; destruct o; [discriminate H | clear H])
+  | LogPosition_eqb _ _ = true => apply LogPosition_eqb_eq in H
   | Some _ = Some _ => injection H as H; absorb H
   | ?a = _ => tryif is_var a then try subst a else idtac
   | match ?a with _ => _ end => tryif is_var a then (destruct a; absorb H) else idtac

@@ -9,9 +9,9 @@ Proof. start. run. unfold size, carried. now rewrite attach_length. Qed.
   (forall r i, post (ConfigurationOf r i) (fun c => change_at i (AppendEntries_configurations r) = Some c)).
 Proof. start. run. unfold change_at. erewrite find_if_finds by assumption. reflexivity. Qed.
 
-#[export] Instance owes_spec : Spec Owes (forall x o L, State_log x = plain_log o L ->
+#[export] Instance owes_spec {ghost : Ghost} : Spec Owes (forall x L, shows (State_log x) L ->
   post (Owes x) (fun owes : bool => if owes then True else (size L <= Storage_issued_index (State_storage x))%N)).
-Proof. intros x o L. revert x. start. run. destruct (_ || _) eqn:H; [easy | now absorb H]. Qed.
+Proof. intros x L. revert x. start. run. destruct (_ || _) eqn:Howes; [easy | now absorb Howes]. Qed.
 
 Lemma carried_at r (next : N) : let i := LogPosition_index (AppendEntries_previous r) in (i < next)%N ->
   (next - i - 1 < size (AppendEntries_entries r))%N ->
@@ -37,26 +37,33 @@ Proof.
     destruct b; [now rewrite !app_nil_r in * | unfold size in Hsize; cbn [length] in Hsize; lia].
 Qed.
 
+(* The message m is from the leader of term t, and that is another node. *)
+Definition is_from_leader s (t : N) (id : NodeId) (m : Message) :=
+  Message_source m <> id /\ Message_source m <> kNoNode /\ led s t (number (Message_source m)).
+Notation from_leader c m := (is_from_leader before (v_term (view_of c)) (v_id (view_of c)) m).
+
 Section Code.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
 
 #[export] Instance accept_spec : Spec Accept (forall c leader i, Inv (view_of c) -> (i <= v_verified (view_of c))%N ->
   post (Accept c leader i) (stays quiet c)).
-Proof. start. run. intros ? ? _ _. split; [easy|]. intros ? [= <-]. cbn. lia. Qed.
+Proof. start. run. intros ? _ _. exists []. repeat split; cbn; lia. Qed.
 
-#[export] Instance accept_leader_spec : Spec AcceptLeader (forall c m, Inv (view_of c) ->
-  post (AcceptLeader c m) (fun r : bool * _ =>
-  let v := view_of c in let w := view_of (snd r) in
-  if fst r then v_role w = Role_kFollower /\ v_id w = v_id v /\ v_term w = v_term v /\ Inv w.[v_failing :=
-    false] else Inv w)).
-Proof. start. run. Qed.
+#[export] Instance accept_leader_spec : Spec AcceptLeader (forall c m, Inv (view_of c) -> from_leader c m ->
+  post (AcceptLeader c m) (fun r : bool * _ => let v := view_of c in let w := view_of (snd r) in
+    fst r = true /\ v_role w = Role_kFollower /\ v_id w = v_id v /\ v_term w = v_term v /\
+    Inv w.[v_failing := v_failing w && is_installing (v_incoming w)])).
+Proof.
+  unfold is_from_leader. start. know (sole_leader _ (Message_source m)) as Hsole. destruct Hsole as [? Hsole]. run.
+  match goal with H : _ || _ = true |- _ => apply orb_prop in H as [H|H]; absorb H end; tauto.
+Qed.
 
-#[export] Instance heartbeat_spec : Spec ReceiveHeartbeat (forall c m r, Inv (view_of c) ->
+#[export] Instance heartbeat_spec : Spec ReceiveHeartbeat (forall c m r, Inv (view_of c) -> from_leader c m ->
   In (Build_message (number (Message_source m)) (v_term (view_of c))
         (Model.Heartbeat (number (v_id (view_of c))) (Heartbeat_commit_index r) 0)) Net ->
           post (ReceiveHeartbeat c m r) sound).
-Proof. start. run. move commit_by_heartbeat; [restore | eassumption]. Qed.
+Proof. start. run; [know heartbeat_in_log as Hwithin; lia | move commit_by_heartbeat; [restore | eassumption]]. Qed.
 
 Definition offers (t : N) (m : Message) (r : AppendEntries) := Forall good_entry (carried r) /\
   let p := AppendEntries_previous r in
@@ -64,17 +71,17 @@ Definition offers (t : N) (m : Message) (r : AppendEntries) := Forall good_entry
         (lift_after (LogPosition_index p) (carried r)) (AppendEntries_commit_index r))) Net.
 
 (* The model takes a request in one step, which the truncation only begins. The step leaves the entries K. *)
-Definition follows_to o K (k commit verified : N) (v : view) :=
-  v.[v_log := plain_log o K].[v_commit := commit].[v_verified := verified].[v_failing := true]
+Definition follows_to K (k commit verified : N) (v : view) :=
+  v.[v_log := core_log K].[v_commit := commit].[v_verified := verified].[v_failing := true]
    .[v_durable := N.min (v_durable v) k].[v_issued := N.min (v_issued v) k].[v_writes := map (lowered k) (v_writes v)].
 
-Lemma truncate_log c (k : N) o L K commit verified : v_log (view_of c) = plain_log o L -> (k < size L)%N ->
-  (k <= size K)%N ->
+Lemma truncate_log c (k : N) L K commit verified : shows (v_log (view_of c)) L -> (k < size L)%N ->
+  (k <= size K)%N -> fits K -> is_installing (v_incoming (view_of c)) = false ->
   Inv (view_of c).[v_failing := false] ->
-  (forall v, steady (view_of c) v -> Inv v -> Inv (follows_to o K k commit verified v)) ->
+  (forall v, steady (view_of c) v -> Inv v -> Inv (follows_to K k commit verified v)) ->
   post (TruncateLog c k) (fun z => let v := view_of c in let w := view_of z in
-    steady v.[v_log := plain_log o (firstn k L)] w /\
-    Inv w.[v_log := plain_log o K].[v_commit := commit].[v_verified := verified].[v_failing := true]).
+    steady v.[v_log := core_log (firstn k L)] w /\
+    Inv w.[v_log := core_log K].[v_commit := commit].[v_verified := verified].[v_failing := true]).
 Proof.
   revert c. start. match goal with H : forall v : view, _ |- _ => rename H into Hfollows end. run; try lia.
   all: lazymatch goal with |- wp (for_each (indexes ?l) ?c ?body ?rest) ?P =>
@@ -83,16 +90,16 @@ Proof.
            apply (for_each_element (lowered k) PendingLogWrite_default put l body P); [reflexivity|] end end; cbv beta;
              run.
   all: know Inv_bounds as Hbounds; apply Hfollows in Hinv; [|now conclude]; unfold follows_to in Hinv; normalize Hinv.
-  all: eapply write_entries with (n := 0%N) (f := true) in Hinv; [|reflexivity | assumption | normalize_goal;
+  all: eapply write_entries with (n := 0%N) (f := true) in Hinv; [|show_log | assumption | assumption | normalize_goal;
     easy || lia ..].
   all: normalize Hinv; rewrite N.add_0_r in Hinv; destruct Hbounds as [_ Hissued]; rewrite Hissued in * by easy.
   all: rewrite (N.min_r (size L)), ?N.min_id in * by lia; exact Hinv.
 Qed.
 
-Lemma follow_request v o L m r (next k : N) : Inv v -> v_log v = plain_log o L -> v_role v = Role_kFollower ->
-  offers (v_term v) m r ->
+Lemma follow_request v L m r (next k : N) : Inv v -> shows (v_log v) L -> v_role v = Role_kFollower ->
+  is_installing (v_incoming v) = false -> offers (v_term v) m r ->
   let p := AppendEntries_previous r in let i := LogPosition_index p in let agreed := (i + size (carried r))%N in
-  holds (lift L) i (LogPosition_term p) = true -> (i < next <= agreed + 1)%N ->
+  holds (lift L) i (LogPosition_term p) = true -> (i < next)%N ->
   (forall j e, (i + N.of_nat j + 1 < next)%N -> nth_error (carried r) j = Some e ->
     holds (lift L) (S (i + j)) (EntryMeta_term (meta e)) = true) ->
   match nth_error (carried r) (next - i - 1)%N with
@@ -101,77 +108,81 @@ Lemma follow_request v o L m r (next k : N) : Inv v -> v_log v = plain_log o L -
     holds (lift L) next (EntryMeta_term (meta e)) = false
   end ->
   let new := skipn (next - i - 1)%N (carried r) in
-  Inv (follows_to o (firstn k L ++ new) k (N.max (v_commit v) (N.min (AppendEntries_commit_index r) agreed))
+  Inv (follows_to (firstn k L ++ new) k (N.max (v_commit v) (N.min (AppendEntries_commit_index r) agreed))
     (N.max (v_verified v) agreed) v)
         .[v_failing := if new then v_failing v else true].
 Proof.
-  intros H Hlog Hrole [Hgood Hm] p i agreed Hholds Hnext Hold Hnew new. fold p i in Hm.
+  intros H Hlog Hrole Hidle [Hgood Hm] p i agreed Hholds Hnext Hold Hnew new. fold p i in Hm.
   set (old := firstn (next - i - 1)%N (carried r)).
   assert (Hsplit : carried r = old ++ new) by (symmetry; apply firstn_skipn). cbv zeta in Hm. rewrite Hsplit in Hm.
-  apply (follow_leader v o L _ i (LogPosition_term p) _ k old new H Hlog Hrole) in Hm; auto.
+  apply (follow_leader v L _ i (LogPosition_term p) _ k old new H Hlog Hrole) in Hm; auto.
   - cbv zeta in Hm. rewrite <- Hsplit in Hm. destruct v. unfold follows_to. normalize Hm. normalize_goal. exact Hm.
   - now apply Forall_skipn.
   - intros j e []%nth_error_firstn. apply Hold; [lia | easy].
   - unfold new. destruct (nth_error _ _) as [e|] eqn:He; [|now rewrite skipn_all2 by now apply nth_error_None].
-    rewrite (skipn_next _ _ _ He). destruct Hnew as (? & ? & ? & ?). unfold old, agreed, size in *.
+    rewrite (skipn_next _ _ _ He). assert ((next - i - 1)%N < length (carried r)) by (apply nth_error_Some; congruence).
+    destruct Hnew as (? & ? & ? & ?). unfold old, agreed, size in *.
     rewrite firstn_length.
     replace (S k) with (N.to_nat next) by lia. repeat split; auto; lia.
 Qed.
 
-Lemma cut_nothing_of v o L : Inv v -> v_log v = plain_log o L ->
+Lemma cut_nothing_of v L : Inv v -> shows (v_log v) L ->
   N.min (v_durable v) (size L) = v_durable v /\ N.min (v_issued v) (size L) = v_issued v /\
     map (lowered (size L)) (v_writes v) = v_writes v.
 Proof.
-  intros H Hlog. destruct (Inv_at _ _ _ H Hlog) as [x [_ _ _ W]].
-  now injection (cut_nothing _ _ _ _ _ _ _ _ _ _ _ W (size L) (proj2 (proj1 (Inv_bounds _ _ _ H Hlog)))).
+  intros H Hlog. destruct (Inv_at _ _ H Hlog) as [x [_ _ _ W]].
+  now injection (cut_nothing _ _ _ _ _ _ _ _ _ _ W (size L) (proj2 (proj1 (Inv_bounds _ _ H Hlog)))).
 Qed.
 
 (* Appends the request's entries from index [next] on. *)
-Ltac append_loop r o L next :=
+Ltac append_loop r L next :=
   lazymatch goal with |- wp (repeat_until_exit (?c, _) _) _ =>
     loop (fun s : Context * N => let i := LogPosition_index (AppendEntries_previous r) in
       (next <= snd s <= i + size (carried r) + 1)%N /\
-      inert (view_of c).[v_log := plain_log o (L ++ slice (next - i - 1)%N (snd s - next)%N (carried r))]
+      inert (view_of c).[v_log := core_log (L ++ slice (next - i - 1)%N (snd s - next)%N (carried r))]
         (view_of (fst s)))
   end.
 
-#[export] Instance append_new_spec : Spec AppendNew (forall c m r first o L, v_log (view_of c) = plain_log o L ->
+#[export] Instance append_new_spec : Spec AppendNew (forall c m r first L, shows (v_log (view_of c)) L ->
   let v := view_of c in let p := AppendEntries_previous r in let agreed := (LogPosition_index p + size (carried r))%N in
-  Inv v.[v_failing := false] -> v_role v = Role_kFollower -> offers (v_term v) m r ->
-  holds (lift L) (LogPosition_index p) (LogPosition_term p) = true -> first = (LogPosition_index p + 1)%N ->
+  Inv v.[v_failing := false] -> v_role v = Role_kFollower -> is_installing (v_incoming v) = false ->
+  offers (v_term v) m r -> holds (lift L) (LogPosition_index p) (LogPosition_term p) = true ->
+  first = (N.max (LogPosition_index p) base + 1)%N ->
   post (AppendNew c m r first) (fun result : bool * _ => let w := view_of (snd result) in
-    if fst result then
-      v_commit w = v_commit v /\ v_verified w = v_verified v /\ (agreed <= size (Log_entries_ (v_log w)))%N /\
-      Inv (ahead (N.max (v_commit v) (N.min (AppendEntries_commit_index r) agreed)) (N.max (v_verified v) agreed) false
-        (snd result))
-    else Inv w)).
+    fst result = true /\ v_commit w = v_commit v /\ v_verified w = v_verified v /\
+    (agreed <= base + size (Log_entries_ (v_log w)))%N /\
+    Inv (ahead (N.max (v_commit v) (N.min (AppendEntries_commit_index r) agreed)) (N.max (v_verified v) agreed) false
+      (snd result)))).
 Proof.
-  intros c m r first o L. revert c. cbv zeta. start. set (i := LogPosition_index (AppendEntries_previous r)) in *.
+  intros c m r first L. revert c. cbv zeta. start. set (i := LogPosition_index (AppendEntries_previous r)) in *.
   match goal with H : offers _ _ _ |- _ => rename H into Hoffers end.
   match goal with H : holds _ _ _ = true |- _ => pose proof H as [Hwithin _]%holds_lift; rename H into Hprevious end.
+  pose proof (proj2 (request_agrees _ L _ _ _ _ _ Hinv ltac:(show_log) (proj2 Hoffers))) as Hagrees. cbn [v_commit] in Hagrees.
+  know Inv_applied as Hbase. destruct Hbase as [_ Hbase]. pose proof (fits_bounds L ltac:(eassumption)) as Hfits. fold i in Hagrees.
   run.
-  apply post_weaken with (P := fun next : N => (i < next <= i + size (carried r) + 1)%N /\ (next <= size L + 1)%N /\
+  apply post_weaken with (P := fun next : N => (N.max i base < next)%N /\ (next <= size L + 1)%N /\
     (forall j e, (i + N.of_nat j + 1 < next)%N -> nth_error (carried r) j = Some e ->
       holds (lift L) (S (i + j)) (EntryMeta_term (meta e)) = true) /\
     forall e, nth_error (carried r) (next - i - 1)%N = Some e -> holds (lift L) next (EntryMeta_term (meta e)) = false).
-  { loop (fun next : N => (i < next <= i + size (carried r) + 1)%N /\ (next <= size L + 1)%N /\
+  { loop (fun next : N => (N.max i base < next)%N /\ (next <= size L + 1)%N /\
       forall j e, (i + N.of_nat j + 1 < next)%N -> nth_error (carried r) j = Some e ->
         holds (lift L) (S (i + j)) (EntryMeta_term (meta e)) = true).
-    all: fold i; try match goal with H : term_is _ _ _ |- _ => erewrite holds_value_iff in * by exact H end;
-      try (unfold size; lia).
-    all: try lia.
+    all: fold i; try match goal with H : term_is _ _ _ |- _ => 
+      erewrite holds_value_iff, (proj2 (N.leb_le base _)) in * by (exact H || lia); cbn [andb] in * end.
+    all: try (unfold size; lia).
+    - intros j e ? ?. apply Hagrees; [easy | lia].
     - match goal with H : holds _ _ _ = true |- _ => apply holds_lift in H end. unfold size. lia.
     - intros j e Hj He. match goal with H : (?s - i - 1 < _)%N |- _ => apply carried_at in H as Hat;
-        [fold i in Hat | easy];
+        [fold i in Hat | fold i; lia];
         destruct (Nat.eq_dec j (s - i - 1)%N) as [->|]; [replace (S _) with (N.to_nat s) by lia | match goal with H :
           forall j e, _ |- _ => apply H; [lia | easy] end] end.
       rewrite Hat in He. now injection He as <-.
-    - intros e. unfold i. rewrite carried_at by assumption. now intros [= <-].
+    - intros e. unfold i. rewrite carried_at by (assumption || lia). now intros [= <-].
     - intros e He. match type of He with nth_error ?l ?n = _ => assert (n < length l) by (apply nth_error_Some;
         congruence) end. unfold size in *. lia. }
   intros next (Hnext & Hreach & Hold & Hconflict).
-  assert (Hfollows := fun v k H Hlog Hrole Hoffers =>
-    follow_request v o L m r next k H Hlog Hrole Hoffers Hprevious Hnext Hold).
+  assert (Hfollows := fun v k H Hlog Hrole Hidle Hoffers =>
+    follow_request v L m r next k H Hlog Hrole Hidle Hoffers Hprevious ltac:(lia) Hold).
   cbv zeta in Hfollows. fold i in Hfollows. clear Hold. set (n := (next - i - 1)%N) in *.
   assert (Hstep : forall K j e, (next <= j)%N -> nth_error (carried r) (j - i - 1)%N = Some e ->
      (K ++ slice n (j - next)%N (carried r)) ++ [e] = K ++ slice n (j + 1 - next)%N (carried r)).
@@ -183,30 +194,34 @@ Proof.
   assert (Hsize : size (skipn n (carried r)) = (size (carried r) - n)%N) by (unfold size; rewrite skipn_length; lia).
   assert (Hkept : size (firstn (next - 1)%N L) = (next - 1)%N) by (unfold size in *; rewrite firstn_length; lia).
   destruct (nth_error (carried r) n) as [e|] eqn:He.
-  2: { apply nth_error_None in He. run; try (unfold size in *; lia); [cbn; rewrite size_map; unfold size in *; lia|].
-       know cut_nothing_of as Hcut. eapply Hfollows in Hinv; [|reflexivity.. | assumption | reflexivity].
+  2: { apply nth_error_None in He. run; try (unfold size in *; lia); [log_fields; rewrite log_size by easy; unfold size in *; lia|].
+       know cut_nothing_of as Hcut. eapply Hfollows in Hinv; [|show_log | reflexivity | assumption | assumption | reflexivity].
        unfold follows_to in Hinv. normalize Hinv.
        destruct Hcut as (Hdurable & Hissued & Hwrites).
        now rewrite Hdurable, Hissued, Hwrites, skipn_all2, size_length, firstn_all, app_nil_r in Hinv. }
   specialize (Hconflict e eq_refl). assert (n < length (carried r)) by (apply nth_error_Some; congruence).
+  lazymatch type of Hagrees with context [_ <= N.to_nat ?commit] => assert (commit < next)%N end.
+  { apply N.nle_gt. intros ?. rewrite <- not_true_iff_false in Hconflict. apply Hconflict.
+    replace (N.to_nat next) with (S (i + n)) by lia. apply Hagrees; [easy | lia]. }
+  assert (fits (firstn (next - 1)%N L)) by (apply fits_firstn; [easy | unfold size in *; lia]).
   rewrite (skipn_next _ _ _ He) in Hfollows. cbv iota in Hfollows. rewrite <- (skipn_next _ _ _ He) in Hfollows.
-  pose proof ((fun c k => truncate_log c k o L (firstn (next - 1)%N L ++ skipn n (carried r))
+  pose proof ((fun c k => truncate_log c k L (firstn (next - 1)%N L ++ skipn n (carried r))
     ltac:(with_Inv ltac:(fun H => lazymatch type of H with Inv ?v => let c := normal (v_commit v) in
        exact (N.max c (N.min (AppendEntries_commit_index r) (i + size (carried r)))) end))
     ltac:(with_Inv ltac:(fun H => lazymatch type of H with Inv ?v => let c := normal (v_verified v) in
        exact (N.max c (i + size (carried r))) end))) : Spec TruncateLog _).
   run; try (unfold size in *; rewrite ?app_length; lia).
   1: { intros []. normalize_goal. assume. assume.
-       pose proof (Hfollows _ (next - 1)%N Hinv eq_refl eq_refl Hoffers) as Hnew. unfold follows_to in *.
+       pose proof (Hfollows _ (next - 1)%N Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers) as Hnew. unfold follows_to in *.
        normalize Hnew. normalize_goal.
        apply Hnew. repeat split; auto; lia. }
   2: know cut_nothing_of as Hcut; destruct Hcut as (Hdurable & Hissued & Hwrites).
-  2: pose proof (Hfollows _ (size L) Hinv eq_refl eq_refl Hoffers ltac:(repeat split; auto; lia)) as Hnew.
+  2: pose proof (Hfollows _ (size L) Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers ltac:(repeat split; auto; lia)) as Hnew.
   2: clear Hinv; rename Hnew into Hinv; unfold follows_to in Hinv; normalize Hinv; rewrite Hdurable, Hissued, Hwrites,
     size_length, firstn_all in Hinv.
-  all: lazymatch type of Hinv with context [plain_log _ (?K ++ _)] => append_loop r o K next end; fold i; try lia.
+  all: lazymatch type of Hinv with context [core_log (?K ++ _)] => append_loop r K next end; fold i; try lia.
   all: try (rewrite N.sub_diag; apply f_equal, eq_sym, app_nil_r).
-  all: try (fold n; rewrite Hall by lia; first [exact Hinv | log_fields; rewrite size_map, size_app; lia]).
+  all: try (fold n; rewrite Hall by lia; first [exact Hinv | log_fields; rewrite log_size, size_app by auto; lia]).
   all: apply f_equal, Hstep; [easy|]; unfold i; rewrite carried_at by (assumption || lia); do 2 f_equal; try assumption.
   all: lazymatch goal with |- change_at ?j _ = None =>
     pose proof (carried_at r j ltac:(lia) ltac:(assumption)) as Hentry end.

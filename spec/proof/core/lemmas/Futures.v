@@ -78,3 +78,14 @@ Proof.
   - intros z ->. apply H. destruct (queue h) as [|[]]; [easy|]. left. eauto.
   - eapply sure_shortened; [|eassumption]. now rewrite firstn_skipn.
 Qed.
+
+Definition is_ballot (w : N * write) := match snd w with PutBallot _ _ => true | _ => false end.
+
+Lemma ballots_only d q l id z : forallb is_ballot q = true -> future id (with_log d l) q z ->
+  exists y, future id d q y /\ z = with_log y l.
+Proof.
+  revert d. induction q as [|[i [t v|]] later IH]; intros d0; [now exists d0 | | easy].
+  intros Hq [[Hid [parts ->]]|Hz].
+  - exists (write_partly parts (PutBallot t v) d0). split; [left; eauto | now destruct parts].
+  - destruct (IH (write_wholly (PutBallot t v) d0) Hq Hz) as (y & ? & ?). exists y. split; [now right | easy].
+Qed.

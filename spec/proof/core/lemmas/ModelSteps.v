@@ -2,17 +2,15 @@
 From Lockstep Require Export Futures.
 
 (* The action is node [self]'s, and begins in the state [before] of the model. *)
-Class Setting := {
-  founding : Configuration; self : NodeId; before : state; host_before : host;
-  settled_before : entries;  (* This log contains every entry that any node has applied so far. *)
-  founding_well_formed : well_formed founding;
-  before_reachable : reachable all_guards (model_config founding) before }.
+Class Setting {founded : Founded} := {
+  self : NodeId; before : state; host_before : host; before_regular : regular (model_config founding) before }.
 
-Definition applied_from (l : entries) (A : list (N * option full_entry)) :=
-  Forall (fun a : N * _ => exists e, snd a = Some e /\ In (model_entry (fst a) e) l) A.
+(* Each of the entries A that node n has applied is in a log that is committed for good. *)
+Definition applied_from s n (A : list (N * option full_entry)) := Forall (fun a : N * _ =>
+  exists e k, snd a = Some e /\ good_entry e /\ stable s n k /\ In (model_entry (fst a) e) k) A.
 
-Lemma applied_from_longer l k A : applied_from l A -> l << k -> applied_from k A.
-Proof. intros H Hk. revert H. apply Forall_impl. intros a (e & ? & ?). eauto using prefix_in. Qed.
+Lemma applied_from_later s z n A : applied_from s n A -> grows s z -> applied_from z n A.
+Proof. intros H Hz. revert H. apply Forall_impl. intros a (e & k & ? & ? & ? & ?). eauto 7 using stable_later. Qed.
 
 Section History.
 Variable founders : configuration.
@@ -95,54 +93,64 @@ Lemma keeps_pop j k t l D u e Q : above j ((u, e) :: Q) = false -> j <= k -> kee
 Proof. intros Hj Hk. pose proof (above_lower j k ((u, e) :: Q) Hk). cbn [keeps]. intuition congruence. Qed.
 
 Section Node.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting}.
 Notation founders := (model_config founding).
 Notation me := (number self).
 
 (* Steps of this node alone can turn it into x, with the messages [net] sent. The entries A and outcomes O are true. *)
-Definition becomes A O (net : list message) (x : node) := exists s l,
-  leads_to all_guards founders before s /\ get s me = x /\ (forall j, j <> me -> get s j = get before j) /\
-  incl (net ++ network before) (network s) /\
-  settled_before << l /\ was founders s (fun y => committed_log y = l) /\ applied_from l A /\
-    outcomes_true founders s O.
+Record arrives (s : state) A O (net : list message) (x : node) := {
+  reached_later : leads_to all_guards founders before s;
+  reached_regular : regular founders s;
+  reached_node : get s me = x;
+  reached_others : forall j, j <> me -> get s j = get before j;
+  reached_network : incl net (network s);
+  reached_applied : applied_from s me A;
+  reached_outcomes : outcomes_true founders s O }.
+Definition becomes A O net x := exists s, arrives s A O net x.
 
 Variables (A : list (N * option full_entry)) (O : list effect_Outcome).
 Notation becomes' := (becomes A O).
 
-Lemma reached s : leads_to all_guards founders before s -> reachable all_guards founders s.
-Proof. apply leads_to_trans, before_reachable. Qed.
+Lemma reached_grows s net x : arrives s A O net x -> grows before s.
+Proof. intros H. apply (run_grows founders); [apply before_regular | apply H]. Qed.
 
-Lemma becomes_by a net x y : becomes' net x ->
-  (forall s, incl (net ++ network before) (network s) -> node_step all_guards founders s me x a = Ok y) ->
+Lemma arrives_by s a net x y : arrives s A O net x -> forgets_commit a -> node_step all_guards founders s me x a = Ok y ->
   becomes' (match a with Transmit m => m :: net | _ => net end) y.
 Proof.
-  intros (s & l & Hs & Hx & Hothers & Hnet & Hl & Hwas & HA & HO) Hstep.
+  intros [Hs [Hreachable Htimely] Hx Hothers Hnet HA HO] Ha Hstep.
   eassert (Hz : Model.step all_guards founders s me a = Ok _) by (unfold Model.step; now rewrite Hx, Hstep).
-  match type of Hz with _ = Ok ?r => set (z := r) in *; exists z, l end.
+  match type of Hz with _ = Ok ?r => set (z := r) in *; exists z end.
   assert (leads_to all_guards founders s z) by (econstructor; [constructor | exact Hz]).
-  repeat split; eauto using leads_to_trans, was_later, outcomes_true_later.
+  constructor; eauto using leads_to_trans, outcomes_true_later, applied_from_later, step_grows.
+  - split; [eapply leads_to_trans | eapply step_timely]; eassumption.
   - unfold get. cbn [z nodes]. now rewrite lookup_update, Nat.eqb_refl.
   - intros j Hj. rewrite <- Hothers by easy. unfold get at 1. cbn [z nodes]. rewrite lookup_update.
     now destruct (Nat.eqb_spec me j) as [<-|].
   - destruct a; try exact Hnet. apply incl_cons; [now left | now apply incl_tl].
 Qed.
 
-Lemma becomes_fewer net more x : becomes' more x -> incl net more -> becomes' net x.
+Lemma becomes_by a net x y : becomes' net x ->
+  (forall s, incl (net ++ network before) (network s) -> node_step all_guards founders s me x a = Ok y) ->
+  forgets_commit a -> becomes' (match a with Transmit m => m :: net | _ => net end) y.
 Proof.
-  intros (s & l & ? & ? & ? & Hnet & ?) ?. exists s, l. repeat (split; [easy|]). split; [|easy].
-  eapply incl_tran; [|exact Hnet]. auto using incl_app_app, incl_refl.
+  intros [s Hs] Hstep Ha. apply (arrives_by s a net x y Hs Ha), Hstep, incl_app; [apply Hs | apply (reached_grows _ _ _ Hs)].
 Qed.
 
-Lemma becomes_after a net x y : becomes' net x -> (forall s, node_step all_guards founders s me x a = Ok y) ->
-  becomes' net y.
+Lemma becomes_fewer net more x : becomes' more x -> incl net more -> becomes' net x.
+Proof. intros [s []] ?. exists s. constructor; eauto using incl_tran. Qed.
+
+Lemma becomes_after a net x y : becomes' net x ->
+  match a with Crash (S _) => False | _ => forall s, node_step all_guards founders s me x a = Ok y end -> becomes' net y.
 Proof.
-  intros H Hstep. eapply becomes_fewer; [now apply (becomes_by a net x y)|]. destruct a; auto using incl_refl, incl_tl.
+  intros H Hstep. eapply becomes_fewer; [apply (becomes_by a net x y H)|];
+    destruct a as [| | | | | | | | | | | | | | | | |[]|]; cbn [forgets_commit]; auto using incl_refl, incl_tl; easy.
 Qed.
 
 Lemma becomes_receiving from b net x y : becomes' net x -> In (Build_message from (term x) b) (net ++ network before) ->
   receive all_guards me x from b = Ok y -> becomes' net y.
 Proof.
-  intros H Hm Hy. apply (becomes_by (Model.Receive (Build_message from (term x) b)) net x y H). intros s Hs.
+  intros H Hm Hy. apply (becomes_by (Model.Receive (Build_message from (term x) b)) net x y H); [|easy].
+  intros s Hs.
   cbn [node_step]. do 2 (apply guard_holds; [now apply contains_true, Hs + apply Nat.eqb_refl|]). exact Hy.
 Qed.
 
@@ -153,7 +161,7 @@ Proof. intros H Hb. apply (becomes_after (Model.Send b) net x _ H). intros. cbn 
 Lemma becomes_transmitting m net x : becomes' net x -> In m (outbox x) -> awaits m <= stamp (disk_ballot x) ->
   becomes' (m :: net) x.
 Proof.
-  intros H Hm Hstamp. apply (becomes_by (Transmit m) net x x H). intros s _. unfold awaits, stamp in Hstamp.
+  intros H Hm Hstamp. apply (becomes_by (Transmit m) net x x H); [|easy]. intros s _. unfold awaits, stamp in Hstamp.
   pose proof (has_voted_bound (ballot_vote (disk_ballot x))). allow; [now apply contains_true | apply Nat.leb_le; lia|].
   destruct (Model.content m); try easy. destruct (Nat.eqb_spec (message_term m) (ballot_term (disk_ballot x))); [|easy].
   destruct (ballot_vote _); cbn [has_voted] in *; [now apply negb_true_iff, equal_false | lia].
@@ -161,30 +169,75 @@ Qed.
 
 (* These facts follow from the model's own invariant. *)
 Lemma becomes_facts net x : becomes' net x -> commit x <= length (log x) /\
-  (role x = Leader -> config x = last_config founders (log x) /\ 2 * term x <= stamp (disk_ballot x)).
+  (role x = Leader -> config x = last_config founders (log x) /\ 2 * term x <= stamp (disk_ballot x) /\ 0 < term x).
 Proof.
-  intros (s & _ & (H & N & R)%reached%reachable_related & <- & _). split.
-  - destruct (commit_sound _ _ _ _ _ _ (all_nodes _ _ _ _ R me)) as (p & ?%prefix_length & ? & _). lia.
-  - intros Hrole. destruct (all_leaders _ _ _ _ R me Hrole) as [[start Helected] _ Hconfig _ _ _]. split; [easy|].
-    destruct (all_elections _ _ _ (abstract_invariant _ _ _ _ R) _ _ _ Helected) as [_ _ Hfloor _ _].
-    now rewrite (all_abstract _ _ _ _ R) in Hfloor.
+  intros [s [_ Hs <- _ _ _ _]]. split; [|now apply node_facts].
+  destruct (commit_settled _ _ Hs me) as [_ <-]. apply prefix_length, up_to_prefix.
 Qed.
 
-Lemma becomes_applying net x new : becomes' net x -> applied_from (committed_log x) new -> becomes (new ++ A) O net x.
+(* The node's committed log, and what its peers have told it, are parts of one log. *)
+Lemma becomes_settled net x t k : becomes' net x -> settled before t k ->
+  (length k <= commit x -> k << log x) /\ (commit x <= length k -> committed_log x << k) /\
+  (holds (log x) (length k) (last_term k) = true -> k << log x).
 Proof.
-  intros (s & l & Hs & Hx & Hothers & Hnet & Hl & Hwas & HA & HO) Hnew. pose proof Hwas as (y & j & Hy & Hys & Hj).
-  destruct (commits_agree founders y s j me Hy Hys) as [Hlonger|Hshorter]; rewrite Hj, Hx in *.
-  - exists s, (committed_log x). repeat split; auto; [chain | | apply Forall_app; split;
-      [easy | now apply (applied_from_longer l)]].
-    exists s, me. rewrite Hx. auto using reached, no_step.
-  - exists s, l. repeat split; auto. apply Forall_app. split; [eapply applied_from_longer|]; eassumption.
+  intros [s H] Hk. pose proof H as [_ Hs <- _ _ _ _]. destruct (commit_settled _ _ Hs me) as [Hcommit <-].
+  apply (settled_later _ s _ t) in Hk; eauto using reached_grows. repeat split; eauto using settled_held, settled_by_length.
+  intros ?. apply (prefix_trans _ (committed_log (get s me))); [eauto using settled_by_length | apply up_to_prefix].
+Qed.
+
+Lemma becomes_terms net x : becomes' net x -> disk_term before me <= ballot_term (disk_ballot x) <= term x.
+Proof. intros [s H]. pose proof H as [_ Hs <- _ _ _ _]. split; [apply (reached_grows _ _ _ H) | apply (node_facts _ _ Hs me)]. Qed.
+
+Lemma is_settled_true s t k : regular founders s -> settled s t k -> k <> [] -> is_settled s t k = true.
+Proof.
+  intros Hs Hk Hsome. pose proof (settled_indexed _ _ Hs _ _ Hk). destruct Hk as [|(d & Hd & Ht & Hk)]; [easy|].
+  apply existsb_exists. exists d. split; [easy|]. apply andb_true_intro. split; [now apply Nat.leb_le | apply equal_true].
+  rewrite indexed_last by easy. apply up_to_length; [|easy]. apply (settled_indexed _ _ Hs t). right. eauto.
+Qed.
+
+Lemma becomes_trusting net x k : becomes' net x -> settled before (term x) k -> installing x = None ->
+  holds (log x) (last_index k) (last_term k) = true -> exists v,
+  becomes' net x.[role := Follower].[commit := max (commit x) (last_index k)].[verified := max (verified x) v] /\
+  forall j, led before (term x) j -> v = last_index k.
+Proof.
+  intros [s H] Hk Hidle Hholds. pose proof (reached_grows _ _ _ H) as Hgrows. destruct k as [|e k].
+  { exists 0. split; [|easy]. apply (arrives_by s StepDown _ _ _ H I). cbn [last_index]. now rewrite !Nat.max_0_r. }
+  exists (if has_had_leader s (term x) then last_index (e :: k) else 0). split.
+  - apply (arrives_by s (Restore (e :: k)) _ _ _ H I). allow; [|now rewrite Hidle | now rewrite Hholds].
+    apply is_settled_true; [apply H | eauto using settled_later | easy].
+  - intros j (d & ?%Hgrows & ?%Nat.eqb_eq & _). now rewrite (proj2 (existsb_exists _ _) : _ -> has_had_leader _ _ = true) by eauto.
+Qed.
+
+Lemma becomes_installing net x k : becomes' net x -> settled before (term x) k -> installing x = None -> k <> [] ->
+  holds (log x) (last_index k) (last_term k) = false -> becomes' net x.[role := Follower].[installing := Some (term x, k)].
+Proof.
+  intros [s H] Hk Hidle ? Hholds. apply (arrives_by s (Restore k) _ _ _ H I). allow; [|now rewrite Hidle | now rewrite Hholds].
+  apply is_settled_true; [apply H | eauto using settled_later, reached_grows | easy].
+Qed.
+
+Lemma becomes_installed net x t k : becomes' net x -> installing x = Some (t, k) -> t <= disk_term before me ->
+  verified x <= length k /\
+  becomes' net x.[installing := None].[log := k].[disk_log := k].[log_queue := []].[commit := last_index k].[verified := 0].
+Proof.
+  intros H Hk Ht. pose proof (becomes_terms _ _ H). split.
+  - destruct H as [s [_ Hs <- _ _ _ _]]. eapply node_facts; eassumption.
+  - apply (becomes_after FinishInstall _ _ _ H). intros s. cbn [node_step]. rewrite Hk. allow. apply Nat.leb_le. lia.
+Qed.
+
+Lemma becomes_applying net x new : becomes' net x -> term x <= ballot_term (disk_ballot x) ->
+  Forall (fun a : N * _ => exists e, snd a = Some e /\ good_entry e /\ In (model_entry (fst a) e) (committed_log x)) new ->
+  becomes (new ++ A) O net x.
+Proof.
+  intros [s [? Hs <- ? ? ? ?]] Hterm Hnew. exists s. constructor; auto. apply Forall_app. split; [|easy]. revert Hnew.
+  apply Forall_impl. intros a (e & ? & ? & ?). exists e, (committed_log (get s me)). repeat split; auto.
+  eapply settled_later; [eapply commit_settled, Hs | apply grows_refl | exact Hterm].
 Qed.
 
 Lemma becomes_reporting net x o : becomes' net x -> has_committed (effect_Outcome_index o) (effect_Outcome_term o) x ->
   becomes A (o :: O) net x.
 Proof.
-  intros (s & l & Hs & Hx & ? & ? & ? & ? & ? & ?) Ho. exists s, l. repeat split; auto. constructor; [|easy].
-  exists s, me. rewrite Hx. auto using reached, no_step.
+  intros [s [? Hs <- ? ? ? ?]] Ho. exists s. constructor; auto. constructor; [|easy].
+  exists s, me. split; [apply Hs | auto using no_step].
 Qed.
 
 (* The model writes ballots until one with the property P is on its disk. *)

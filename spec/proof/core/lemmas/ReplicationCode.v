@@ -1,29 +1,9 @@
 (* The specifications of the functions with which a leader writes and sends its entries, and runs its rounds. *)
 From Lockstep Require Export ActionCode.
 
-Notation matches p := (fun q => Progress_match_index q = Progress_match_index p).
-
-#[export] Instance become_probe_spec : Spec BecomeProbe (forall p next, post (BecomeProbe p next) (matches p)).
+#[export] Instance installing_spec : Spec Installing
+  (forall x, post (Installing x) (fun b => b = is_installing (State_incoming x))).
 Proof. start. run. Qed.
-
-#[export] Instance become_replicate_spec : Spec BecomeReplicate (forall p, post (BecomeReplicate p) (matches p)).
-Proof. start. run. Qed.
-
-#[export] Instance become_snapshot_spec : Spec BecomeSnapshot (forall p s, wp (BecomeSnapshot p s) (matches p)).
-Proof. start. run. Qed.
-
-#[export] Instance record_sent_spec : Spec RecordSent (forall p i bytes, post (RecordSent p i bytes) (matches p)).
-Proof. start. run. Qed.
-
-#[export] Instance record_offset_spec : Spec RecordSnapshotOffset
-  (forall p options offset, wp (RecordSnapshotOffset p options offset) (matches p)).
-Proof. start. run. Qed.
-
-#[export] Instance record_match_spec : Spec RecordMatch (forall p i,
-  post (RecordMatch p i) (fun r => Progress_match_index (snd r) = N.max (Progress_match_index p) i)).
-Proof.
-  intros p i. start. run; [lia|]. loop (fun s : Progress * N => Progress_match_index (fst s) = i); same_match; lia.
-Qed.
 
 #[export] Instance find_peer_spec : Spec FindPeer (forall peers id, wp (FindPeer peers id) (fun r =>
   match r with Some i => (i < size peers)%N /\ Peer_id (element Peer_default peers i) = id | None => True end)).
@@ -34,7 +14,7 @@ Lemma filter_snoc {A} (test : A -> bool) l a :
   filter test (l ++ [a]) = if test a then filter test l ++ [a] else filter test l.
 Proof. rewrite filter_app. cbn. destruct (test a); [easy | apply app_nil_r]. Qed.
 
-Lemma page_grows L (first i : N) m : entry_is L i m -> (first < i)%N ->
+Lemma page_grows {ghost : Ghost} L (first i : N) m : entry_is L i m -> (first < i)%N ->
   map meta (slice first (i - 1 - first)%N L) ++ [m] = map meta (slice first (i + 1 - 1 - first)%N L) /\ (i <= size L)%N.
 Proof.
   intros (e & _ & He & ->) Hi. assert (i - 1 < length L) by (apply nth_error_Some; congruence).
@@ -45,14 +25,39 @@ Proof.
 Qed.
 
 Section Code.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
 
-#[export] Instance write_log_spec : Spec WriteLog (forall c k j f, Inv (ahead k j f c) ->
-  post (WriteLog c) (fun z => steady (view_of c) (view_of z) /\ Inv (ahead k j false z))).
+Ltac still_good := intros ? ? ? (? & ? & ?); unfold peer_ok in *; peer_fields; repeat split; auto; exact no_snapshot_ok.
+
+#[export] Instance become_probe_spec : Spec BecomeProbe (forall p next, post (BecomeProbe p next) (as_good p)).
+Proof. start. run. still_good. Qed.
+
+#[export] Instance become_replicate_spec : Spec BecomeReplicate (forall p, post (BecomeReplicate p) (as_good p)).
+Proof. start. run. still_good. Qed.
+
+#[export] Instance record_sent_spec : Spec RecordSent (forall p i bytes, post (RecordSent p i bytes) (as_good p)).
+Proof. start. run; still_good. Qed.
+
+#[export] Instance record_offset_spec : Spec RecordSnapshotOffset (forall p options offset,
+  wp (RecordSnapshotOffset p options offset) (fun q => as_good p q /\ Progress_recently_active q = Progress_recently_active p)).
+Proof. start. run; still_good. Qed.
+
+#[export] Instance record_match_spec : Spec RecordMatch (forall p i, post (RecordMatch p i) (fun r =>
+  as_good (set_Progress_match_index (N.max (Progress_match_index p) i) p) (snd r))).
 Proof.
-  start. know Inv_bounds as Hbounds. run; change (Log_base_index (plain_log o L)) with 0%N in *; rewrite N.max_0_r in *.
-  { move (set_failing _ false); [exact Hinv|]. intros _ ? ? [_ <-]%plain_log_injective. lia. }
+  intros p i. start. run; [rewrite N.max_l by easy; still_good|]. rewrite (N.max_r (Progress_match_index p) i) by lia.
+ 
+  loop (fun s : Progress * N => as_good (set_Progress_match_index i p) (fst s)); first [assumption | still_good].
+Qed.
+
+
+#[export] Instance write_log_spec : Spec WriteLog (forall c k j f, Inv (ahead k j f c) ->
+  is_installing (v_incoming (view_of c)) = false -> post (WriteLog c) (fun z => steady (view_of c) (view_of z) /\ Inv (ahead k j false z))).
+Proof.
+  start. know Inv_bounds as Hbounds. know Inv_applied as Hbase.
+  run; change (Log_base_index (core_log L)) with base in *; rewrite N.max_l in * by lia.
+  { move (set_failing _ false); [exact Hinv|]. same_log. lia. }
   match goal with |- context [mk_effect_AppendLog ?id (?first + 1)] => rename id into write;
     rename first into issued end.
   loop (fun s : effect_AppendLog * N => (issued < snd s <= size L + 1)%N /\
@@ -65,30 +70,43 @@ Proof.
     set (test := fun c => (issued + 1 <=? ConfigurationEntry_index c)%N). set (page := map meta _).
     loop_over (fun past w => w = mk_effect_AppendLog write (issued + 1) page (filter test past)).
     1, 2: rewrite filter_snoc; destruct (test a) eqn:Htest; unfold test in Htest; absorb Htest; easy || lia.
-    cbn [effect_AppendLog_write_id]. unfold page. rewrite N.add_sub, attach_slice by (intros; apply N.leb_le; lia).
+    cbn [effect_AppendLog_write_id]. unfold page. rewrite N.add_sub, attach_slice by first [lia | intros; apply N.leb_le; lia].
     eapply write_entries with (n := (size L - issued)%N) (f := false) in Hinv;
-      [|reflexivity | assumption | normalize_goal; lia ..].
+      [|show_log | assumption | assumption | normalize_goal; lia ..].
     normalize Hinv. replace (issued + (size L - issued))%N with (size L) in Hinv by lia. exact Hinv.
 Qed.
 
 #[export] Instance retry_spec : Spec RetryWrites (forall c, Inv (view_of c) ->
-  post (RetryWrites c) (fun z => steady (view_of c) (view_of z) /\ Inv (view_of z).[v_failing := false])).
-Proof. start. run. Qed.
-
-(* The function gets a copy of a peer, and keeps its id and its match index. *)
-Notation serves c p := (fun z q =>
-  quiet (view_of c) (view_of z) /\ Peer_id q = Peer_id p /\
-  Progress_match_index (Peer_progress q) = Progress_match_index (Peer_progress p) /\ Inv (view_of z)).
-
-#[export] Instance send_chunk_spec : Spec SendChunk
-  (forall c p, Inv (view_of c) -> post (SendChunk c p) (fun r => serves c p (fst r) (snd r))).
-Proof. start. run. Qed.
-
-#[export] Instance send_page_spec : Spec SendPage (forall c p i t final o L, v_log (view_of c) = plain_log o L ->
-  Inv (view_of c) -> leads c -> holds (lift L) (i : N) (t : N) = true ->
-  post (SendPage c p (mk_LogPosition i t) final) (fun r => serves c p (fst r) (snd r))).
+  post (RetryWrites c) (fun z => steady (view_of c) (view_of z) /\ 
+    Inv (view_of z).[v_failing := v_failing (view_of z) && is_installing (v_incoming (view_of z))])).
 Proof.
-  intros c p i t final o L. revert c. start. run. change (LogPosition_index (mk_LogPosition i t)) with i in *.
+  start. run; try match goal with H : is_installing _ = _ |- _ => rewrite H end; cbn [content IncomingSnapshot_installing IncomingSnapshot_default];
+    rewrite ?andb_true_r, ?andb_false_r; restore.
+Qed.
+
+(* The function gets a copy of a peer, and returns the changed peer q. *)
+Notation is_peer c p := (peer_ok before (v_term (view_of c)) p).
+Notation serves c z q := (quiet (view_of c) (view_of z) /\ is_peer c q /\ Inv (view_of z)).
+
+#[export] Instance send_chunk_spec : Spec SendChunk (forall c p, Inv (view_of c) -> leads c -> is_peer c p ->
+  Progress_recently_active (Peer_progress p) = true -> post (SendChunk c p) (fun r => serves c (fst r) (snd r))).
+Proof.
+  start. run. match goal with H : peer_ok _ _ _ |- _ => destruct H as (_ & [k Hk] & Hheard) end.
+  intros K [_ HK] Hgood. exists (firstn k covered). pose proof (fits_first K (min k (length covered)) HK ltac:(lia)) as Hsame.
+  rewrite <- firstn_firstn, firstn_all in Hsame. split; [|split; [now apply Hheard|]].
+  - split; [exact Hk|]. rewrite Hsame. now apply Forall_firstn.
+  - split; [easy|]. exists (min k (length covered)). split; [lia | now rewrite Hsame].
+Qed.
+
+#[export] Instance start_snapshot_spec : Spec StartSnapshot (forall c p, Inv (view_of c) -> leads c -> is_peer c p ->
+  post (StartSnapshot c p) (fun r => serves c (snd (fst r)) (snd r))).
+Proof. start. know Inv_snapshot as Hsnapshot. run. Qed.
+
+#[export] Instance send_page_spec : Spec SendPage (forall c p i t final L, shows (v_log (view_of c)) L ->
+  Inv (view_of c) -> leads c -> is_peer c p -> (base <= i)%N -> holds (lift L) (i : N) (t : N) = true ->
+  post (SendPage c p (mk_LogPosition i t) final) (fun r => serves c (fst r) (snd r))).
+Proof.
+  intros c p i t final L. revert c. start. run. change (LogPosition_index (mk_LogPosition i t)) with i in *.
   match goal with |- context [set_AppendEntries_commit_index ?k] => rename k into known end.
   match goal with H : holds _ _ _ = true |- _ => pose proof H as [Hwithin _]%holds_lift end.
   loop (fun s : AppendEntries * N * N => (i < snd s <= final + 1)%N /\ (snd s <= size L + 1)%N /\
@@ -103,32 +121,35 @@ Proof.
     loop_over (fun past r => r = mk_AppendEntries (mk_LogPosition i t) known page (filter test past)).
     + rewrite filter_snoc. unfold test. now rewrite (proj2 (N.ltb_lt _ _)), (proj2 (N.leb_le _ _)).
     + rewrite filter_snoc. unfold test. match goal with H : _ && _ = false |- _ => now rewrite H end.
-    + intros ? ? [<- <-]%plain_log_injective Hgood. unfold well_made, model_body, carried, page.
+    + unfold sendable. normalize_goal. same_log. intros Hgood. exists []. unfold well_made, model_body, carried, page.
       cbn [AppendEntries_previous AppendEntries_entries AppendEntries_configurations AppendEntries_commit_index
         LogPosition_index LogPosition_term].
-      rewrite attach_slice by (intros; apply andb_true_intro; split; [apply N.ltb_lt | apply N.leb_le]; lia).
-      split; [now apply Forall_firstn, Forall_skipn|]. intros ? [= <-]. repeat split; auto. exists (final - i)%N.
+      rewrite attach_slice by first [easy | intros; apply andb_true_intro; split; [apply N.ltb_lt | apply N.leb_le]; lia].
+      split; [now apply Forall_firstn, Forall_skipn|]. repeat split; auto. exists (final - i)%N.
       split; [unfold size in *; lia | easy].
 Qed.
 
-#[export] Instance send_append_spec : Spec SendAppend (forall c p even_empty, Inv (view_of c) -> leads c ->
-  post (SendAppend c p even_empty) (fun r => serves c p (snd (fst r)) (snd r))).
-Proof. start. run; auto using term_is_content. Qed.
+#[export] Instance send_append_spec : Spec SendAppend (forall c p even_empty, Inv (view_of c) -> leads c -> is_peer c p ->
+  post (SendAppend c p even_empty) (fun r => serves c (snd (fst r)) (snd r))).
+Proof. start. run; eauto using term_is_content, term_is_kept. Qed.
 
 #[export] Instance resend_chunk_spec : Spec ResendChunkIfStalled
-  (forall c p, Inv (view_of c) -> post (ResendChunkIfStalled c p) (fun r => serves c p (fst r) (snd r))).
+  (forall c p, Inv (view_of c) -> leads c -> is_peer c p -> Progress_recently_active (Peer_progress p) = true ->
+   post (ResendChunkIfStalled c p) (fun r => serves c (fst r) (snd r))).
 Proof. start. run. Qed.
 
 #[export] Instance ask_whether_arrived_spec : Spec AskWhetherArrived
-  (forall c p, Inv (view_of c) -> leads c -> post (AskWhetherArrived c p) (fun r => serves c p (fst r) (snd r))).
-Proof. start. run; auto using term_is_content. Qed.
+  (forall c p, Inv (view_of c) -> leads c -> is_peer c p ->
+   post (AskWhetherArrived c p) (fun r => serves c (fst r) (snd r))).
+Proof. start. run; eauto using term_is_content, term_is_kept. Qed.
 
 Ltac serving_loop :=
   lazymatch goal with |- wp (repeat_until_exit (?c, ?p) _) _ => loop (fun s : Context * Peer =>
-    serves c p (fst s) (snd s)) end.
+    serves c (fst s) (snd s)) end.
 
 #[export] Instance send_news_spec : Spec SendNews
-  (forall c p, Inv (view_of c) -> leads c -> post (SendNews c p) (fun r => serves c p (fst r) (snd r))).
+  (forall c p, Inv (view_of c) -> leads c -> is_peer c p ->
+   post (SendNews c p) (fun r => serves c (fst r) (snd r))).
 Proof. start. run. serving_loop. Qed.
 
 #[export] Instance broadcast_spec : Spec BroadcastAppend
@@ -136,11 +157,11 @@ Proof. start. run. serving_loop. Qed.
 Proof. start. run. steady_loop. Qed.
 
 #[export] Instance reconcile_spec : Spec ReconcilePeers (forall config id i peers,
-  post (ReconcilePeers config id i peers) (fun next => forall t : N, Forall (peer_ok Net t) peers ->
-    Forall (peer_ok Net t) next)).
+  post (ReconcilePeers config id i peers) (fun next => forall t : N, Forall (peer_ok before t) peers ->
+    Forall (peer_ok before t) next)).
 Proof.
   intros config id i peers. start. run.
-  loop (fun next => forall t : N, Forall (peer_ok Net t) peers -> Forall (peer_ok Net t) next); [easy|..].
+  loop (fun next => forall t : N, Forall (peer_ok before t) peers -> Forall (peer_ok before t) next); [easy|..].
   all: intros t Hpeers; match goal with H : forall t : N, _ |- _ => specialize (H t Hpeers) end; peers_ok.
 Qed.
 
@@ -152,17 +173,11 @@ Proof.
   start. run.
 Qed.
 
-Lemma heartbeat_sendable v (i : N) p round : Inv v -> v_role v = Role_kLeader ->
-  let q := element Peer_default (v_peers v) i in
-  Progress_match_index (Peer_progress p) = 0%N \/ Progress_match_index (Peer_progress q) = Progress_match_index
-    (Peer_progress p) ->
-  sendable v (Peer_id q) (MessageBody_Heartbeat (mk_Heartbeat (N.min (v_commit v) (Progress_match_index
-    (Peer_progress p))) round)).
+Lemma heartbeat_sendable v id (i : N) round : v_role v = Role_kLeader -> acknowledged Net (v_term v) id i ->
+  sendable v id (MessageBody_Heartbeat (mk_Heartbeat (N.min (v_commit v) i) round)).
 Proof.
-  intros H%Inv_peers Hrole q Hp o L _ _. split; [easy|]. intros ? [= <-]. repeat split; [easy | lia |].
-  exists (Progress_match_index (Peer_progress p)). split; [lia|]. destruct Hp as [-> | <-]; [now left|].
-  destruct (Forall_element _ Peer_default _ i H) as [E|]; [left; apply default_peer_ok | left; fold q in E;
-    lia | now right].
+  intros Hrole Hi L _ _. exists []. repeat split; [easy | cbn; lia |]. exists i. split; [cbn; lia|].
+  destruct Hi as [->|]; auto.
 Qed.
 
 Lemma rounds_spec fuel :
@@ -181,11 +196,11 @@ Proof.
     fold BeginRound_within BeginRoundIfWaiting_within ConfirmRounds_within; revert c; open; repeat assume; run.
   all: repeat first [lazymatch goal with |- wp (for_each _ _ _ _) _ => lazymatch goal with |- wp _ (if_done _) =>
     steady_loop | _ => inert_loop end end | quiet_loop].
-  all: lazymatch goal with |- sendable ?v (Peer_id (element _ _ ?i)) _ => assert (Hnow : Inv v) by restore;
-    apply (heartbeat_sendable v i _ _ Hnow eq_refl) end.
-  all: normalize_goal; subst; lazymatch goal with |- context [replace ?l ?i _] =>
-    destruct (N.lt_ge_cases i (size l)) end.
-  all: first [right; now rewrite element_replace | left; unfold element, size in *; now rewrite nth_overflow by lia].
+  all: apply heartbeat_sendable; [reflexivity|]; normalize_goal; know Inv_peers as Hpeers.
+  all: match goal with H : ?peers = replace _ _ _ |- _ => subst peers | _ => idtac end.
+  all: lazymatch goal with |- context [replace ?l ?i _] =>
+    apply (Forall_element _ Peer_default _ i) in Hpeers; [|left; apply default_peer_ok]; destruct (N.lt_ge_cases i (size l)) end.
+  all: first [revert Hpeers; merge_writes; intros [Hi _]; exact Hi | left; unfold element, size in *; now rewrite nth_overflow by lia].
 Qed.
 
 #[export] Instance begin_round_spec : Spec Core.BeginRound

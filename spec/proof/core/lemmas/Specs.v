@@ -1,22 +1,22 @@
 (* Teaches [run] the invariant. The hypothesis Hinv is always the latest view for which the invariant is known. *)
-From Lockstep Require Export Leading.
+From Lockstep Require Export Snapshots.
 
 Section Facts.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting}.
 
 Definition is_routine (e : Effect) :=
-  match e with Effect_Outcome _ | Effect_InstallSnapshot _ | Effect_CompactLog _ => false | _ => true end.
+  match e with Effect_Outcome _ | Effect_CompactLog _ => false | _ => true end.
 
 Lemma after_routine effects e : is_routine e = true -> host_after (effects ++ [e]) = perform (host_after effects) e.
 Proof.
-  rewrite host_after_snoc. pose proof (essence_after effects) as H. destruct (host_after effects). injection H as <- H.
+  rewrite host_after_snoc. pose proof (essence_after effects) as H. destruct (host_after effects). injection H as H.
   destruct e as [[]|[]|[]|[]| |[]| | |[]| |[]| | | |]; try easy; intros _; unfold essence; cbn; now rewrite H.
 Qed.
 
 Lemma after_outcome effects o : host_after (effects ++ [Effect_Outcome o]) =
   if reports_commit o then perform (host_after effects) (Effect_Outcome o) else host_after effects.
 Proof.
-  rewrite host_after_snoc. pose proof (essence_after effects) as H. destruct (host_after effects). injection H as <- H.
+  rewrite host_after_snoc. pose proof (essence_after effects) as H. destruct (host_after effects). injection H as H.
   unfold essence. cbn. rewrite H. now destruct (reports_commit o).
 Qed.
 
@@ -24,18 +24,36 @@ Lemma after_finish effects id kind reason leader i lease :
   host_after (effects ++ [Effect_Outcome (mk_effect_Outcome id kind reason leader i 0 lease)]) = host_after effects.
 Proof. rewrite after_outcome. now destruct kind. Qed.
 
-Lemma Inv_facts v : Inv v -> exists o L, v_log v = plain_log o L /\ coherent founding self (network before) o L v.
-Proof. intros (o & L & x & ? & []). eauto. Qed.
+Lemma after_compaction effects p :
+  end_of (cut (LogPosition_index p) (saved_log (disk (host_after effects)))) = p ->
+  host_after (effects ++ [Effect_CompactLog (mk_effect_CompactLog p)]) = host_after effects.
+Proof. intros H. rewrite host_after_snoc. cbn [perform]. rewrite (proj2 (LogPosition_eqb_eq _ _) H). apply essence_after. Qed.
 
-Lemma Inv_incoming v : Inv v -> v_incoming v = None.
-Proof. now intros (? & ? & _ & [])%Inv_facts. Qed.
+(* Some functions run while the model is ahead of the core in these three members. *)
+Definition ahead (commit verified : N) (failing : bool) (c : Context) :=
+  (view_of c).[v_commit := commit].[v_verified := verified].[v_failing := failing].
+
+Context {ghost : Ghost}.
+
+Lemma Inv_facts v : Inv v -> exists L, shows (v_log v) L /\ coherent self before L v.
+Proof. intros (L & x & ? & []). eauto. Qed.
+
+Lemma Inv_incoming v : Inv v -> v_role v <> Role_kFollower -> v_incoming v = None.
+Proof. intros (? & _ & C)%Inv_facts. apply C. Qed.
+
+Lemma Inv_snapshot v : Inv v -> snapshot_ok (v_snapshot v).
+Proof. intros (? & _ & C)%Inv_facts. exists (length covered). rewrite firstn_all. apply C. Qed.
+
+Lemma Inv_applied v : Inv v -> LogPosition_index (Snapshot_last_included (v_snapshot v)) = size covered /\
+  (base <= size covered <= v_applied v /\ v_applied v <= v_apply v <= v_commit v /\ v_apply v <= v_durable v)%N.
+Proof. intros (? & _ & [_ _ _ _ _ _ _ _ _ _ _ _ [-> _] ? _])%Inv_facts. pose proof base_covered. unfold size in *. split; [easy | lia]. Qed.
 
 Lemma Inv_idle v : Inv v -> v_role v <> Role_kLeader -> v_peers v = [] /\ v_proposals v = [] /\ v_change v = None.
-Proof. now intros (? & ? & _ & [])%Inv_facts. Qed.
+Proof. now intros (? & _ & [])%Inv_facts. Qed.
 
-Lemma Inv_peers v : Inv v -> Forall (peer_ok (network before) (v_term v)) (v_peers v).
+Lemma Inv_peers v : Inv v -> Forall (peer_ok before (v_term v)) (v_peers v).
 Proof.
-  intros (? & ? & _ & [_ _ _ _ _ _ _ _ Hleader Hidle])%Inv_facts.
+  intros (? & _ & [_ _ _ _ _ _ _ _ Hleader Hidle])%Inv_facts.
   destruct (v_role v); now (destruct Hidle as [->]; [easy|]) || apply Hleader.
 Qed.
 
@@ -46,27 +64,19 @@ Proof.
 Qed.
 
 Lemma Inv_campaigner v : Inv v -> v_role v <> Role_kFollower -> is_configured (v_log v) /\ v_verified v = 0%N.
-Proof. now intros (? & ? & -> & [])%Inv_facts. Qed.
+Proof. intros (? & [-> _] & C)%Inv_facts Hrole. now apply (campaigner_ok _ _ _ _ C) in Hrole. Qed.
 
-Lemma Inv_bounds v o L : Inv v -> v_log v = plain_log o L ->
+Lemma Inv_bounds v L : Inv v -> shows (v_log v) L ->
   (v_durable v <= v_issued v <= size L)%N /\ (v_failing v = false -> v_issued v = size L).
 Proof.
-  intros H Hlog. destruct (Inv_at _ _ _ H Hlog) as [x [C _ _ [_ _ _ _ _ _ _ _ _ _ _ []%rising_bounds ? _]]].
+  intros H Hlog. destruct (Inv_at _ _ H Hlog) as [x [C _ _ [_ _ _ _ _ _ _ _ _ _ _ []%rising_bounds ? _]]].
   split; [cbn in *; unfold size; lia | apply C].
 Qed.
-
-(* Some functions run while the model is ahead of the core in these three members. *)
-Definition ahead (commit verified : N) (failing : bool) (c : Context) :=
-  (view_of c).[v_commit := commit].[v_verified := verified].[v_failing := failing].
 
 End Facts.
 
 Declare Reduction views :=
   cbv beta iota delta [ahead view_with view_of steady quiet inert ballot_covered has_own_commit].
-Declare Reduction view_members := cbv beta iota delta [set v_id v_term v_vote v_role v_log v_commit v_verified v_votes
-  v_peers v_first_own v_proposals v_change v_incoming v_halted v_failing v_next_id v_vote_write v_saved_term
-    v_saved_vote
-  v_durable v_issued v_writes v_host].
 
 Ltac normal t ::=
   let t := lazymatch t with forall _, _ => t | _ => lazymatch type of t with Prop => eval cbv zeta in t | _ =>
@@ -87,57 +97,86 @@ Ltac absorb_other H ::=
   | Inv ?v =>
       try match goal with Hold : Inv _ |- _ => assert_fails constr_eq Hold H; clear Hold end;
       let l := normal (v_log v) in
-      let incoming := normal (v_incoming v) in
-      let E := fresh in
-      try (is_var incoming; pose proof (Inv_incoming v H) as E; normalize E; subst incoming);
-      try (is_var l; let o := fresh "o" in let L := fresh "L" in
-           destruct (Inv_plain _ H) as (o & L & E); normalize E; subst l);
+      try (is_var l; let L := fresh "L" in let E := fresh in
+           destruct (Inv_shows _ H) as (L & E & ?); normalize E; subst l);
       let name := fresh "Hinv" in rename H into name
+  | shows _ _ => let E := fresh in destruct H as [E ?]; absorb E
   | _ => idtac
   end.
+
+Ltac show_log := split; [reflexivity | solve [auto]].
 
 Ltac with_Inv tactic := lazymatch goal with H : Inv _ |- _ => tactic H end.
 
 (* Applies a lemma of Moves.v or Leading.v to Hinv. Its premises that are not at hand become further goals. *)
 Tactic Notation "move" uconstr(lemma) :=
-  with_Inv ltac:(fun H => eapply lemma in H; [normalize H | normalize_goal; try solve [reflexivity | assumption] ..]).
+  with_Inv ltac:(fun H => eapply lemma in H; [normalize H | normalize_goal; try solve [reflexivity | assumption | show_log] ..]).
 
 (* Adds what a lemma of the form [Inv v -> ...] says about Hinv. *)
 Tactic Notation "know" uconstr(lemma) "as" ident(name) :=
   with_Inv ltac:(fun H => epose proof H as name; eapply lemma in name; [normalize name | normalize_goal;
-    solve [reflexivity | eassumption | congruence] ..]).
+    solve [reflexivity | eassumption | congruence | show_log] ..]).
 
 Ltac peer_fields :=
-  cbn [Peer_id Peer_progress set_Peer_progress Progress_match_index set_Progress_mode set_Progress_match_index
+  cbn [Peer_id Peer_progress set_Peer_progress Progress_match_index Progress_recently_active Progress_acked_round
+       Progress_snapshot OutgoingSnapshot_snapshot set_OutgoingSnapshot_offset set_OutgoingSnapshot_waiting
+       set_OutgoingSnapshot_stalled set_Progress_mode set_Progress_match_index
        set_Progress_next_index set_Progress_sent_commit_index set_Progress_probe_sent set_Progress_recently_active
        set_Progress_acked_round set_Progress_inflight set_Progress_inflight_bytes set_Progress_snapshot
        set_Progress_loading_first set_Progress_loading_last set_Progress_stalled_checks set_Progress_snapshot_offset_max
        set_Progress_promise_micros].
-Ltac same_match :=
-  peer_fields; repeat (match goal with H : Progress_match_index ?p = _ |- context [Progress_match_index ?p] => rewrite H
-                                     | H : Peer_id ?p = _ |- context [Peer_id ?p] => is_var p; rewrite H end;
-                                       peer_fields).
 
-Lemma default_peer_ok net t : peer_ok net t Peer_default.
-Proof. now left. Qed.
+Section Peers.
+Context {founded : Founded} {ghost : Ghost}.
 
-(* Shows that every peer's match index is still one that it has acknowledged. *)
+Lemma no_snapshot_ok : snapshot_ok Snapshot_default.
+Proof. exists 0. split; [easy|]. exists Configuration_default. split; [now right | easy]. Qed.
+
+Lemma default_peer_ok s t id : peer_ok s t (mk_Peer id Progress_default).
+Proof. split; [now left|]. split; [exact no_snapshot_ok | easy]. Qed.
+
+(* The progress q differs from p in nothing that needs a message as its evidence. *)
+Definition as_good (p q : Progress) := forall s t id, peer_ok s t (mk_Peer id p) -> peer_ok s t (mk_Peer id q).
+
+End Peers.
+
+(* Merges the writes to one element of a vector. *)
+Ltac merge_writes :=
+  repeat match goal with H : (?i < size ?l)%N |- _ =>
+    match goal with
+    | |- context [element ?d (replace l i ?a) i] => rewrite (element_replace d l i a H)
+    | |- context [replace (replace l i ?a) i ?b] => rewrite (replace_twice l i a b H)
+    end end.
+
+(* Shows that each peer's progress is still backed by its messages. *)
 Ltac peers_ok :=
   lazymatch goal with
-  | |- Forall _ (replace _ _ _) => apply Forall_insert; peers_ok
+  | |- Forall _ (replace _ _ _) => merge_writes; apply Forall_insert; peers_ok
   | |- Forall _ (_ ++ [_]) => apply Forall_snoc; peers_ok
   | |- Forall _ _ => assumption
   | |- peer_ok _ _ (element _ _ _) => apply Forall_element; [peers_ok | left; apply default_peer_ok]
-  | |- peer_ok _ _ _ => unfold peer_ok; same_match; peers_ok
-  | |- acknowledged _ _ _ (N.max _ _) => apply N.max_case; peers_ok
-  | |- acknowledged _ _ _ 0%N => now left
-  | |- acknowledged ?net ?t (Peer_id ?p) (Progress_match_index _) => change (peer_ok net t p); is_element p; peers_ok
-  | |- acknowledged _ _ _ _ => assumption
+  | |- peer_ok ?s ?t (set_Peer_progress ?q ?p) =>
+      tryif is_var q
+      then match goal with H : as_good ?r q |- _ => apply H; change (peer_ok s t (set_Peer_progress r p)); peers_ok end
+      else peer_parts s t
+  | |- peer_ok ?s ?t _ => first [assumption | apply default_peer_ok | peer_parts s t]
   end
-with is_element p := lazymatch p with element _ _ _ => idtac end.
+with peer_parts s t :=
+  merge_writes; unfold peer_ok; peer_fields;
+  let known p := (let H := fresh in assert (H : peer_ok s t p) by peers_ok; destruct H as (? & ? & ?)) in
+  lazymatch goal with |- acknowledged _ _ (Peer_id ?p) ?i /\ _ =>
+    lazymatch i with context [Progress_match_index ?q] => tryif is_var q then known (set_Peer_progress q p) else known p end
+  end;
+  repeat split; try apply N.max_case; solve [auto | discriminate | congruence].
 
 Ltac leading_ok :=
   intros; first [assumption | solve [peers_ok] | congruence | subst; easy | solve [auto using Forall_erase]].
+
+(* Introduces premises up to one of the form [shows l L], and identifies L with the entries that are known. *)
+Ltac same_log :=
+  repeat lazymatch goal with |- shows _ _ -> _ => fail | _ => intro end;
+  lazymatch goal with |- shows (core_log ?K) ?L -> _ =>
+    let H := fresh in intro H; apply (shows_once _ K L) in H; [subst L | show_log] end.
 
 (* Proves the invariant for a view that differs from Hinv's only in what a leader keeps, or in a failing disk. *)
 Ltac restore :=
@@ -147,22 +186,26 @@ Ltac restore :=
       tryif (same v_peers; same v_proposals; same v_change) then idtac else
         (let p := normal (v_peers w) in let r := normal (v_proposals w) in let c := normal (v_change w) in
          apply (set_leading v p r c) in H; [normalize H | normalize_goal; solve [leading_ok] ..]);
+      tryif same v_leader then idtac else 
+        (let l := normal (v_leader w) in apply (set_leader _ l) in H; [normalize H | easy]);
       tryif same v_failing then idtac else
         (let f := normal (v_failing w) in
          apply (set_failing _ f) in H; [normalize H |
-           normalize_goal; solve [easy | auto | intros _ ? ? [_ <-]%plain_log_injective; auto]]);
+           normalize_goal; solve [easy | auto | intros ->; auto using andb_false_r | same_log; auto]]);
       exact H
   end.
 
-Ltac nothing_to_say := intros ? ? _ _; split; [first [exact I | reflexivity | discriminate] | discriminate].
+Ltac nothing_to_say := intros ? _ _; exists []; split; [first [exact I | discriminate] | exact (conj I eq_refl)].
 
 Ltac at_hand ::=
   same_host;
   try lazymatch goal with
   | |- Inv _ => restore
   | |- sendable _ _ _ => nothing_to_say
-  | |- Progress_match_index _ = _ => same_match; reflexivity
-  | |- Peer_id _ = _ => first [assumption | same_match; reflexivity]
+  | |- shows _ _ => show_log
+  | |- fits _ => solve [auto]
+  | |- peer_ok _ _ _ => first [assumption | let H := fresh in know Inv_peers as H; peers_ok | peers_ok]
+  | |- is_installing _ = false => first [reflexivity | assumption | let H := fresh in know Inv_incoming as H; now rewrite H]
   | |- _ = _ => first [reflexivity | assumption]
   | |- _ <> _ => first [assumption | discriminate]
   | _ => assumption

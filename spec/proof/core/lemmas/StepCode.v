@@ -1,16 +1,24 @@
 (* The specifications of Step and Start, and of the functions that hear from the disk. *)
-From Lockstep Require Export FollowingCode.
+From Lockstep Require Export SnapshotCode.
 
 Section Code.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
 
 #[export] Instance append_entries_spec : Spec ReceiveAppendEntries
-  (forall c m r, Inv (view_of c) -> offers (v_term (view_of c)) m r -> post (ReceiveAppendEntries c m r) sound).
+  (forall c m r, Inv (view_of c) -> from_leader c m -> offers (v_term (view_of c)) m r ->
+   post (ReceiveAppendEntries c m r) sound).
 Proof.
-  start. run; log_fields; try (cbn in *; lia); rewrite ?size_map in *.
+  start. run; log_fields; try match goal with H : is_installing _ = false |- _ => rewrite H in * end.
+  all: rewrite ?andb_false_r, ?log_size in * by auto; try restore.
   all: try (rewrite (N.min_l (N.min _ _)) in * by lia; first [restore | lia]).
-  all: try congruence.
+  all: know Inv_applied as Hbase;
+    match goal with H : offers _ _ _ |- _ => destruct (request_agrees _ _ _ _ _ _ _ Hinv ltac:(show_log) (proj2 H)) as [Hfirst Hlater] end.
+  all: cbn [v_commit] in Hfirst, Hlater; try (apply Hfirst; lia).
+  all: try match goal with H : _ && _ = false |- _ => rewrite Hfirst, (proj2 (N.leb_le _ _)) in H by lia; discriminate H end.
+  all: match goal with H : (base - _ - 1 < _)%N |- _ => apply carried_at, Hlater in H; [rename H into Hterm | lia..] end.
+  all: replace (S _) with (N.to_nat base) in Hterm by lia; apply holds_lift in Hterm as [_ Hterm]; cbn [meta] in Hterm.
+  all: rewrite <- fits_first, <- term_of_lift in Hterm by auto using base_covered; lia.
 Qed.
 
 #[export] Instance acknowledge_durable_spec : Spec AcknowledgeDurable
@@ -66,10 +74,8 @@ Proof.
   all: clear Hinv; lazymatch goal with |- Inv ?w => let vote := normal (v_vote_write w) in
     pose proof (Hfailed vote ltac:(lia)) as Hinv end.
   all: first [exact Hinv | eapply set_failing in Hinv; [exact Hinv | normalize_goal;
-    intros _ ? ? [_ <-]%plain_log_injective; now right]].
+    same_log; now right]].
 Qed.
-
-Definition is_chunk (m : Message) := match Message_body m with MessageBody_InstallSnapshot _ => True | _ => False end.
 
 Ltac message_fields :=
   cbv beta iota delta [Message_source Message_dest Message_term Message_body get_MessageBody_RequestVote
@@ -82,29 +88,34 @@ Ltac message_fields :=
 Proof. start. run. loop (fun _ : unit => True). Qed.
 
 #[export] Instance receive_spec : Spec Core.Receive (forall c m, Inv (view_of c) ->
-  explained m (fun a => In a Net) -> ~ is_chunk m -> post (Core.Receive c m) sound).
+  explained m (fun a => In a Net) -> is_informed before m -> post (Core.Receive c m) sound).
 Proof.
-  intros c [source dest t body] H (Hsource & Hmade & Hsent) Hchunk.
+  intros c [source dest t body] H (Hsource & K & Hmade & Hsent) Hinformed.
   cbn [Message_source Message_dest Message_term Message_body] in *.
-  revert c H. destruct body as [r|r|r|r|r|r|r|r|r|r|r]; [..|now destruct Hchunk| | | |].
+  pose proof (sender_has_term _ _ before_regular _ _ _ Hsent : heard before t source) as Hheard.
+  pose proof (sender_led _ _ before_regular _ _ _ Hsent) as Hled.
+  assert (Hself : v_id (view_of c) = self) by (destruct (Inv_facts _ H) as (? & _ & C); apply C).
+  revert c Hself H. destruct body as [r|r|r|r|r|r|r|r|r|r|r]; cbn [model_body well_made commit_in] in *.
+  7: pose proof ((fun c m r => install_snapshot_spec c m r K) : Spec ReceiveInstallSnapshot _).
+  7: pose proof (snapshot_settled _ _ before_regular _ _ _ Hsent); destruct Hmade.
   all: start; cbv beta delta [ReceiveStale]; message_fields; run.
-  all: unfold asks_for_vote, acknowledges, offers; cbn [model_body well_made content Message_source] in *.
-  all: try (split; [assumption|]); intros; repeat match goal with H : _ = true |- _ => rewrite H in Hsent | H :
-    _ = false |- _ => rewrite H in Hsent end.
-  all: try specialize (Hsent _ eq_refl); try specialize (Hmade ltac:(assumption)); try congruence.
-  all: match goal with |- In (Build_message _ (N.to_nat ?u) _) _ => replace u with t by lia; congruence end.
+  all: unfold asks_for_vote, answers, offers, is_from_leader, brings; cbn [content Message_source] in *.
+  all: try match goal with H : (?t <= ?u)%N, H' : (?u <= ?t)%N |- _ => assert (u = t) by lia; subst u end.
+  all: repeat lazymatch goal with |- _ /\ _ => split end; try assumption; try (now apply Hled); intros.
+  all: repeat match goal with H : _ = true |- _ => rewrite H in Hsent | H : _ = false |- _ => rewrite H in Hsent end.
+  all: try specialize (Hmade ltac:(assumption)); cbn [andb negb] in *; subst; try assumption; try congruence; try lia.
 Qed.
 
 (* The host that was h before the input may give this input. *)
 Definition may_come (h : host) (e : Event) :=
   match e with
   | Event_WriteFailed f => has_failed (input_WriteFailed_write_id f) h (host_after [])
+  | Event_SnapshotInstalled r => has_ended r h (host_after [])
   | _ => h = host_after [] /\
       match e with
       | Event_Receive r => explained (input_Receive_message r) (fun a => In a Net) /\
-        ~ is_chunk (input_Receive_message r)
+          is_informed before (input_Receive_message r)
       | Event_WriteDone d => is_queued (queue (host_after [])) (input_WriteDone_write_id d) = false
-      | Event_SnapshotTaken _ => False
       | _ => True
       end
   end.
@@ -120,37 +131,27 @@ Proof. start. run. Qed.
   post (TransferLeadership c r) sound).
 Proof. start. run. Qed.
 
-Lemma step_preserves x input h : Inv (view_with x h) -> stopped h = false -> may_come h (Input_event input) ->
-  post (Step x input (mk_EffectSink [])) (fun r => Inv (view_with (fst r) (host_after (EffectSink_effects_ (snd r))))).
+End Code.
+
+Lemma step_preserves {founded : Founded} {setting : Setting} (old : Ghost) x input h : Inv (view_with x h) ->
+  may_come h (Input_event input) -> post (Step x input (mk_EffectSink [])) (fun r =>
+    exists ghost : Ghost, Inv (view_with (fst r) (host_after (EffectSink_effects_ (snd r))))).
 Proof.
-  intros H Hrunning. assert (Hhalted : State_halted x = false).
-  { destruct (Inv_facts _ H) as (? & ? & _ & [_ _ _ _ Hhalt]). cbn in Hhalt.
-    destruct (State_halted x); intuition congruence. }
-  pose proof ((fun c id => write_failed_spec c id h) : Spec WriteFailed _) as Hspec. clear Hrunning.
+  intros H. assert (Hhalted : State_halted x = false) by (destruct (Inv_facts _ H) as (? & _ & C); apply C).
+  pose proof ((fun c id => write_failed_spec c id h) : Spec WriteFailed _) as Hspec.
   destruct input as [e now]. revert x H Hhalted. open. do 2 assume. cbn [Input_event]. intros Hevent.
   cbv beta iota delta [Step Input_event Input_now].
   repeat lazymatch goal with |- wp (match e with _ => _ end) _ => fail | _ => step end.
-  apply post_weaken with (P := sound); [destruct e; cbv [may_come] in Hevent; absorb Hevent | open; assume]; run.
-Qed.
-
-End Code.
-
-Definition started (n : NodeId) (d : drive) (h : host) o L :=
-  View n (saved_term d) (saved_vote d) Role_kFollower (plain_log o L) 0 0 [] [] 0 [] None None false false 1 0
-    (saved_term d) (saved_vote d) (size L) (size L) [] h.
-
-Lemma start_spec n options token t v o L base bytes :
-  let d := Build_drive t v (Build_full_log o L) (Build_full_log o []) in
-  post (Start n options token (durable_state d base bytes) (mk_EffectSink [])) (fun r => forall x, fst r = Some x ->
-    n <> kNoNode /\ (forall h, view_with x h = started n d h o L) /\ forall h,
-      fold_left perform (EffectSink_effects_ (snd r)) h = h).
-Proof.
-  intros d. replace (durable_state d base bytes) with
-    (mk_DurableState t v (mk_Snapshot (mk_LogPosition 0 0) (mk_ConfigurationEntry 0 o) bytes) (plain_log o L)).
-  - cbv beta iota delta [Start DurableState_term DurableState_voted_for DurableState_log DurableState_snapshot
-      Snapshot_last_included].
-    assert (holds (lift L) 0 0 = true) by (apply holds_lift; cbn; lia).
-    run; try easy; try (cbn [LogPosition_index LogPosition_term N.to_nat] in *; congruence).
-    intros x [= <-]. split; [now intros -> | easy].
-  - unfold durable_state. cbn [d saved_snapshot items]. change (size []) with 0%N. now rewrite N.min_0_l, N.min_0_r.
+  apply post_weaken with (P := fun z => exists ghost : Ghost, Inv (view_of z)).
+  - destruct e; cbv [may_come] in Hevent; absorb Hevent.
+    all: lazymatch goal with
+         | |- context [Act_visit_input_SnapshotTaken] =>
+             pose proof (taken_spec old : Spec SnapshotTaken _); run
+         | |- context [Act_visit_input_SnapshotInstalled] =>
+             pose proof ((fun c r => installed_spec old c r h) : Spec SnapshotInstalled _); run
+         | _ => apply post_weaken with (P := sound); [run | eauto]
+         end.
+  - clear. intros z [ghost H]. 
+    apply post_weaken with (P := fun r => Inv (view_with (fst r) (host_after (Core.EffectSink_effects_ (snd r))))); [|eauto].
+    revert z H. open. assume. run.
 Qed.

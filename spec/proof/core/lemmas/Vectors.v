@@ -95,6 +95,9 @@ Proof. intros. unfold insert. now apply post_guarded. Qed.
 Lemma size_length l : N.to_nat (size l) = length l.
 Proof. apply Nat2N.id. Qed.
 
+Lemma last_app (a b : list A) d : last (a ++ b) d = last b (last a d).
+Proof. destruct b using rev_ind; [now rewrite app_nil_r | now rewrite app_assoc, !last_last]. Qed.
+
 Lemma firstn_next l : forall k a, nth_error l k = Some a -> firstn (S k) l = firstn k l ++ [a].
 Proof. induction l as [|b l IH]; intros [|k] a H; try easy; [now injection H as -> | cbn; f_equal; now apply IH]. Qed.
 
@@ -109,6 +112,9 @@ Proof. induction l as [|b l IH]; intros [|n] [|j] a H; try easy; [|apply IH in H
 
 Lemma firstn_add l : forall i n, firstn (i + n) l = firstn i l ++ firstn n (skipn i l).
 Proof. induction l; intros [|i] n; cbn; auto using f_equal. now rewrite firstn_nil. Qed.
+
+Lemma skipn_add l : forall i n, skipn n (skipn i l) = skipn (i + n) l.
+Proof. induction l; intros [|i] n; cbn; auto using skipn_nil. Qed.
 
 Lemma element_exists d l i : (i < size l)%N -> nth_error l i = Some (element d l i).
 Proof. unfold size. intros. apply nth_error_nth'. lia. Qed.
@@ -140,6 +146,12 @@ Qed.
 
 Lemma element_middle d (past future : list A) a : element d (past ++ a :: future) (size past) = a.
 Proof. unfold element. rewrite size_length. apply nth_middle. Qed.
+
+Lemma replace_twice l i a b : (i < size l)%N -> replace (replace l i a) i b = replace l i b.
+Proof.
+  intros (past & future & Hl & Hi)%(element_exists a)%nth_error_split. replace i with (size past) by (unfold size; lia).
+  rewrite Hl. now rewrite !replace_middle.
+Qed.
 
 Lemma split_at d l i : (i < size l)%N -> exists past future, l = past ++ element d l i :: future /\ size past = i.
 Proof.

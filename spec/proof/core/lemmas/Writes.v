@@ -5,8 +5,8 @@ From Lockstep Require Export Messages.
 
 Definition ballot_of (d : drive) := Build_ballot (saved_term d) (model_vote (saved_vote d)).
 Definition log_of (d : drive) := lift (items (saved_log d)).
-Definition plain_drive o (d : drive) :=
-  origin (saved_log d) = o /\ saved_snapshot d = Build_full_log o [] /\ Forall good_entry (items (saved_log d)).
+Definition good_log {founded : Founded} (l : full_log) := is_origin (origin l) /\ Forall good_entry (items l).
+Notation good_drive d := (good_log (saved_log d)).
 
 (* These are the members of Storage that matter. *)
 Record book := Book { next_id : N; vote_write : N; saved : ballot; durable : N; issued : N; writes :
@@ -53,11 +53,11 @@ Definition stamped (s : nat) (z : drive) := s <= stamp (ballot_of z).
 Definition kept_by D Q (k : N) (z : drive) := keeps k (saved_term z) (log_of z) D Q.
 
 (* The core has the log L and the ballot [now]. B, D, Q and [out] are the model's ballots, disk, queue and outbox. *)
-Record writes_ok o L (now : ballot) (B : list ballot) D Q (out : list message) (b : book) d q (waiting :
+Record writes_ok {founded : Founded} L (now : ballot) (B : list ballot) D Q (out : list message) (b : book) d q (waiting :
   list (N * Message)) := {
   ids_issued : (0 < next_id b)%N /\ Forall (fun w => 0 < fst w < next_id b)%N q;
   now_queued : In now B;
-  disks_possible : sure d q 0 (fun z => In (ballot_of z) B /\ stamp (ballot_of z) <= stamp now /\ plain_drive o z);
+  disks_possible : sure d q 0 (fun z => In (ballot_of z) B /\ stamp (ballot_of z) <= stamp now /\ good_drive z);
   saved_is_sure : sure d q 0 (stamped (stamp (saved b)));
   vote_is_sure : vote_write b <> 0%N -> sure d q (vote_write b) (stamped (stamp now));
   held_are_sure : Forall (fun w => explained (snd w) (fun m =>
@@ -75,14 +75,18 @@ Record writes_ok o L (now : ballot) (B : list ballot) D Q (out : list message) (
 Ltac book_fields := cbn [cut_book next_id vote_write saved durable issued writes] in *.
 Ltac each H := revert H; apply Forall_impl.
 
+Lemma stamp_term a c : stamp a <= stamp c -> ballot_term a <= ballot_term c.
+Proof. unfold stamp. pose proof (has_voted_bound (ballot_vote c)). lia. Qed.
+
 Section Writes.
-Variables (o : Configuration) (L : list full_entry) (now : ballot) (B : list ballot) (D : entries) (Q :
+Context {founded : Founded}.
+Variables (L : list full_entry) (now : ballot) (B : list ballot) (D : entries) (Q :
   list (nat * entry)).
 Variables (out : list message) (b : book) (d : drive) (q : list (N * write)) (waiting : list (N * Message)).
-Hypothesis W : writes_ok o L now B D Q out b d q waiting.
+Hypothesis W : writes_ok L now B D Q out b d q waiting.
 
 Lemma zero_not_queued : is_queued q 0 = false.
-Proof. apply not_queued. destruct (ids_issued _ _ _ _ _ _ _ _ _ _ _ W) as [_ H]. each H. lia. Qed.
+Proof. apply not_queued. destruct (ids_issued _ _ _ _ _ _ _ _ _ _ W) as [_ H]. each H. lia. Qed.
 
 Lemma kept_items k z : kept_by D Q k z -> firstn k (items (saved_log z)) = firstn k L.
 Proof.
@@ -101,9 +105,9 @@ Qed.
 
 (* A new write may neither take back a ballot, nor lose an entry that has been issued. *)
 Lemma enqueue_ok w : (forall parts, let z := write_partly parts w (final d q) in
-    In (ballot_of z) B /\ stamp (ballot_of (final d q)) <= stamp (ballot_of z) <= stamp now /\ plain_drive o z /\
+    In (ballot_of z) B /\ stamp (ballot_of (final d q)) <= stamp (ballot_of z) <= stamp now /\ good_drive z /\
     kept_by D Q (issued b) z) ->
-  writes_ok o L now B D Q out (Book (next_id b + 1) (vote_write b) (saved b) (durable b) (issued b) (writes b)) d
+  writes_ok L now B D Q out (Book (next_id b + 1) (vote_write b) (saved b) (durable b) (issued b) (writes b)) d
     (q ++ [(next_id b, w)]) waiting.
 Proof.
   intros Hw. cbv zeta in Hw. destruct W as [[Hnext Hids] ? ? ? ? Hheld ? ? ? Hwrites Hknown Hrise ? ?].
@@ -124,14 +128,11 @@ Proof.
 Qed.
 
 Lemma final_possible : In (ballot_of (final d q)) B /\ stamp (ballot_of (final d q)) <= stamp now /\
-  plain_drive o (final d q).
-Proof. exact (sure_final _ _ _ _ (disks_possible _ _ _ _ _ _ _ _ _ _ _ W)). Qed.
-
-Lemma stamp_term a c : stamp a <= stamp c -> ballot_term a <= ballot_term c.
-Proof. unfold stamp. pose proof (has_voted_bound (ballot_vote c)). lia. Qed.
+  good_drive (final d q).
+Proof. exact (sure_final _ _ _ _ (disks_possible _ _ _ _ _ _ _ _ _ _ W)). Qed.
 
 Lemma put_ballot_ok (t : N) v : now = Build_ballot t (model_vote v) ->
-  writes_ok o L now B D Q out (Book (next_id b + 1) (next_id b) (saved b) (durable b) (issued b) (writes b)) d
+  writes_ok L now B D Q out (Book (next_id b + 1) (next_id b) (saved b) (durable b) (issued b) (writes b)) d
     (q ++ [(next_id b, PutBallot t v)]) waiting.
 Proof.
   intros Hnow. destruct final_possible as (? & Hstamp & ?). pose proof issued_is_final as Hissued.
@@ -146,16 +147,16 @@ Qed.
 Definition is_covered := saved b = now \/ vote_write b <> 0%N.
 
 Lemma put_entries_ok (n : N) : is_covered -> Forall good_entry L -> (issued b + n)%N <= length L ->
-  writes_ok o L now B D Q out
+  writes_ok L now B D Q out
     (Book (next_id b + 1) (vote_write b) (saved b) (durable b) (issued b + n)
        (writes b ++ [mk_PendingLogWrite (next_id b) (issued b + n) false]))
     d (q ++ [(next_id b, PutEntries (issued b) (slice (issued b) n L))]) waiting.
 Proof.
-  intros Hcovered Hgood Hn. destruct final_possible as (? & Hstamp & ? & ? & _).
+  intros Hcovered Hgood Hn. destruct final_possible as (? & Hstamp & ? & _).
   assert (Hterm : ballot_term now <= saved_term (final d q)).
   { apply (stamp_term now (ballot_of _)). destruct Hcovered as [<-|]; eapply (sure_final _ _ _ (stamped _));
       now apply W. }
-  destruct (rising_bounds _ _ _ (writes_rise _ _ _ _ _ _ _ _ _ _ _ W)) as [Hdurable _].
+  destruct (rising_bounds _ _ _ (writes_rise _ _ _ _ _ _ _ _ _ _ W)) as [Hdurable _].
   assert (Hitems : forall parts, take (issued b) (items (saved_log (final d q))) ++ firstn parts
     (slice (issued b) n L) =
                                  firstn (issued b + min parts n) L).
@@ -174,21 +175,21 @@ Proof.
 Qed.
 
 Lemma new_ballot_ok c : stamp now <= stamp c ->
-  writes_ok o L c (B ++ [c]) D Q out (Book (next_id b) 0 (saved b) (durable b) (issued b) (writes b)) d q waiting.
+  writes_ok L c (B ++ [c]) D Q out (Book (next_id b) 0 (saved b) (durable b) (issued b) (writes b)) d q waiting.
 Proof.
   intros Hc. pose proof (stamp_term _ _ Hc). destruct W as [? ? Hdisks ? ? ? ? Hterms ? ? ? ? ? Hprefixes].
   constructor; book_fields; auto using in_elt; [| easy | each Hterms; lia | eauto using keeps_weaken].
   eapply sure_weaken; [exact Hdisks|]. intros z (? & ? & ?). split; [apply in_or_app; auto | split; [lia | easy]].
 Qed.
 
-Lemma longer_outbox_ok m : writes_ok o L now B D Q (m :: out) b d q waiting.
+Lemma longer_outbox_ok m : writes_ok L now B D Q (m :: out) b d q waiting.
 Proof.
   destruct W as [? ? ? ? ? Hheld]. constructor; auto. each Hheld. intros w Hw. eapply explained_weaken; [exact Hw|].
   cbn. tauto.
 Qed.
 
 Lemma hold_ok after m : after = 0%N /\ saved b = now \/ after = vote_write b /\ after <> 0%N ->
-  explained m (fun a => In a out /\ awaits a <= stamp now) -> writes_ok o L now B D Q out b d q ((after, m) :: waiting).
+  explained m (fun a => In a out /\ awaits a <= stamp now) -> writes_ok L now B D Q out b d q ((after, m) :: waiting).
 Proof.
   intros Hafter Hm. assert (Hsure : sure d q after (stamped (stamp now))) by (destruct Hafter as [[-> <-]|[-> ?]];
     now apply W).
@@ -198,11 +199,11 @@ Proof.
 Qed.
 
 Lemma ballot_done_ok : vote_write b <> 0%N -> is_queued q (vote_write b) = false ->
-  writes_ok o L now B D Q out (Book (next_id b) 0 now (durable b) (issued b) (writes b)) d q waiting.
+  writes_ok L now B D Q out (Book (next_id b) 0 now (durable b) (issued b) (writes b)) d q waiting.
 Proof. intros. destruct W. constructor; book_fields; eauto using sure_done; easy. Qed.
 
 Lemma write_done_ok past w future : writes b = past ++ w :: future -> is_queued q (write_id w) = false ->
-  writes_ok o L now B D Q out
+  writes_ok L now B D Q out
     (Book (next_id b) (vote_write b) (saved b) (durable b) (issued b)
       (past ++ set_PendingLogWrite_done true w :: future)) d q waiting.
 Proof.
@@ -213,7 +214,7 @@ Proof.
 Qed.
 
 Lemma confirm_ok w rest : writes b = w :: rest -> PendingLogWrite_done w = true ->
-  writes_ok o L now B D Q out (Book (next_id b) (vote_write b) (saved b) (N.max (durable b) (write_last w))
+  writes_ok L now B D Q out (Book (next_id b) (vote_write b) (saved b) (N.max (durable b) (write_last w))
     (issued b) rest) d q waiting.
 Proof.
   intros Hwrites Hdone. destruct W as [? ? ? ? ? ? ? ? ? Hsure Hknown Hrise ? Hprefixes]. rewrite Hwrites in *.
@@ -221,7 +222,7 @@ Proof.
   constructor; book_fields; eauto using sure_done. intros. apply Hprefixes. lia.
 Qed.
 
-Lemma flush_ok i w later : q = (i, w) :: later -> writes_ok o L now B D Q out b (write_wholly w d) later waiting.
+Lemma flush_ok i w later : q = (i, w) :: later -> writes_ok L now B D Q out b (write_wholly w d) later waiting.
 Proof.
   intros Hq. destruct W as [[? Hids] ? ? ? ? Hheld ? ? ? Hsure Hknown]. rewrite Hq in *.
   constructor; eauto using sure_flush, Forall_inv_tail.
@@ -236,7 +237,7 @@ Lemma fail_ok h kept parts (failed : N) past future : disk h = d -> queue h = q 
   writes b = past ++ future -> Forall (fun w => write_id w < failed)%N past -> forall v, v = 0%N \/ v = vote_write b /\
     is_queued (skipn kept q) v = false ->
   let z := abandon kept parts h in
-  writes_ok o L now B D Q out (Book (next_id b) v (saved b) (durable b) (last (map write_last past) (durable b)) past)
+  writes_ok L now B D Q out (Book (next_id b) v (saved b) (durable b) (last (map write_last past) (durable b)) past)
     (disk z) (queue z) (held z).
 Proof.
   intros Hd Hq Hwaiting Hfailed Hdropped Hwrites Hpast v Hv z.
@@ -259,13 +260,13 @@ Qed.
 
 Lemma cut_nothing (k : N) : (issued b <= k)%N -> cut_book k b = b.
 Proof.
-  intros Hk. destruct (rising_bounds _ _ _ (writes_rise _ _ _ _ _ _ _ _ _ _ _ W)) as [? Hbounds]. clear W.
+  intros Hk. destruct (rising_bounds _ _ _ (writes_rise _ _ _ _ _ _ _ _ _ _ W)) as [? Hbounds]. clear W.
   destruct b. unfold cut_book. book_fields. f_equal; try lia.
   induction Hbounds as [|[]]; cbn in *; f_equal; auto. unfold lowered, set_PendingLogWrite_last. cbn. f_equal. lia.
 Qed.
 
 Lemma add_entry_ok (k : N) e : k <= length L ->
-  writes_ok o (firstn k L ++ [e]) now B D (Q ++ [(ballot_term now, model_entry (S k) e)]) out
+  writes_ok (firstn k L ++ [e]) now B D (Q ++ [(ballot_term now, model_entry (S k) e)]) out
     (cut_book k b) d q waiting.
 Proof.
   intros Hk. destruct W as [? ? ? ? ? ? Hdrained Hterms Hdurable Hsure Hknown ? ? Hprefixes].
@@ -287,7 +288,7 @@ Proof.
 Qed.
 
 Lemma fewer_ballots_ok s C : sure d q 0 (stamped s) -> (forall c, In c B -> s <= stamp c -> In c C) ->
-  writes_ok o L now C D Q out b d q waiting.
+  writes_ok L now C D Q out b d q waiting.
 Proof.
   intros Hs HC. pose proof (sure_final _ _ _ _ Hs) as Hfinal. pose proof final_possible. unfold stamped in Hfinal.
   destruct W as [? ? Hdisks]. constructor; auto; [apply HC; [easy | lia]|].
@@ -295,7 +296,7 @@ Proof.
 Qed.
 
 Lemma pop_entry_ok t e rest : Q = (t, e) :: rest -> above (durable b) Q = false ->
-  sure d q 0 (stamped (2 * t)) /\ writes_ok o L now B (put D e) rest out b d q waiting.
+  sure d q 0 (stamped (2 * t)) /\ writes_ok L now B (put D e) rest out b d q waiting.
 Proof.
   intros HQ Habove. destruct W as [? ? ? ? ? ? ? Hterms Hdurable Hsure ? Hrise ? Hprefixes]. rewrite HQ in *.
   destruct (rising_bounds _ _ _ Hrise) as [_ Hbounds]. split; [|constructor; eauto using Forall_inv_tail].
@@ -307,6 +308,20 @@ Proof.
   - intros k Hk. eapply keeps_pop; [exact Habove | lia | auto].
 Qed.
 
+(* A snapshot l has replaced the log, and the core has heard of it. *)
+Lemma replace_ok l : forallb is_ballot q = true -> good_log l -> let K := items l in
+  writes_ok K now B (lift K) [] out (Book (next_id b) (vote_write b) (saved b) (size K) (size K) []) (with_log d l) q waiting.
+Proof.
+  intros Hq Hl K. destruct W as [? ? Hdisks ? ? Hheld].
+  assert (Hstamp : forall id s, sure d q id (stamped s) -> sure (with_log d l) q id (stamped s)).
+  { intros id s Hs z (y & ?%Hs & ->)%ballots_only; easy. }
+  constructor; book_fields; auto; try easy; rewrite ?size_length; try lia.
+  - intros z (y & ?%Hdisks & ->)%ballots_only; easy.
+  - each Hheld. intros m Hm. eapply explained_weaken; [exact Hm|]. cbv beta. intuition.
+  - intros z (y & _ & ->)%ballots_only; [now left | easy].
+  - intros k Hk. left. now rewrite firstn_all2 by lia.
+Qed.
+
 End Writes.
 
 Definition tagged (t i : nat) new := map (pair t) (rev (lift_after i new)).
@@ -314,38 +329,38 @@ Definition tagged (t i : nat) new := map (pair t) (rev (lift_after i new)).
 Lemma tagged_snoc t i new e : tagged t i (new ++ [e]) = tagged t i new ++ [(t, model_entry (S (i + length new)) e)].
 Proof. unfold tagged. rewrite lift_snoc. apply map_app. Qed.
 
-Lemma append_entry_ok o L now B D Q out b d q waiting e : writes_ok o L now B D Q out b d q waiting ->
-  writes_ok o (L ++ [e]) now B D (Q ++ [(ballot_term now, model_entry (S (length L)) e)]) out b d q waiting.
+Lemma append_entry_ok {founded : Founded} L now B D Q out b d q waiting e : writes_ok L now B D Q out b d q waiting ->
+  writes_ok (L ++ [e]) now B D (Q ++ [(ballot_term now, model_entry (S (length L)) e)]) out b d q waiting.
 Proof.
-  intros W. generalize (add_entry_ok _ _ _ _ _ _ _ _ _ _ _ W (size L) e).
-  rewrite (cut_nothing _ _ _ _ _ _ _ _ _ _ _ W), size_length, firstn_all; [auto|]. destruct W. unfold size. lia.
+  intros W. generalize (add_entry_ok _ _ _ _ _ _ _ _ _ _ W (size L) e).
+  rewrite (cut_nothing _ _ _ _ _ _ _ _ _ _ W), size_length, firstn_all; [auto|]. destruct W. unfold size. lia.
 Qed.
 
-Lemma add_entries_ok o L now B D Q out b d q waiting (k : N) e more : writes_ok o L now B D Q out b d q waiting ->
+Lemma add_entries_ok {founded : Founded} L now B D Q out b d q waiting (k : N) e more : writes_ok L now B D Q out b d q waiting ->
   k <= length L ->
-  writes_ok o (firstn k L ++ e :: more) now B D (Q ++ tagged (ballot_term now) k (e :: more)) out
+  writes_ok (firstn k L ++ e :: more) now B D (Q ++ tagged (ballot_term now) k (e :: more)) out
     (cut_book k b) d q waiting.
 Proof.
   intros W Hk. induction more as [|a more IH] using rev_ind; [now apply add_entry_ok|].
-  rewrite app_comm_cons, tagged_snoc, !app_assoc. apply (append_entry_ok _ _ _ _ _ _ _ _ _ _ _ a) in IH.
+  rewrite app_comm_cons, tagged_snoc, !app_assoc. apply (append_entry_ok _ _ _ _ _ _ _ _ _ _ a) in IH.
   now rewrite app_length, firstn_length_le in IH.
 Qed.
 
-Lemma fewer_held_ok o L now B D Q out b d q waiting fewer : writes_ok o L now B D Q out b d q waiting ->
+Lemma fewer_held_ok {founded : Founded} L now B D Q out b d q waiting fewer : writes_ok L now B D Q out b d q waiting ->
   incl fewer waiting ->
-  writes_ok o L now B D Q out b d q fewer.
+  writes_ok L now B D Q out b d q fewer.
 Proof. intros [] ?. constructor; eauto using incl_Forall. Qed.
 
 (** * The model's disk catches up *)
 
 Section CatchingUp.
-Context {setting : Setting}.
+Context {founded : Founded} {setting : Setting}.
 Variables (A : list (N * option full_entry)) (O : list effect_Outcome) (x : node).
-Variables (o : Configuration) (L : list full_entry) (now : ballot) (out : list message) (b : book) (d : drive).
+Variables (L : list full_entry) (now : ballot) (out : list message) (b : book) (d : drive).
 Variables (q : list (N * write)) (waiting : list (N * Message)).
 
 Definition lags net c cq D Q := becomes A O net (with_disks x c cq D Q) /\
-  writes_ok o L now (c :: cq) D Q out b d q waiting.
+  writes_ok L now (c :: cq) D Q out b d q waiting.
 
 Lemma ballots_catch_up s net c cq D Q : lags net c cq D Q -> sure d q 0 (stamped s) ->
   exists c' cq', lags net c' cq' D Q /\ s <= stamp c'.
@@ -362,21 +377,21 @@ Lemma log_catches_up net Q : forall c cq D, lags net c cq D Q -> exists c' cq' D
 Proof.
   induction Q as [|[t e] Q IH]; intros c cq D H; [eauto 6|]. destruct (above (durable b) ((t, e) :: Q)) eqn:Habove;
     [eauto 6|].
-  destruct (pop_entry_ok _ _ _ _ _ _ _ _ _ _ _ (proj2 H) _ _ _ eq_refl Habove) as [Hterm _].
+  destruct (pop_entry_ok _ _ _ _ _ _ _ _ _ _ (proj2 H) _ _ _ eq_refl Habove) as [Hterm _].
   destruct (ballots_catch_up _ _ _ _ _ _ H Hterm) as (c' & cq' & [H' W] & Hstamp). apply (IH c' cq' (put D e)). split.
   - apply (write_entry A O false _ _ _ _ _ t); [easy|]. unfold stamp in Hstamp.
     pose proof (has_voted_bound (ballot_vote c')). lia.
-  - now apply (pop_entry_ok _ _ _ _ _ _ _ _ _ _ _ W t).
+  - now apply (pop_entry_ok _ _ _ _ _ _ _ _ _ _ W t).
 Qed.
 
 Lemma crash_leaves z net c cq D Q : lags net c cq D Q -> future 0 d q z ->
-  becomes A O net (boot (ballot_of z) (log_of z) 0) /\ plain_drive o z.
+  becomes A O net (boot (ballot_of z) (log_of z) 0) /\ good_drive z.
 Proof.
-  intros [H W] Hz. destruct (disks_possible _ _ _ _ _ _ _ _ _ _ _ W z Hz) as (Hin & _ & Hplain). split; [|easy].
+  intros [H W] Hz. destruct (disks_possible _ _ _ _ _ _ _ _ _ _ W z Hz) as (Hin & _ & Hplain). split; [|easy].
   destruct (write_ballots A O (eq (ballot_of z)) net x D Q cq) with (2 := H) as (c' & cq' & H' & <- & _).
   - intros a. repeat decide equality.
   - apply Exists_exists. eauto.
-  - eapply crash_at; [exact H' | now apply (durable_is_sure _ _ _ _ _ _ _ _ _ _ _ W)].
+  - eapply crash_at; [exact H' | now apply (durable_is_sure _ _ _ _ _ _ _ _ _ _ W)].
 Qed.
 
 End CatchingUp.
