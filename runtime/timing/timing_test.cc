@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "runtime/timing/episode.h"
+#include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/service_summary.h"
 #include "runtime/timing/step_times.h"
 
@@ -82,6 +83,15 @@ TEST(EpisodeTest, OverlappingOperationsCountOnce) {
   episode.Add(900'000, 1'100'000);
   EXPECT_TRUE(episode.IsSignificant(kUnit));
   EXPECT_EQ(episode.worst_micros, 300'000);
+}
+
+TEST(NameNoteTest, KeepsItsRecordedFormAndAnyName) {
+  const NameNote note{{3, 1}, "z\xc3\xbcrich 2\n"};
+  EXPECT_EQ(note.ToText(), "names 3 1 z\\303\\274rich 2\\n");
+  EXPECT_EQ(NameNote::FromText(note.ToText()), note);
+  EXPECT_EQ(note.Printable(), "z\xc3\xbcrich 2\\n");
+  for (const char* text : {"", "names 3 1", "names x 1 a", "names 3 1 \\"})
+    EXPECT_EQ(NameNote::FromText(text), std::nullopt) << text;
 }
 
 TEST(ServiceSummaryTest, KeepsItsRecordedForm) {

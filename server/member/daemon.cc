@@ -71,7 +71,7 @@ struct Daemon::Parts {
             daemon.env_, daemon.log_,
             {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
         vitals({daemon.env_, daemon.settings_, daemon.log_, daemon.seldom_, daemon.machine_, *daemon.running_,
-                daemon.node_watch_, daemon.clients_.service().counters}),
+                daemon.node_watch_, daemon.clients_.service().counters, daemon.zookeeper_.get()}),
         health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, vitals, *daemon.node_,
                daemon.zookeeper_.get(), daemon.settings_.is_observer),
         metrics({.env = daemon.env_,

@@ -52,6 +52,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   // Refuses new connections, and closes each existing one once its requests are answered.
   void Shutdown() { server_->Shutdown(); }
   zookeeper::ServerStatistics statistics() const { return server_->statistics(); }
+  zookeeper::ServedRequests TakeServed() { return server_->TakeServed(); }
   // Returns why the port has not served yet, or an empty string once it has, or if that takes an operator's action.
   // A rolling upgrade would never end if each member's readiness waited for the upgrade of the next.
   std::string WhyStarting();

@@ -21,6 +21,8 @@ using znodes::OpCode;
 // A client has this long to open a session after it connects. When its connection is being closed, the client has this
 // long to read the remaining responses.
 constexpr int64_t kDeadlineMicros = 10'000'000;
+// A request that gets no response has failed if its client has waited for this long.
+constexpr int64_t kPatienceMicros = 50'000;
 // A request or response of more than this size is large.
 constexpr size_t kLargeBytes = 32 << 10;
 constexpr size_t kBytesAheadOfLargeWriteMax = 512 << 10;
@@ -142,6 +144,7 @@ void ClientConnection::OpenReadOnly() {
   }
   AppendConnectResponse(session_, has_read_only_flag_, channel_.output());
   CountLatency(0);
+  CountServed(0);
   stage_ = Stage::kServing;
 }
 
@@ -173,6 +176,7 @@ void ClientConnection::OnOpened(int64_t epoch) {
   if (epoch == 0 && is_new_session_) return Close(absl::AbortedError("the random id of a new session was taken"));
   AppendConnectResponse(epoch == 0 ? ConnectResponse() : session_, has_read_only_flag_, channel_.output());
   CountLatency(deadline_micros_ - kDeadlineMicros);
+  CountServed(deadline_micros_ - kDeadlineMicros);
   if (epoch == 0) return Drain(absl::OkStatus());
   stage_ = Stage::kServing;
   epoch_ = epoch;
@@ -333,6 +337,8 @@ Requester ClientConnection::requester() const {
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
   const znodes::State& state = *context_.replica.state();
   CountResponse(queued);
+  if (queued.op != OpCode::kPing)
+    CountServed(queued.received_micros, queued.refusal == Error::kNotReadOnly ? "this member has no majority" : "");
   if (LacksLogin(queued)) {
     Respond(queued.xid, 0, Error::kAuthRequired);
     Drain(absl::UnauthenticatedError("the client has not logged in as --zookeeper-enforce-auth-schemes requires"));
@@ -423,6 +429,7 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());
+  CountServed(queue_.front().received_micros, error == Error::kNoSpace ? "the store or its disk is full" : "");
   queue_.Pop();
   if (write.op == OpCode::kCloseSession) {
     epoch_ = 0;
@@ -476,6 +483,33 @@ void ClientConnection::CountLatency(int64_t received_micros) {
   context_.traffic.CountResponse(millis);
   held_.OnResponse(received_micros == 0 ? INT64_MAX : received_micros);
   is_active_ = true;
+}
+
+void ClientConnection::CountServed(int64_t received_micros, std::string_view error) {
+  ServedRequests& served = context_.served;
+  ++served.ended;
+  if (received_micros != 0)
+    served.slowest_micros = std::max(served.slowest_micros, context_.clock.ReadMonotonic().micros - received_micros);
+  if (error.empty()) return;
+  ++served.failed;
+  served.error = error;
+}
+
+void ClientConnection::CountUnanswered(const absl::Status& why) {
+  const bool is_unavailable = absl::IsUnavailable(why) && !is_broken_;
+  const int64_t now = context_.clock.ReadMonotonic().micros;
+  // A client that gives up at once has only itself to blame.
+  const auto count = [&](int64_t received_micros) {
+    CountServed(received_micros, is_unavailable ? std::string(why.message())
+                                 : now - received_micros > kPatienceMicros
+                                     ? "the connection was closed before the response"
+                                     : "");
+  };
+  if (stage_ == Stage::kCatchingUp || stage_ == Stage::kOpening || (stage_ == Stage::kAccepted && is_unavailable))
+    count(deadline_micros_ - kDeadlineMicros);
+  for (const QueuedRequest& queued : queue_.requests()) {
+    if (queued.op != OpCode::kPing) count(queued.received_micros);
+  }
 }
 
 void ClientConnection::ResumeSoon() {
@@ -571,6 +605,7 @@ void ClientConnection::CheckDeadline(int64_t now_micros) {
 }
 
 void ClientConnection::Close(const absl::Status& why) {
+  if (stage_ < Stage::kDraining) CountUnanswered(why);
   if (std::exchange(stage_, Stage::kClosed) == Stage::kClosed) return;
   channel_.IgnoreInput();
   context_.owner.Remove(id_, why.ok() ? drain_reason_ : why);

@@ -94,7 +94,10 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   void OnFrame(std::string_view frame) override;
   void OnTransfer() override;
   void OnInputEnded() override;
-  void OnBroken(const absl::Status& why) override { Close(why); }
+  void OnBroken(const absl::Status& why) override {
+    is_broken_ = true;
+    Close(why);
+  }
 
   void OnConnectRequest(std::string_view frame);
   void OpenReadOnly();
@@ -127,6 +130,10 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   void Respond(int32_t xid, znodes::Zxid zxid, znodes::Error error, std::string_view body = {});
   void CountResponse(const QueuedRequest& request);
   void CountLatency(int64_t received_micros);
+  // Counts a request that has ended. `error` is empty unless it has failed.
+  void CountServed(int64_t received_micros, std::string_view error = {});
+  // Counts the requests that will get no answer, because the connection is closed for the reason `why`.
+  void CountUnanswered(const absl::Status& why);
 
   // Returns true if the client has spoken, but the report that lists it as silent may still stand.
   bool AwaitsRetraction() const { return refuted_report_ >= context_.reporter.applied_number(); }
@@ -171,6 +178,7 @@ class ClientConnection final : public EventBatcher::Receiver, private Channel::H
   bool is_read_paused_ = false;
   bool is_resume_scheduled_ = false;
   bool has_input_ended_ = false;
+  bool is_broken_ = false;
   bool is_shutting_down_ = false;
   bool awaits_work_ = false;
   bool awaits_turn_ = false;

@@ -20,6 +20,7 @@
 #include "server/zookeeper/event_batcher.h"
 #include "server/zookeeper/options.h"
 #include "server/zookeeper/replica.h"
+#include "server/zookeeper/server.h"
 #include "server/zookeeper/silence_report.h"
 #include "server/zookeeper/traffic.h"
 #include "server/zookeeper/watch_table.h"
@@ -76,6 +77,7 @@ struct Context {
   EventBatcher events;
   std::vector<char> read_space;
   Traffic traffic;
+  ServedRequests served = {};
 };
 
 }  // namespace lockstep::zookeeper

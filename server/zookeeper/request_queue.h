@@ -54,6 +54,7 @@ class RequestQueue {
   // Returns the memory that the queued requests use, in bytes.
   size_t bytes() const { return bytes_; }
   const QueuedRequest& front() const { return requests_.front(); }
+  const std::deque<QueuedRequest>& requests() const { return requests_; }
   // Returns true if the queue contains a write that has been submitted.
   bool has_submitted() const { return submitted_ > 0; }
 

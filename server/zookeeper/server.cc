@@ -90,6 +90,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void OnLeaderChanged();
   void Shutdown();
   ServerStatistics statistics() const;
+  ServedRequests TakeServed() { return std::exchange(context_.served, {}); }
   std::optional<std::string> RunAdmin(std::string_view name) {
     return zookeeper::RunAdminCommand(name, TakeOverview());
   }
@@ -618,5 +619,7 @@ void Server::Shutdown() { parts_->Shutdown(); }
 std::optional<std::string> Server::RunAdminCommand(std::string_view name) { return parts_->RunAdmin(name); }
 
 ServerStatistics Server::statistics() const { return parts_->statistics(); }
+
+ServedRequests Server::TakeServed() { return parts_->TakeServed(); }
 
 }  // namespace lockstep::zookeeper

@@ -38,6 +38,14 @@ struct ServerStatistics {
   bool is_shut_down = false;
 };
 
+// ServedRequests sums up the requests that have ended. Opening a session is a request, and a ping is none.
+struct ServedRequests {
+  int64_t ended = 0;
+  int64_t failed = 0;  // Counts those that the server could not serve, or for which the client waited in vain.
+  int64_t slowest_micros = 0;
+  std::string error;  // This says why the last one failed.
+};
+
 // Returns InvalidArgument, naming the option, if the server cannot run with `options`.
 absl::Status CheckOptions(const Options& options);
 
@@ -69,6 +77,8 @@ class Server {
   void Shutdown();
 
   ServerStatistics statistics() const;
+  // Returns the requests that have ended since the last call.
+  ServedRequests TakeServed();
   // Returns the JSON answer to a command of ZooKeeper's AdminServer, or nothing if the caller must ask again later.
   std::optional<std::string> RunAdminCommand(std::string_view name);
 

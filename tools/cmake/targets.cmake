@@ -402,7 +402,7 @@ lockstep_library(lockstep.kvsm.disk.disk
     lockstep.runtime.rocks.rocks lockstep.runtime.runtime pkg:rocksdb)
 lockstep_library(lockstep.runtime.timing.timing
   DIRECTORY runtime/timing
-  SOURCES service_summary.cc step_times.cc
+  SOURCES recorded_notes.cc service_summary.cc step_times.cc
   PARTS 1
   LINKS absl::strings lockstep.core.core)
 lockstep_library(lockstep.server.etcd.restore.restore
@@ -859,29 +859,30 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/wal/log_index.h runtime/storage/wal/log_open.cc runtime/storage/wal/log_read.cc
     runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
     runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h runtime/timing/episode.h
-    runtime/timing/service_summary.cc runtime/timing/service_summary.h runtime/timing/step_times.cc
-    runtime/timing/step_times.h server/common/accepted_requests.cc server/common/accepted_requests.h
-    server/common/apply_stall.h server/common/command_tag.h server/common/file_input.h server/common/fresh_reads.cc
-    server/common/fresh_reads.h server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc
-    server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
-    server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
-    server/common/request_router.h server/common/request_router_serving.cc server/common/sha256.h
-    server/common/side_channel.h server/common/url.cc server/common/url.h server/etcd/files/bbolt_format.h
-    server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc
-    server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h
-    server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto
-    server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h
-    server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc
-    server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h
-    server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc
-    server/etcd/gateway/json_reader.h server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h
-    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
-    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
-    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
-    server/etcd/restore/restored_image.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
-    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/admit_call.h
-    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/capacities.cc
-    server/etcd/service/capacities.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    runtime/timing/recorded_notes.cc runtime/timing/recorded_notes.h runtime/timing/service_summary.cc
+    runtime/timing/service_summary.h runtime/timing/step_times.cc runtime/timing/step_times.h
+    server/common/accepted_requests.cc server/common/accepted_requests.h server/common/apply_stall.h
+    server/common/command_tag.h server/common/file_input.h server/common/fresh_reads.cc server/common/fresh_reads.h
+    server/common/own_tasks.h server/common/patience.h server/common/peer_calls.cc server/common/peer_calls.h
+    server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h server/common/request_error.cc
+    server/common/request_error.h server/common/request_router.cc server/common/request_router.h
+    server/common/request_router_serving.cc server/common/sha256.h server/common/side_channel.h server/common/url.cc
+    server/common/url.h server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc
+    server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h
+    server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc
+    server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h
+    server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc
+    server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h
+    server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc
+    server/etcd/gateway/json_messages.h server/etcd/gateway/json_reader.cc server/etcd/gateway/json_reader.h
+    server/etcd/gateway/json_writer.cc server/etcd/gateway/json_writer.h server/etcd/gateway/paths.cc
+    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
+    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
+    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
+    server/etcd/restore/staging.cc server/etcd/restore/staging.h server/etcd/service/access.cc
+    server/etcd/service/access.h server/etcd/service/admit_call.h server/etcd/service/auth_service.cc
+    server/etcd/service/auth_service.h server/etcd/service/capacities.cc server/etcd/service/capacities.h
+    server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
     server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h
     server/etcd/service/composed_response.cc server/etcd/service/composed_response.h server/etcd/service/context.cc
     server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h

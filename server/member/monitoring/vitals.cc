@@ -1,10 +1,14 @@
 #include "server/member/monitoring/vitals.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/group/group.h"
 #include "runtime/recording/recorder.h"
+#include "runtime/timing/recorded_notes.h"
+#include "server/etcd/service/member_id.h"
 #include "server/member/space_guard.h"
+#include "server/member/zookeeper_port.h"
 #include "server/telemetry/metrics.h"
 
 namespace lockstep::runtime {
@@ -28,6 +32,7 @@ void Vitals::Poll() {
   from_.node_monitor.latency().Poll(now, node.state());
   calls_.Poll(now, node.state());
   stall_.Poll(node, from_.node_monitor.latency().poll_micros(), from_.machine.state()->is_applying());
+  if (recorded_names_.empty()) RecordNames(now);
   if (now - period_begun_micros_ >= unit_micros_) EndPeriod(now);
   if (Recorder* const recorder = from_.node.recorder()) {
     // The member refuses new data before any write fails, so its core does not notice a full disk.
@@ -40,8 +45,32 @@ void Vitals::Poll() {
   }
 }
 
+void Vitals::RecordNames(int64_t now_micros) {
+  constexpr int64_t kRepeatMicros = 30'000'000;
+  Recorder* const recorder = from_.node.recorder();
+  if (recorder == nullptr || !recorder->status().ok() || !from_.node.group().has_driver())
+    return recorded_names_.clear();
+  std::map<NodeId, std::string> names;
+  for (const auto& [id, member] : from_.machine.state()->members().all()) names[NodeOf(id)] = member.name();
+  names[from_.node.group().state().id] = from_.settings.name;
+  if (names == recorded_names_ && now_micros - named_micros_ < kRepeatMicros) return;
+  for (const auto& [id, name] : names) {
+    if (!name.empty()) recorder->Note(traces::proto::NOTE_KIND_OTHER, kNoNode, NameNote{id, name}.ToText());
+  }
+  recorded_names_ = std::move(names);
+  named_micros_ = now_micros;
+}
+
 void Vitals::EndPeriod(int64_t now_micros) {
+  RecordNames(now_micros);
   ServiceSummary summary = calls_.EndPeriod(std::exchange(period_begun_micros_, now_micros), now_micros);
+  if (from_.zookeeper != nullptr) {
+    auto served = from_.zookeeper->TakeServed();
+    if (served.failed > summary.failed) summary.error = std::move(served.error);
+    summary.calls += served.ended;
+    summary.failed += served.failed;
+    summary.slowest_micros = std::max(summary.slowest_micros, served.slowest_micros);
+  }
   const int64_t blocked = from_.node_monitor.latency().blocked_micros();
   summary.blocked_micros = blocked - std::exchange(blocked_before_micros_, blocked);
   if (summary == ServiceSummary() || from_.node.recorder() == nullptr) return;

@@ -17,6 +17,8 @@
 
 namespace lockstep::runtime {
 
+class ZooKeeperPort;
+
 class Vitals {
  public:
   // All of these must outlive the Vitals.
@@ -29,6 +31,7 @@ class Vitals {
     RunningNode& node;
     NodeMonitor& node_monitor;
     HttpCounters& calls;
+    ZooKeeperPort* zookeeper;  // This is null if the member does not serve ZooKeeper's clients.
   };
   explicit Vitals(const Sources& sources);
 
@@ -40,6 +43,8 @@ class Vitals {
 
  private:
   void Poll();
+  // Records the members' names when they change, and again now and then, because old parts of a recording are deleted.
+  void RecordNames(int64_t now_micros);
 
   const Sources from_;
   const int64_t unit_micros_;
@@ -49,6 +54,8 @@ class Vitals {
   Timer timer_;
   int64_t period_begun_micros_;
   int64_t blocked_before_micros_ = 0;
+  std::map<NodeId, std::string> recorded_names_;
+  int64_t named_micros_ = 0;
   bool was_recording_ = true;
   bool was_full_ = false;
 };
