@@ -4,9 +4,9 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/story.h"
@@ -27,9 +27,10 @@ constexpr size_t kPeriodRecordsMax = 200'000;
 constexpr size_t kPeriodsBytesMax = 32 << 20;
 
 // This observer makes the timeline. Its items are in order of importance: the first violation and the first
-// divergence, the outages from the longest down, the leaders, the troubles, and the gaps in the recordings.
+// divergence, the outages from the longest down, the leaders, the troubles, the clocks, and the gaps in the recordings.
 class TimelineBuilder final : public sim::IncidentObserver {
  public:
+  void OnBegin(const std::shared_ptr<const sim::Background>& background) override { story_.OnBegin(background); }
   void OnMoment(const sim::Happened& happened) override {
     if (const int64_t time = happened.moment.time_micros; time != 0) {
       timeline_.from = timeline_.from == 0 ? time : std::min(timeline_.from, time);
@@ -49,22 +50,25 @@ class TimelineBuilder final : public sim::IncidentObserver {
     std::ranges::stable_sort(outages, std::greater(), &sim::Pause::micros);
     for (const sim::Pause& outage : outages) {
       const std::string length = (outage.is_upper_bound ? "at most " : "") + sim::DurationText(outage.micros());
-      Add({"outage", "no leader", length, absl::StrCat("No leader for ", length, ": ", sim::CauseText(outage)),
-           outage.heard_micros, outage.commit_micros},
+      Add({"outage", "no leader", length,
+           absl::StrCat("No leader for ", length, ": ", sim::CauseText(outage, story_.names())), outage.heard_micros,
+           outage.commit_micros},
           outage.commit_micros);
     }
     for (const sim::Reign& reign : story_.reigns()) {
-      const std::string id = ToString(reign.leader), term = absl::StrCat("term ", reign.term);
+      const std::string id = story_.names().Label(reign.leader), term = absl::StrCat("term ", reign.term);
       const std::string length = sim::DurationText(reign.until_micros - reign.from_micros);
       Add({"leader", "member " + id, term, absl::StrCat("Member ", id, " leads in ", term, " for ", length),
            reign.from_micros, reign.until_micros},
           reign.from_micros);
     }
     AddDiagnosis();
+    AddBackground();
     for (const sim::StoryLine& gap : gaps_) {
       // A file that is damaged before its first event gives no time.
       const int64_t time = std::max(gap.time_micros, timeline_.from);
-      Add({"gap", "not recorded", "", absl::StrCat("Member ", ToString(gap.member), ": ", gap.words), time, time},
+      Add({"gap", "not recorded", "", absl::StrCat("Member ", story_.names().Label(gap.member), ": ", gap.words), time,
+           time},
           time);
     }
     return std::move(timeline_);
@@ -93,17 +97,16 @@ class TimelineBuilder final : public sim::IncidentObserver {
     if (open != open_spans_.end()) timeline_.spans[open->second].until = now;
     if (open == open_spans_.end() || timeline_.spans[open->second].role != role) {
       open_spans_[happened.member] = timeline_.spans.size();
-      timeline_.spans.push_back({"member " + ToString(state.id), role, now, now});
+      timeline_.spans.push_back({story_.names().Of(state.id), role, now, now});
     }
     if (happened.pause_micros > 0) open_spans_.erase(happened.member);
   }
 
   void AddDiagnosis() {
     for (const sim::Trouble& cause : story_.diagnosis().causes()) {
-      std::string text = sim::TroubleText(cause);
-      text[0] = absl::ascii_toupper(text[0]);
+      const std::string text = sim::Capitalized(sim::TroubleText(cause, story_.names()));
       const int64_t from = cause.period.from_micros;
-      Add({"trouble", "member " + ToString(cause.member), LabelOf(cause.kind), text, from, cause.period.until_micros},
+      Add({"trouble", story_.names().Of(cause.member), LabelOf(cause.kind), text, from, cause.period.until_micros},
           from + kLeadInMicros);
     }
     const auto add = [this](const std::string& lane, const char* name, const char* unit, const sim::Series& series) {
@@ -114,7 +117,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
     add("clients", "errors", "/s", requests.failed);
     add("clients", "slowest request", "us", requests.slowest_micros);
     for (const auto& [id, tracks] : story_.diagnosis().tracks()) {
-      const std::string lane = "member " + ToString(id);
+      const std::string lane = story_.names().Of(id);
       add(lane, "sync latency", "us", tracks.sync_micros);
       add(lane, "lag", "entries", tracks.lag_entries);
       add(lane, "round trip", "us", tracks.round_trip_micros);
@@ -125,13 +128,28 @@ class TimelineBuilder final : public sim::IncidentObserver {
     timeline_.cause = headline.cause;
   }
 
+  void AddBackground() {
+    const sim::MemberNames& names = story_.names();
+    for (const sim::ClockFinding& finding : story_.background().clocks) {
+      constexpr const char* kLabels[] = {"clock skew", "clock jump", "not aligned"};
+      Add({"trouble", names.Of(finding.member), kLabels[static_cast<size_t>(finding.kind)],
+           sim::Capitalized(sim::ClockText(finding, names)), finding.from_micros, finding.until_micros},
+          finding.from_micros + kLeadInMicros);
+    }
+    for (const sim::EarlyEnd& end : story_.background().early_ends) {
+      Add({"gap", "not recorded", names.Of(end.id), sim::Capitalized(sim::EarlyEndText(end, names)), end.end_micros,
+           std::max(end.end_micros, timeline_.until)},
+          end.end_micros);
+    }
+  }
+
   void TakeLine(const sim::StoryLine& line) {
     const std::string kind = line.kind;
     if (kind == "unknown") gaps_.push_back(line);
     if (kind != "violation" && kind != "difference") return;
     if (std::ranges::count(timeline_.items, kind, &Timeline::Item::label) != 0) return;
-    Add({"violation", kind, kind, absl::StrCat("Member ", ToString(line.member), ": ", line.words), line.time_micros,
-         line.time_micros},
+    Add({"violation", kind, kind, absl::StrCat("Member ", story_.names().Label(line.member), ": ", line.words),
+         line.time_micros, line.time_micros},
         line.time_micros);
   }
 
@@ -164,7 +182,7 @@ class PeriodPages final : public sim::IncidentObserver {
   }
 
   // Adds the pages that fit to `timeline`, and makes its items refer to pages instead of periods.
-  void Finish(Timeline& timeline) {
+  void Finish(Timeline& timeline, const sim::MemberNames& names) {
     std::vector<int> page_of;
     size_t bytes = 0;
     for (Period& period : periods_) {
@@ -173,6 +191,7 @@ class PeriodPages final : public sim::IncidentObserver {
       if (!fits) continue;
       period.window.End();
       period.page.UseWallClock(period.from);
+      NameMembers(names, period.page);
       timeline.pages.push_back(period.page.Finish("Steps from " + sim::TimeText(period.from) + " UTC"));
       bytes += timeline.pages.back().size();
     }
@@ -197,6 +216,10 @@ class PeriodPages final : public sim::IncidentObserver {
 
 }  // namespace
 
+void NameMembers(const sim::MemberNames& names, traces::view::TracePage& page) {
+  for (const auto& [id, name] : names.all()) page.AddFact(absl::StrCat("member ", ToString(id), " is ", name));
+}
+
 absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, const std::string& name) {
   auto first_pass = sim::Incident::Open(paths);
   if (!first_pass.ok()) return first_pass.status();
@@ -207,12 +230,12 @@ absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, 
   if (timeline.items.empty()) return std::string();
   timeline.facts = {absl::StrCat(totals.steps, " steps")};
 
-  auto second_pass = sim::Incident::Open(paths);
+  auto second_pass = first_pass->Reopen();
   if (!second_pass.ok()) return second_pass.status();
   PeriodPages pages;
   for (Timeline::Item& item : timeline.items) item.page = pages.Include(item.steps_from, item.steps_until);
   second_pass->Run(pages);
-  pages.Finish(timeline);
+  pages.Finish(timeline, second_pass->background().survey.names);
   return traces::view::IncidentPage(name, timeline);
 }
 

@@ -6,12 +6,17 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "sim/incident/names.h"
+#include "traces/view/trace_page.h"
 
 namespace lockstep::cli {
 
 // Returns the HTML page, or an empty string if the recordings show neither a leader nor a violation.
 // Errors: those of sim::Incident::Open.
 absl::StatusOr<std::string> ViewIncident(const std::vector<std::string>& paths, const std::string& name);
+
+// Shows the members' names on a page of steps.
+void NameMembers(const sim::MemberNames& names, traces::view::TracePage& page);
 
 }  // namespace lockstep::cli
 

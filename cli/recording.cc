@@ -1,6 +1,7 @@
 // The subcommand `recording` copies the recording of a running or stopped cluster member into one file.
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -9,6 +10,7 @@
 #include <memory>
 #include <sstream>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "CLI/CLI.hpp"
@@ -20,9 +22,12 @@
 #include "cli/verbs.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/tcp_network.h"
+#include "runtime/timing/recorded_notes.h"
 #include "server/http/http_get.h"
 #include "server/member/posix/recording_page.h"
+#include "sim/incident/member.h"
 #include "sim/incident/story.h"
+#include "traces/frame.h"
 #include "traces/recording_index.h"
 #include "traces/recording_reader.h"
 #include "traces/shared_recording.h"
@@ -139,6 +144,57 @@ bool IsDamaged(const std::string& output) {
   }
 }
 
+// Returns true if the saved recording ends with a working voter. Only its Raft core takes a step at least every two
+// election timeouts, whatever the others do.
+bool EndsWithVoter(const std::string& output) {
+  absl::StatusOr<sim::Member> member = sim::Member::Open(output);
+  if (!member.ok()) return false;
+  while (member->next().kind != sim::RecordedEventKind::kEnd) member->Take();
+  return !member->state().halted && member->state().configuration().IsVoter(member->id());
+}
+
+// Returns true if the recording of a running member does not grow.
+bool IsStuck(const RecordingSource& source, int64_t election_timeout_micros) {
+  constexpr int64_t kPollMicros = 100'000;
+  const auto before = source.list();
+  if (!before.ok() || before->empty()) return false;
+  const int64_t patience = std::clamp<int64_t>(5 * election_timeout_micros, 3'000'000, 30'000'000);
+  for (int64_t waited = 0; waited < patience; waited += kPollMicros) {
+    std::this_thread::sleep_for(std::chrono::microseconds(kPollMicros));
+    const auto now = source.list();
+    if (!now.ok() || now->empty()) return false;
+    // A member on a full disk begins files that stay empty.
+    const RecordingFile &last = now->back(), &known = before->back();
+    if (last.bytes > (last.name == known.name ? known.bytes : 0)) return false;
+  }
+  return true;
+}
+
+// If the running member records nothing more, warns, and notes that at the end of the saved recording.
+void MarkIfStuck(const RecordingSource& source, const std::string& output) {
+  traces::proto::Record header, note;
+  traces::RecordingReader reader({output});
+  int64_t last_micros = 0;
+  for (traces::proto::Record record; reader.Next(&record).value_or(true); record.Clear()) {
+    if (record.has_header()) header = record;
+    if (record.has_header()) last_micros = record.header().recording().now_micros();
+    if (record.has_note()) last_micros = record.note().now_micros();
+    if (!record.inputs().inputs().empty()) last_micros = record.inputs().inputs().rbegin()->now_micros();
+  }
+  if (!header.has_header() || !IsStuck(source, header.header().recording().election_timeout_micros()) ||
+      !EndsWithVoter(output))
+    return;
+  std::fprintf(stderr,
+               "recording: warning: the recording ends early: the member runs but records nothing, so its disk is full "
+               "or stalled. Save it again once the disk works.\n");
+  note.mutable_note()->set_now_micros(last_micros);
+  note.mutable_note()->set_words(std::string(runtime::kStuckNote));
+  // The note gets a file of its own, because the last one may end inside a record.
+  std::string bytes = traces::FirstLine();
+  if (traces::AppendFrame(header, &bytes).ok() && traces::AppendFrame(note, &bytes).ok())
+    std::ofstream(output, std::ios::binary | std::ios::app) << bytes;
+}
+
 int Fail(const absl::Status& status) {
   std::fprintf(stderr, "recording: %s\n", std::string(status.message()).c_str());
   return 2;
@@ -164,13 +220,15 @@ int RunRecording(int argc, char** argv) {
         absl::InvalidArgumentError("https is not supported: download the files listed at URL/recording with curl "
                                    "and concatenate them"));
   }
-  const auto saved =
-      Save(from.starts_with("http://") ? UrlSource(from) : DirectorySource(from), *micros / 1'000'000, output);
+  const bool is_running = from.starts_with("http://");
+  const RecordingSource source = is_running ? UrlSource(from) : DirectorySource(from);
+  const auto saved = Save(source, *micros / 1'000'000, output);
   if (!saved.ok()) return Fail(saved.status());
   std::printf("%s: %llu bytes\n", output.c_str(), static_cast<unsigned long long>(*saved));
   if (!std::filesystem::is_regular_file(output)) return 0;  // A pipe cannot be read again.
   if (IsDamaged(output)) std::fprintf(stderr, "recording: warning: the recording is damaged; `replay` shows where\n");
   if (!since.empty()) WarnIfShort(output, *micros);
+  if (is_running) MarkIfStuck(source, output);
   return 0;
 }
 

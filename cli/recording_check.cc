@@ -67,10 +67,8 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
     return verdict;
   }
   KeyNames names(options);
-  linearizability::RevisionOptions limits;
-  limits.clock_error_micros = options.clock_error_micros;
   uint64_t shown = 0;
-  const auto report = sim::CheckAnswers(paths, limits, [&](const auto& so_far, const auto& found) {
+  const auto report = sim::CheckAnswers(paths, options.clock_error_micros, [&](const auto& so_far, const auto& found) {
     if (shown++ < kShownMax) verdict.explanation += Describe(so_far, found, names);
   });
   if (!report.ok()) {
@@ -104,8 +102,15 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
     verdict.assumed.emplace_back(
         "--force-new-cluster began a new history, which is checked separately; `replay` shows what it lost");
   }
+  verdict.assumed.insert(verdict.assumed.end(), report->clocks.begin(), report->clocks.end());
+  if (report->members.size() > 1 && report->doubt_micros > 0) {
+    verdict.assumed.push_back(
+        "the recordings were aligned by their messages, which order the responses of different "
+        "members to within " +
+        sim::DurationText(report->doubt_micros));
+  }
   if (options.quiet) return verdict;
-  for (const std::string& assumed : verdict.assumed) std::printf("Note: %s.\n", assumed.c_str());
+  for (const std::string& assumed : verdict.assumed) std::printf("Note: %s.\n", TerminalText(assumed).c_str());
   std::printf("%s", TerminalText(verdict.explanation).c_str());
   const Palette palette = PaletteFor(UseColor(stdout, false));
   std::printf("%s answers of %zu member%s, revisions %s to %s, %s .. %s UTC\n", WithThousands(totals.answers).c_str(),

@@ -26,9 +26,14 @@ constexpr int kDiffers = 3;
 // At most this many property violations and divergences from the recording are printed, but all are counted.
 constexpr uint64_t kAlarmsShown = 20;
 
+Json NameJson(const sim::MemberNames& names, NodeId id) {
+  return names.NameOf(id).empty() ? Json() : Json(names.NameOf(id));
+}
+
 class Printer {
  public:
-  Printer(bool json, const Palette& palette) : json_(json), palette_(palette) {}
+  Printer(bool json, const Palette& palette, const sim::MemberNames& names)
+      : json_(json), palette_(palette), names_(names) {}
 
   void Print(const sim::StoryLine& line) {
     const std::string_view kind = line.kind;
@@ -38,10 +43,11 @@ class Printer {
       return Print(Json{{"time", TimeText(line.time_micros)},
                         {"timeMicros", line.time_micros},
                         {"member", ToString(line.member)},
+                        {"name", NameJson(names_, line.member)},
                         {"event", line.kind},
                         {"words", line.words}});
     }
-    std::printf("%s  member %s %s%s%s\n", TimeText(line.time_micros).c_str(), ToString(line.member).c_str(),
+    std::printf("%s  member %s %s%s%s\n", TimeText(line.time_micros).c_str(), names_.Label(line.member).c_str(),
                 is_alarm ? palette_.red : "", line.words.c_str(), is_alarm ? palette_.reset : "");
   }
   static void Print(const Json& object) {
@@ -51,6 +57,7 @@ class Printer {
  private:
   const bool json_;
   const Palette& palette_;
+  const sim::MemberNames& names_;
   uint64_t alarms_ = 0;
 };
 
@@ -58,7 +65,7 @@ void PrintOutages(const sim::Story& story) {
   std::printf("\nTimes without a leader:\n");
   for (const sim::Pause& outage : story.outages()) {
     std::printf("  %s  %s%s: %s\n", TimeText(outage.heard_micros).c_str(), outage.is_upper_bound ? "at most " : "",
-                DurationText(outage.micros()).c_str(), sim::CauseText(outage).c_str());
+                DurationText(outage.micros()).c_str(), sim::CauseText(outage, story.names()).c_str());
   }
   const sim::Pause& pause = *story.longest_pause();
   std::printf("\nThe longest time without a leader: %s%s, from %s on%s.\n", pause.is_upper_bound ? "at most " : "",
@@ -66,7 +73,8 @@ void PrintOutages(const sim::Story& story) {
               pause.new_leader == kNoNode ? ", until the recordings end" : "");
   if (!pause.has_election) return;
   std::printf("  %10s  until member %s asked for votes\n",
-              DurationText(pause.campaign_micros - pause.heard_micros).c_str(), ToString(pause.new_leader).c_str());
+              DurationText(pause.campaign_micros - pause.heard_micros).c_str(),
+              story.names().Label(pause.new_leader).c_str());
   std::printf("  %10s  until a majority had elected it\n",
               DurationText(pause.elected_micros - pause.campaign_micros).c_str());
   std::printf("  %10s  until the new leader had committed its first entry\n",
@@ -76,7 +84,11 @@ void PrintOutages(const sim::Story& story) {
 void PrintCauses(const sim::Story& story) {
   if (!story.diagnosis().causes().empty()) std::printf("\nWhat went wrong:\n");
   for (const sim::Trouble& cause : story.diagnosis().causes())
-    std::printf("  %s  %s\n", TimeText(cause.period.from_micros).c_str(), sim::TroubleText(cause).c_str());
+    std::printf("  %s  %s\n", TimeText(cause.period.from_micros).c_str(),
+                sim::TroubleText(cause, story.names()).c_str());
+  if (!story.background().clocks.empty()) std::printf("\nClocks (the times in this report are corrected):\n");
+  for (const sim::ClockFinding& finding : story.background().clocks)
+    std::printf("  %s  %s\n", TimeText(finding.from_micros).c_str(), sim::ClockText(finding, story.names()).c_str());
   const sim::Impact::Headline headline = story.headline();
   std::printf("\n%s\n%s\n", headline.impact.c_str(), headline.cause.c_str());
 }
@@ -91,22 +103,42 @@ Json CausesJson(const sim::Story& story) {
                       {"peers", std::move(peers)},
                       {"fromMicros", cause.period.from_micros},
                       {"micros", cause.period.micros()},
-                      {"words", sim::TroubleText(cause)}});
+                      {"words", sim::TroubleText(cause, story.names())}});
   }
   return causes;
+}
+
+void AddBackground(const sim::Story& story, Json& summary) {
+  for (const char* const list : {"clocks", "earlyEnds"}) summary[list] = Json::array();
+  for (const sim::ClockFinding& finding : story.background().clocks) {
+    summary["clocks"].push_back({{"kind", ToString(finding.kind)},
+                                 {"member", ToString(finding.member)},
+                                 {"peer", finding.peer == kNoNode ? Json() : Json(ToString(finding.peer))},
+                                 {"fromMicros", finding.from_micros},
+                                 {"untilMicros", finding.until_micros},
+                                 {"aheadMicros", finding.micros},
+                                 {"words", sim::ClockText(finding, story.names())}});
+  }
+  for (const sim::EarlyEnd& end : story.background().early_ends) {
+    summary["earlyEnds"].push_back({{"member", ToString(end.id)},
+                                    {"timeMicros", end.end_micros},
+                                    {"words", sim::EarlyEndText(end, story.names())}});
+  }
+  summary["names"] = Json::object();
+  for (const auto& [id, name] : story.names().all()) summary["names"][ToString(id)] = name;
 }
 
 void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, const Palette& palette) {
   if (!story.reigns().empty()) std::printf("\nWho led:\n");
   for (const sim::Reign& reign : story.reigns()) {
     std::printf("  %s .. %s  member %s, term %llu\n", TimeText(reign.from_micros).c_str(),
-                TimeText(reign.until_micros).c_str(), ToString(reign.leader).c_str(),
+                TimeText(reign.until_micros).c_str(), story.names().Label(reign.leader).c_str(),
                 static_cast<unsigned long long>(reign.term));
   }
   if (story.longest_pause().has_value()) PrintOutages(story);
   for (const sim::ForcedRestart& restart : story.forced_restarts()) {
-    std::printf("\nAt %s member %s %s.\n", TimeText(restart.time_micros).c_str(), ToString(restart.member).c_str(),
-                sim::LossText(restart).c_str());
+    std::printf("\nAt %s member %s %s.\n", TimeText(restart.time_micros).c_str(),
+                story.names().Label(restart.member).c_str(), sim::LossText(restart).c_str());
   }
   if (story.unknown_requests() > 0) {
     std::printf("\n%llu requests ended with an outcome unknown to their clients.\n",
@@ -146,6 +178,7 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
   const sim::Impact::Headline headline = story.headline();
   summary["headline"] = headline.impact + " " + headline.cause;
   summary["causes"] = CausesJson(story);
+  AddBackground(story, summary);
   summary["outages"] = summary["forcedRestarts"] = Json::array();
   for (const sim::Pause& outage : story.outages()) {
     summary["outages"].push_back(
@@ -192,7 +225,7 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
                  member.path().c_str());
   }
   if (!json) std::printf("All times are in UTC.\n");
-  Printer printer(json, palette);
+  Printer printer(json, palette, incident->background().survey.names);
   sim::Story story([&printer](const sim::StoryLine& line) { printer.Print(line); });
   sim::Finder finder(story);
   sim::IncidentTotals totals = incident->Run(finder);

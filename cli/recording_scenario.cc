@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,6 +29,8 @@ class WindowCollector final : public sim::IncidentObserver {
           if (line.time_micros >= from && line.time_micros <= until) lines.push_back(line);
         }) {}
 
+  void OnBegin(const std::shared_ptr<const sim::Background>& background) override { story_.OnBegin(background); }
+  void OnEnd() override { story_.OnEnd(); }
   void OnMoment(const sim::Happened& happened) override {
     story_.OnMoment(happened);
     schedules.OnMoment(happened);
@@ -47,7 +50,7 @@ class WindowCollector final : public sim::IncidentObserver {
 };
 
 std::vector<std::string> CommentOf(const sim::Schedule& schedule, size_t members,
-                                   const std::vector<sim::StoryLine>& lines) {
+                                   const std::vector<sim::StoryLine>& lines, const sim::MemberNames& names) {
   std::vector<std::string> comment = {absl::StrCat(
       "What ", members, members == 1 ? " member" : " members", " recorded from ", sim::TimeText(schedule.from_micros()),
       " UTC on, for ", sim::DurationText(schedule.until_micros() - schedule.from_micros()), ".")};
@@ -58,7 +61,7 @@ std::vector<std::string> CommentOf(const sim::Schedule& schedule, size_t members
     if (line.time_micros < schedule.from_micros() || line.time_micros > schedule.until_micros()) continue;
     if (++shown > kStoryLinesMax) continue;
     comment.push_back(
-        absl::StrCat(sim::TimeText(line.time_micros).substr(11), "  member ", ToString(line.member), " ", line.words));
+        absl::StrCat(sim::TimeText(line.time_micros).substr(11), "  ", names.Of(line.member), " ", line.words));
   }
   if (shown > kStoryLinesMax) comment.push_back(absl::StrCat("and ", shown - kStoryLinesMax, " more lines"));
   return comment;
@@ -78,7 +81,8 @@ absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros
   auto written = collector.schedules.Write(options);
   if (!written.ok()) return written.status();
   sim::Script& script = written->script;
-  std::vector<std::string> comment = CommentOf(written->schedule, paths.size(), collector.lines);
+  std::vector<std::string> comment =
+      CommentOf(written->schedule, paths.size(), collector.lines, incident->background().survey.names);
   script.comment.insert(script.comment.begin(), comment.begin(), comment.end());
   std::ofstream out(file);
   out << sim::ToString(script);

@@ -126,19 +126,19 @@ absl::Status ShowScenario(const std::string& path, traces::view::TracePage& page
 absl::Status ShowRecordings(const std::vector<std::string>& paths, const std::string& at, double seconds,
                             traces::view::TracePage& page) {
   absl::StatusOr<int64_t> when = 0;
+  auto incident = sim::Incident::Open(paths);
+  if (!incident.ok()) return incident.status();
   if (at.empty()) {
-    auto incident = sim::Incident::Open(paths);
-    if (!incident.ok()) return incident.status();
     sim::Story story([](const sim::StoryLine&) {});
     sim::Finder finder(story);
     incident->Run(finder);
     when = finder.micros();
+    incident = incident->Reopen();
+    if (!incident.ok()) return incident.status();
   } else {
     when = ParseTime(at);
     if (!when.ok()) return when.status();
   }
-  auto incident = sim::Incident::Open(paths);
-  if (!incident.ok()) return incident.status();
   const auto half = static_cast<int64_t>(seconds * 5e5);
   bool is_empty = true;
   sim::Window window(*when - half, *when + half, [&](const traces::proto::Record& record) {
@@ -154,6 +154,12 @@ absl::Status ShowRecordings(const std::vector<std::string>& paths, const std::st
   window.End();
   page.UseWallClock(*when - half);
   page.AddFact("from " + sim::TimeText(*when - half) + " UTC");
+  const sim::Background& background = incident->background();
+  NameMembers(background.survey.names, page);
+  for (const sim::ClockFinding& finding : background.clocks) {
+    if (finding.from_micros <= *when + half && finding.until_micros >= *when - half)
+      page.AddFact(sim::ClockText(finding, background.survey.names));
+  }
   return absl::OkStatus();
 }
 

@@ -71,18 +71,59 @@ absl::Status CheckRelated(const std::vector<Save>& saves) {
   return absl::OkStatus();
 }
 
-// Sorts a recording's rotating files by their start time. If a file was saved more than once, keeps its longest copy.
-std::vector<RingFile> WithoutCopies(std::vector<RingFile> files) {
-  std::map<std::tuple<int64_t, uint64_t, int64_t>, RingFile> longest;
-  for (RingFile& file : files) {
-    RingFile& kept =
-        longest.try_emplace({file.header.wall_millis(), file.header.file(), file.header.now_micros()}, file)
-            .first->second;
-    if (file.piece.end - file.piece.begin > kept.piece.end - kept.piece.begin) kept = std::move(file);
+using FileKey = std::tuple<int64_t, uint64_t, int64_t>;
+FileKey KeyOf(const RingFile& file) {
+  return {file.header.wall_millis(), file.header.file(), file.header.now_micros()};
+}
+
+// Returns true if `a` was probably begun before `b`. A wall clock can be set back, a monotonic clock starts again at a
+// reboot, and the numbers repeat on an older copy of a data directory, so the majority of the three decides.
+bool IsOlder(const proto::Recording& a, const proto::Recording& b) {
+  if (a.node().incarnation() != b.node().incarnation()) return a.node().incarnation() < b.node().incarnation();
+  if (a.file() == b.file() || (a.file() < b.file()) != (a.now_micros() < b.now_micros()))
+    return a.wall_millis() < b.wall_millis();
+  return a.file() < b.file();
+}
+
+// Merges two saves of one member, and keeps the order within each.
+std::vector<RingFile> Interleave(const std::vector<RingFile>& a, const std::vector<RingFile>& b) {
+  std::vector<RingFile> merged;
+  auto x = a.begin(), y = b.begin();
+  while (x != a.end() && y != b.end()) {
+    if (KeyOf(*x) == KeyOf(*y)) {
+      merged.insert(merged.end(), {*x++, *y++});
+      continue;
+    }
+    // A file that the other save has further on waits for that place.
+    const bool x_waits = std::ranges::find(y, b.end(), KeyOf(*x), KeyOf) != b.end();
+    const bool y_waits = std::ranges::find(x, a.end(), KeyOf(*y), KeyOf) != a.end();
+    merged.push_back((x_waits != y_waits ? y_waits : !IsOlder(y->header, x->header)) ? *x++ : *y++);
   }
-  files.clear();
-  for (auto& entry : longest) files.push_back(std::move(entry.second));
-  return files;
+  merged.insert(merged.end(), x, a.end());
+  merged.insert(merged.end(), y, b.end());
+  return merged;
+}
+
+bool HoldsOnlyNote(const RingFile& file) {
+  RecordingReader reader = RecordingReader::OfPieces({file.piece});
+  proto::Record record;
+  return reader.Next(&record).value_or(false) && reader.Next(&record).value_or(false) && record.has_note();
+}
+
+// Returns `files` with only the longest copy of each, at the place of the first.
+std::vector<RingFile> WithoutCopies(std::vector<RingFile> files) {
+  std::map<FileKey, size_t> places;
+  std::vector<RingFile> kept;
+  for (RingFile& file : files) {
+    const auto [place, is_new] = places.try_emplace(KeyOf(file), kept.size());
+    if (is_new || !file.header.has_node()) {
+      kept.push_back(std::move(file));
+      continue;
+    }
+    const RecordingPiece& known = kept[place->second].piece;
+    if (file.piece.end - file.piece.begin > known.end - known.begin) kept[place->second] = std::move(file);
+  }
+  return kept;
 }
 
 }  // namespace
@@ -114,7 +155,7 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
       Save& earlier = saves[other];
       if (earlier.member != saves[into].member || !Intersect(earlier.clusters, saves[into].clusters)) continue;
       absl::StrAppend(&earlier.name, " + ", saves[into].name);
-      earlier.files.insert(earlier.files.end(), saves[into].files.begin(), saves[into].files.end());
+      earlier.files = Interleave(earlier.files, saves[into].files);
       earlier.clusters.merge(saves[into].clusters);
       earlier.is_merged = true;
       saves.erase(saves.begin() + static_cast<ptrdiff_t>(std::exchange(into, other)));
@@ -124,7 +165,14 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
   std::vector<MemberRecording> members;
   for (Save& save : saves) {
     members.push_back({save.name});
-    if (save.is_merged) save.files = WithoutCopies(std::move(save.files));
+    // `recording save` may end a copy with a note, under a second header of the last file.
+    const size_t count = save.files.size();
+    const bool has_note = !save.is_merged && count >= 2 &&
+                          KeyOf(save.files[count - 1]) == KeyOf(save.files[count - 2]) &&
+                          HoldsOnlyNote(save.files.back());
+    const RingFile last = save.files.back();
+    save.files = WithoutCopies(std::move(save.files));
+    if (has_note) save.files.push_back(last);
     for (RingFile& file : save.files) members.back().pieces.push_back(std::move(file.piece));
   }
   return members;

@@ -68,7 +68,7 @@ struct Arguments : FileCheckOptions {
   std::string junit;
   std::string model_file;  // A declared model; empty: a built-in one.
   RecordingCheckOptions recordings;
-  int64_t clock_error_millis = 100;
+  int64_t clock_error_millis = 0;
 };
 
 // Prints verdicts as they come, and remembers the gravest status.
@@ -295,10 +295,9 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
          "(default: the only model that fits the operations)")
       ->type_name("MODEL");
   app.add_option("--clock-error", arguments.clock_error_millis,
-                 "For recordings: the maximum clock skew between members")
+                 "For recordings: the maximum clock skew, which orders members that exchanged no message")
       ->check(CLI::NonNegativeNumber)
-      ->type_name("MILLISECONDS")
-      ->capture_default_str();
+      ->type_name("MILLISECONDS");
   app.add_option("--keys", arguments.recordings.keys_file,
                  "For recordings: a file of keys, one per line, that are shown by name instead of by hash")
       ->type_name("FILE");
@@ -366,7 +365,7 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
       std::fprintf(stderr, "lockstep check: recordings of members are judged together: name no other files\n");
       return kUnusable;
     }
-    arguments.recordings.clock_error_micros = arguments.clock_error_millis * 1000;
+    if (app.count("--clock-error") != 0) arguments.recordings.clock_error_micros = arguments.clock_error_millis * 1000;
     arguments.recordings.quiet = arguments.quiet || arguments.json;
     reporter.Add(members->judge(arguments.files, arguments.recordings), /*is_printed=*/true);
     return reporter.Finish();

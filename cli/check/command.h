@@ -3,6 +3,7 @@
 #define LOCKSTEP_CLI_CHECK_COMMAND_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,7 @@
 namespace lockstep::cli {
 
 struct RecordingCheckOptions {
-  int64_t clock_error_micros = 0;  // The clocks of any two members differ by at most this much.
+  std::optional<int64_t> clock_error_micros;  // The clocks of any two members differ by at most this much.
   std::string keys_file;  // The keys in this optional file, one per line, are shown by name instead of by hash.
   std::string salt;       // The salt must be the one with which the members hashed their keys.
   bool quiet = false;

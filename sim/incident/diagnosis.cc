@@ -18,6 +18,10 @@ void Diagnosis::Take(const Happened& happened) {
   View& view = views_[id_];
   const bool is_known = view.times.has_value();
   if (!is_known) view.times.emplace([this](const Sample& sample) { TakeSample(sample, /*is_finished=*/true); });
+  if (view.is_recorded) {
+    for (const auto& [from, until] : view.stalls.Take(happened, view.recorded_micros, StalledUntil(id_), *view.times))
+      ObserveStall(from, until);
+  }
   if (event.kind == RecordedEventKind::kStep) {
     TakeStep(happened, view);
   } else if (event.kind == RecordedEventKind::kNote) {
@@ -35,6 +39,7 @@ void Diagnosis::Take(const Happened& happened) {
   }
   if (happened.pause_micros > 0) {
     ObserveOnce(TroubleKind::kPaused, now_, now_ + happened.pause_micros, "");
+    ObserveStall(now_, now_ + happened.pause_micros);
     view.times->Clear();
   }
   view.alive_micros = now_;
@@ -84,7 +89,11 @@ void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
     Observe(TroubleKind::kDiskError, id_, view.recorded_micros, kNoNode, note.words());
   const auto summary = runtime::ServiceSummary::FromText(note.words());
   if (!summary.has_value()) return;
-  if (summary->blocked_micros > unit_micros_ / 5) Observe(TroubleKind::kStarved, id_, now_ - summary->blocked_micros);
+  if (summary->blocked_micros > unit_micros_ / 2) {
+    ObserveStall(now_ - summary->blocked_micros, now_);
+  } else if (summary->blocked_micros > unit_micros_ / 5) {
+    Observe(TroubleKind::kStarved, id_, now_ - summary->blocked_micros);
+  }
   if (10 * summary->queued > summary->calls) Observe(TroubleKind::kOverload, id_, now_ - unit_micros_);
 }
 
@@ -178,6 +187,23 @@ void Diagnosis::Observe(TroubleKind kind, NodeId member, int64_t from_micros, No
   if (now_ - from_micros > trouble.period.worst_micros) trouble.worst_from_micros = from_micros;
   trouble.period.Add(from_micros, now_);
   if (trouble.detail.empty()) trouble.detail = detail;
+}
+
+void Diagnosis::ObserveStall(int64_t from_micros, int64_t until_micros) {
+  if (until_micros - from_micros < unit_micros_ / 5) return;
+  const auto [at, is_new] = open_.try_emplace({TroubleKind::kThrottled, id_, kNoNode});
+  Trouble& trouble = at->second;
+  if (is_new || trouble.period.IsOverAt(from_micros, unit_micros_)) {
+    Close(std::exchange(
+        trouble, Trouble{.kind = TroubleKind::kThrottled, .member = id_, .period = runtime::Episode(from_micros)}));
+  }
+  trouble.period.from_micros = std::min(trouble.period.from_micros, from_micros);
+  trouble.period.Add(from_micros, until_micros);
+}
+
+int64_t Diagnosis::StalledUntil(NodeId id) const {
+  const auto open = open_.find({TroubleKind::kThrottled, id, kNoNode});
+  return open == open_.end() ? 0 : open->second.period.until_micros;
 }
 
 void Diagnosis::ObserveOnce(TroubleKind kind, int64_t from_micros, int64_t until_micros, std::string detail) {

@@ -14,6 +14,7 @@
 #include "runtime/timing/step_times.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/series.h"
+#include "sim/incident/stalls.h"
 #include "sim/incident/trouble.h"
 
 namespace lockstep::sim {
@@ -33,6 +34,8 @@ class Diagnosis {
 
   const std::vector<Trouble>& causes() const { return causes_; }
   const std::map<NodeId, Tracks>& tracks() const { return tracks_; }
+  // Returns the end of the latest of the member's long stalls, or 0.
+  int64_t StalledUntil(NodeId id) const;
   int64_t unit_micros() const { return unit_micros_; }
   // Returns the total length of the gaps in the recordings, and the time at which they end.
   int64_t gap_micros() const { return gap_micros_; }
@@ -53,6 +56,7 @@ class Diagnosis {
     // While the member is not recorded, its leader has seen its log end here for this period.
     Index match_index = 0;
     runtime::Episode stuck{0};
+    Stalls stalls;
     std::vector<int64_t> resignations;  // The member stopped leading at these times.
   };
 
@@ -64,6 +68,8 @@ class Diagnosis {
   };
 
   void TakeStep(const Happened& happened, View& view);
+  // Records that the current member's process did not run for a while.
+  void ObserveStall(int64_t from_micros, int64_t until_micros);
   void TakeNote(const traces::proto::Note& note, View& view);
   void TakeSample(const Sample& sample, bool is_finished);
   void TakeReceived(const Message& message, const State& state);

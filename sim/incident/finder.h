@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 
 #include "sim/incident/incident.h"
 #include "sim/incident/story.h"
@@ -17,6 +18,7 @@ class Finder final : public IncidentObserver {
  public:
   explicit Finder(Story& story) : story_(story) {}
 
+  void OnBegin(const std::shared_ptr<const Background>& background) override { story_.OnBegin(background); }
   void OnMoment(const Happened& happened) override {
     last_micros_ = std::max(last_micros_, happened.moment.time_micros);
     story_.OnMoment(happened);

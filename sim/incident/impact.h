@@ -6,9 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "sim/incident/background.h"
+#include "sim/incident/collapse.h"
 #include "sim/incident/diagnosis.h"
 #include "sim/incident/leadership.h"
 #include "sim/incident/series.h"
@@ -28,18 +31,19 @@ class Impact {
   const Requests& requests() const { return has_summaries() ? served_ : in_cores_; }
   bool has_summaries() const { return !served_.ended.buckets().empty(); }
 
-  // A Headline has one or two sentences in each field.
+  // A Headline has a few sentences in each field.
   struct Headline {
     bool has_suffered = false;
     std::string impact;
     std::string cause;
   };
-  Headline Summarize(const Diagnosis& diagnosis, const std::vector<Pause>& outages) const;
+  Headline Summarize(const Diagnosis& diagnosis, const std::vector<Pause>& outages, const Background& background) const;
 
  private:
   void TakeStep(const Happened& happened);
   // Returns the cause during which the clients suffered most. Requires: there is one.
-  const Trouble& LikelyCause(const Diagnosis& diagnosis, const std::vector<Pause>& outages) const;
+  const Trouble& LikelyCause(const Diagnosis& diagnosis, const std::vector<Pause>& outages,
+                             const std::optional<Collapse>& collapse) const;
 
   Requests served_;
   Requests in_cores_;

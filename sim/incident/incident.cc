@@ -1,5 +1,6 @@
 #include "sim/incident/incident.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -41,18 +42,30 @@ bool HearsLeader(const Happened& happened) {
 absl::StatusOr<Incident> Incident::Open(const std::vector<std::string>& paths) {
   absl::StatusOr<std::vector<traces::MemberRecording>> recordings = traces::MergeRecordings(paths);
   if (!recordings.ok()) return recordings.status();
+  return OpenAligned(*recordings, std::make_shared<const Background>(*recordings));
+}
+
+absl::StatusOr<Incident> Incident::OpenAligned(const std::vector<traces::MemberRecording>& recordings,
+                                               const std::shared_ptr<const Background>& background) {
   std::vector<Member> members;
-  for (traces::MemberRecording& recording : *recordings) {
-    absl::StatusOr<Member> member = Member::OpenMerged(std::move(recording));
+  for (const traces::MemberRecording& recording : recordings) {
+    absl::StatusOr<Member> member =
+        Member::OpenMerged(recording, [background, at = members.size()](size_t stint, int64_t own_micros) {
+          return background->TimeOf(at, stint, own_micros);
+        });
     if (!member.ok()) return member.status();
     members.push_back(*std::move(member));
   }
-  return Incident(std::move(members));
+  Incident incident(std::move(members));
+  incident.recordings_ = recordings;
+  incident.background_ = background;
+  return incident;
 }
 
 IncidentTotals Incident::Run(IncidentObserver& observer) {
   observer_ = &observer;
   totals_ = {};
+  observer.OnBegin(background_);
   Order order(*members_);
   while (const std::optional<size_t> at = order.Next()) {
     Member& member = (*members_)[*at];
@@ -75,7 +88,13 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
       totals_.is_damaged = true;
     }
     happened.next = &member.next();
-    happened.pause_micros = PauseAfter(recorded, state, member.next());
+    // The steps after a difference are skipped, which is no silence of the member.
+    happened.pause_micros = member.is_lost() ? 0 : PauseAfter(recorded, state, member.next());
+    happened.ends_early = std::ranges::any_of(background_->early_ends, [&](const EarlyEnd& end) {
+      const RecordedEventKind next = member.next().kind;
+      return end.member == *at && recorded.time_micros >= end.end_micros &&
+             (next == RecordedEventKind::kEnd || next == RecordedEventKind::kLost);
+    });
     observer.OnMoment(happened);
   }
   observer.OnEnd();

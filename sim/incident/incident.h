@@ -1,4 +1,4 @@
-// Incident replays the recordings of a cluster's members in causal order, and checks them.
+// Incident replays the recordings of a cluster's members in causal order and in common time, and checks them.
 //
 // Each member's steps are checked against the specification (spec/refinement) and the single-node properties. The
 // members are also checked against each other. Unrecorded steps count as unknown, never as wrong.
@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "sim/incident/background.h"
 #include "sim/incident/member.h"
 #include "sim/incident/order.h"
 #include "spec/properties/cluster_facts.h"
@@ -45,6 +46,7 @@ struct Happened {
   // Holds the length of the member's pause after this event, or 0 if there is none. A pause is an interval without
   // events that is longer than the member's timers allow.
   int64_t pause_micros = 0;
+  bool ends_early = false;  // The recording ends with this event, but the member kept running.
 };
 
 // Returns true if the event is a message from the member's leader that only a leader sends. A former leader still
@@ -54,6 +56,8 @@ bool HearsLeader(const Happened& happened);
 class IncidentObserver {
  public:
   virtual ~IncidentObserver() = default;
+  // Incident::Run calls this before the first event.
+  virtual void OnBegin(const std::shared_ptr<const Background>&) {}
   virtual void OnMoment(const Happened&) {}
   virtual void OnDifference(size_t /*member*/, const Difference&) {}
   virtual void OnFinding(const Finding&) {}
@@ -80,7 +84,10 @@ class Incident {
   // Opens the recordings of one cluster's members. Several saved recordings of one member are merged. Returns the
   // errors of traces::MergeRecordings and Member::Open.
   static absl::StatusOr<Incident> Open(const std::vector<std::string>& paths);
+  // Returns an incident that replays the same recordings from their beginning. That is quicker than Open.
+  absl::StatusOr<Incident> Reopen() const { return OpenAligned(recordings_, background_); }
 
+  const Background& background() const { return *background_; }
   const std::vector<Member>& members() const { return *members_; }
   // Replays all recordings to their end.
   IncidentTotals Run(IncidentObserver& observer);
@@ -88,6 +95,9 @@ class Incident {
  private:
   explicit Incident(std::vector<Member> members)
       : members_(std::make_unique<std::vector<Member>>(std::move(members))), checks_(members_->size()) {}
+
+  static absl::StatusOr<Incident> OpenAligned(const std::vector<traces::MemberRecording>& recordings,
+                                              const std::shared_ptr<const Background>& background);
 
   struct Checks {
     std::optional<spec::FollowedNode> laws;
@@ -102,6 +112,8 @@ class Incident {
   void Report(Finding finding);
   void Report(const spec::Violation& violation, size_t at, int64_t time_micros);
 
+  std::vector<traces::MemberRecording> recordings_;
+  std::shared_ptr<const Background> background_;
   std::unique_ptr<std::vector<Member>> members_;  // The address must be stable, because Order refers to it.
   std::vector<Checks> checks_;
   std::map<uint64_t, spec::ClusterFacts> facts_;  // The map is keyed by cluster id, which --force-new-cluster changes.

@@ -119,7 +119,8 @@ void Leadership::RecordAbsence(const Happened& happened, View& view) {
   std::erase_if(view.absences, [&](const Absence& absence) { return absence.until_micros < contact_micros_; });
   if (recorded.kind == RecordedEventKind::kLost) return;
   view.last_micros = now_;
-  const bool goes_down = !Continues(happened) && happened.next->kind != RecordedEventKind::kResume;
+  const bool goes_down =
+      !Continues(happened) && !happened.ends_early && happened.next->kind != RecordedEventKind::kResume;
   if (happened.pause_micros > 0 || goes_down) view.absences.push_back({now_, INT64_MAX});
 
   // A member that takes part in a term which began long after its recording ended was not down, only unrecorded.
@@ -161,7 +162,7 @@ void Leadership::Suspect(const Happened& happened) {
     cause = OutageCause::kFailed;
   } else if (IsNote(recorded, proto::NOTE_KIND_STOPPED)) {
     cause = OutageCause::kStopped;
-  } else if (!Continues(happened) && happened.next->kind != RecordedEventKind::kResume &&
+  } else if (!Continues(happened) && !happened.ends_early && happened.next->kind != RecordedEventKind::kResume &&
              !(happened.next->kind == RecordedEventKind::kLost && happened.next->is_damage)) {
     cause = OutageCause::kCrashed;
   } else if (happened.pause_micros > 0) {

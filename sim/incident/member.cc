@@ -1,5 +1,6 @@
 #include "sim/incident/member.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -37,8 +38,9 @@ absl::StatusOr<Member> Member::Open(const std::string& path) {
   return OpenMerged(std::move(recording));
 }
 
-absl::StatusOr<Member> Member::OpenMerged(traces::MemberRecording recording) {
+absl::StatusOr<Member> Member::OpenMerged(traces::MemberRecording recording, TimeOf time_of) {
   Member member(std::move(recording));
+  member.time_of_ = std::move(time_of);
   member.FindNext();
   if (member.has_header_) return member;
   const std::string why = member.next_.words.empty() ? member.path_ + " is empty" : member.next_.words;
@@ -56,7 +58,7 @@ void Member::FindNext() {
         break;
       }
       next_.kind = RecordedEventKind::kStep;
-      next_.time_micros = WallMicros(input->now.micros);
+      StampStep(input->now.micros);
       next_.input = *std::move(input);
       break;
     }
@@ -64,6 +66,7 @@ void Member::FindNext() {
   }
   next_.cluster = file_.cluster();
   next_.election_timeout_micros = file_.election_timeout_micros();
+  next_.heartbeat_micros = file_.heartbeat_micros();
 }
 
 // Reads one record. Returns true if it produced the next event, which is then in next_.
@@ -115,21 +118,28 @@ void Member::TakeHeader() {
   file_ = record_.header().recording();
   wall_offset_ = file_.wall_millis() * 1000 - file_.now_micros();
   if (!std::exchange(has_header_, true)) header_ = record_.header();
+  stints_of_files_.push_back(kNoStint);
 }
 
 void Member::TakeState(const traces::proto::State& from) {
   absl::StatusOr<State> state = traces::FromProto(from);
   if (!state.ok()) return Lose(absl::StrCat(reader_.Place(), ": ", std::string(state.status().message())));
   const bool goes_on = !is_lost_ && !is_stopped_ && state->start == state_.start && file_.steps() == step_;
+  if (!goes_on && (stints_ == 0 || file_.steps() == 0 || state->start != state_.start)) {
+    ++stints_;
+    set_back_micros_ = 0;
+    step_micros_.reset();
+  }
+  stints_of_files_.back() = stints_ - 1;
   if (goes_on) {
     // The same process has started a new recording file. The node state at the start of that file must equal the
     // replayed state.
     if (*state == state_) return;
-    pending_ = Difference{step_, step_, WallMicros(file_.now_micros()),
-                          "the recorded complete state differs from the replayed one"};
   }
+  Stamp(file_.now_micros(), file_.wall_millis());
+  if (goes_on)
+    pending_ = Difference{step_, step_, next_.time_micros, "the recorded complete state differs from the replayed one"};
   next_.kind = file_.steps() == 0 ? RecordedEventKind::kStart : RecordedEventKind::kResume;
-  next_.time_micros = WallMicros(file_.now_micros());
   next_.is_whole = is_stopped_;
   coming_ = *std::move(state);
   coming_step_ = file_.steps();
@@ -139,9 +149,31 @@ void Member::TakeNote(const traces::proto::Note& note) {
   const int64_t offset = note.wall_millis() * 1000 - note.now_micros();
   if (note.wall_millis() != 0 && std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
   next_.kind = RecordedEventKind::kNote;
-  next_.time_micros = WallMicros(note.now_micros());
+  Stamp(note.now_micros(), note.wall_millis());
   next_.note = note;
   is_stopped_ = note.kind() == traces::proto::NOTE_KIND_STOPPED && !is_lost_;
+}
+
+void Member::Stamp(int64_t now_micros, int64_t wall_millis) {
+  next_.stint = std::max<size_t>(stints_, 1) - 1;
+  next_.own_micros = now_micros + set_back_micros_;
+  next_.is_set_back = set_back_micros_ != 0;
+  next_.wall_micros = wall_millis == 0 ? std::nullopt : std::optional(wall_millis * 1000);
+  next_.time_micros =
+      time_of_ ? std::max(next_.time_micros, time_of_(next_.stint, next_.own_micros)) : now_micros + wall_offset_;
+}
+
+void Member::StampStep(int64_t now_micros) {
+  const traces::proto::Inputs& inputs = record_.inputs();
+  if (inputs.inputs().rbegin()->now_micros() == 0) {
+    // A simulated core without leases reads no clock, so the batch's wall time stands in for it.
+    Stamp(wall_offset_, 0);
+    if (!time_of_) next_.time_micros = wall_offset_;
+    return;
+  }
+  set_back_micros_ += std::max<int64_t>(0, step_micros_.value_or(now_micros) - now_micros);
+  step_micros_ = now_micros;
+  Stamp(now_micros, at_ + 1 == inputs.inputs_size() && HasWallTime(inputs) ? inputs.wall_millis() : 0);
 }
 
 void Member::Lose(const std::string& words) {

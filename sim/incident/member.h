@@ -6,7 +6,9 @@
 #ifndef LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 #define LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -34,7 +36,11 @@ enum class RecordedEventKind : uint8_t {
 
 struct RecordedEvent {
   RecordedEventKind kind = RecordedEventKind::kEnd;
-  int64_t time_micros = 0;  // This is a Unix time, read from this member's clock.
+  int64_t time_micros = 0;             // This is a Unix time, by the Member's TimeOf.
+  size_t stint = 0;                    // Counts the member's earlier processes in the recording.
+  int64_t own_micros = 0;              // This is the time by the process's monotonic clock, without its steps back.
+  bool is_set_back = false;            // That clock has stepped back.
+  std::optional<int64_t> wall_micros;  // This is present if the wall clock was read at this event.
   Input input;
   traces::proto::Note note;
   std::string words;
@@ -43,9 +49,10 @@ struct RecordedEvent {
   bool is_whole = false;
   // For kLost, this is true if the recording file may lack more than the unwritten tail that a crash would lose.
   bool is_damage = false;
-  // These two fields describe the member's current process, and are set for every kind of event.
+  // These three fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
   int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
+  int64_t heartbeat_micros = 0;         // So is this interval.
 };
 
 // A Difference describes where the replay of the Raft core differs from the recording.
@@ -60,10 +67,14 @@ struct Difference {
 
 class Member {
  public:
+  // A TimeOf converts a reading of a process's monotonic clock to Unix time. If it is null, the wall clock is used.
+  using TimeOf = std::function<int64_t(size_t stint, int64_t own_micros)>;
+  static constexpr size_t kNoStint = SIZE_MAX;
+
   // Opens the recording at `path`. Returns the errors of traces::RecordingFiles, or InvalidArgument if the recording
   // has no readable header.
   static absl::StatusOr<Member> Open(const std::string& path);
-  static absl::StatusOr<Member> OpenMerged(traces::MemberRecording recording);
+  static absl::StatusOr<Member> OpenMerged(traces::MemberRecording recording, TimeOf time_of = nullptr);
 
   const std::string& path() const { return path_; }
   // Returns the first header, which identifies the member.
@@ -80,6 +91,10 @@ class Member {
   const State& state() const { return state_; }
   const EffectSink& effects() const { return effects_; }  // Returns the last step's effects.
   uint64_t step() const { return step_; }                 // Returns the number of steps since the node's start.
+  // Returns true while steps are skipped, because the node's state is unknown.
+  bool is_lost() const { return is_lost_; }
+  // Returns for each file header that has been read the stint that wrote the file, or kNoStint if that is unknown.
+  const std::vector<size_t>& stints_of_files() const { return stints_of_files_; }
 
  private:
   explicit Member(traces::MemberRecording recording)
@@ -93,12 +108,19 @@ class Member {
   void Lose(const std::string& words);
   std::optional<Difference> Step();
   std::optional<Difference> Differ(uint64_t from, uint64_t to, std::string words);
-  int64_t WallMicros(int64_t now_micros) const { return now_micros + wall_offset_; }
+  // Sets the times of the next event. `wall_millis` is 0 if the wall clock was not read.
+  void Stamp(int64_t now_micros, int64_t wall_millis);
+  void StampStep(int64_t now_micros);
 
   std::string path_;
   traces::RecordingReader reader_;
   traces::proto::Header header_;
   bool has_header_ = false;
+  TimeOf time_of_;
+  std::vector<size_t> stints_of_files_;
+  size_t stints_ = 0;
+  int64_t set_back_micros_ = 0;         // The current process's monotonic clock has stepped back by this much in all.
+  std::optional<int64_t> step_micros_;  // This is that clock's reading at the last step.
 
   traces::proto::Record record_;
   int at_ = 0;  // Holds the index of the next input in record_.

@@ -1,18 +1,19 @@
 #include "sim/incident/story.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <variant>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
+#include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/service_summary.h"
 #include "traces/convert.h"
 
 namespace lockstep::sim {
 namespace {
-
-std::string Name(NodeId id) { return "member " + ToString(id); }
 
 template <typename T>
 const T* Body(const RecordedEvent& recorded) {
@@ -48,6 +49,15 @@ std::string TimeText(int64_t micros) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%E6S", absl::FromUnixMicros(micros), absl::UTCTimeZone());
 }
 
+std::string TimeOfDayText(int64_t micros) {
+  return absl::FormatTime("%H:%M:%S", absl::FromUnixMicros(micros), absl::UTCTimeZone());
+}
+
+std::string Capitalized(std::string text) {
+  if (!text.empty()) text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
+  return text;
+}
+
 std::string DurationText(int64_t micros) {
   if (micros < 1'000) return absl::StrCat(micros, " us");
   if (micros < 1'000'000) return absl::StrCat(micros / 1'000, " ms");
@@ -55,7 +65,7 @@ std::string DurationText(int64_t micros) {
   return absl::StrFormat("%.2f s", static_cast<double>(micros) / 1e6);
 }
 
-std::string CauseText(const Pause& outage) {
+std::string CauseText(const Pause& outage, const MemberNames& names) {
   constexpr const char* kWhat[] = {"is not recorded at that time",
                                    "crashed or was killed (its recording breaks off)",
                                    "was stopped",
@@ -64,10 +74,11 @@ std::string CauseText(const Pause& outage) {
                                    "handed leadership over",
                                    "got no response from a majority",
                                    "learned of a later term"};
-  std::string text = absl::StrCat("the leader, ", Name(outage.old_leader), ", ", kWhat[static_cast<int>(outage.cause)]);
+  std::string text =
+      absl::StrCat("the leader, ", names.Of(outage.old_leader), ", ", kWhat[static_cast<int>(outage.cause)]);
   if (outage.absent.empty() || outage.absent == std::vector{outage.old_leader}) return text;
   text += "; down or paused for most of that time:";
-  for (const NodeId id : outage.absent) absl::StrAppend(&text, id == outage.absent.front() ? " " : ", ", Name(id));
+  for (const NodeId id : outage.absent) absl::StrAppend(&text, id == outage.absent.front() ? " " : ", ", names.Of(id));
   return text;
 }
 
@@ -84,12 +95,14 @@ std::string LossText(const ForcedRestart& restart) {
                       restart.is_split ? split : "");
 }
 
-void Story::AddLine(const char* kind, const std::string& words) { emit_({now_, view_->id, kind, words}); }
+void Story::AddLine(const char* kind, const std::string& words) { lines_.Add({now_, view_->id, kind, words}); }
 
 void Story::OnMoment(const Happened& happened) {
   view_ = &views_[happened.member];
   if (happened.state.id != kNoNode) view_->id = happened.state.id;
   if (happened.moment.time_micros != 0) now_ = happened.moment.time_micros;
+  lines_.Advance(now_, diagnosis_.unit_micros());
+  ReportJumps();
   switch (happened.moment.kind) {
     case RecordedEventKind::kStep:
       RecordLeaderContact(happened);
@@ -112,6 +125,7 @@ void Story::OnMoment(const Happened& happened) {
       break;
   }
   diagnosis_.Take(happened);
+  lines_.Prolong(view_->id, diagnosis_.StalledUntil(view_->id));
   impact_.Take(happened);
   if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) ReportForced(*restart);
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
@@ -124,11 +138,9 @@ void Story::OnMoment(const Happened& happened) {
       AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
     }
   }
-  if (happened.pause_micros > 0) {
-    AddLine("paused", absl::StrCat("is paused: it does not run for ", DurationText(happened.pause_micros),
-                                   " (or its clock is set forward)"));
-  }
+  if (happened.pause_micros > 0) lines_.AddPause(view_->id, now_, happened.pause_micros, diagnosis_.unit_micros());
   if (happened.moment.kind == RecordedEventKind::kLost) return;
+  if (happened.ends_early) AddLine("endsEarly", "keeps running, but its recording ends here");
   view_->last_micros = now_;
   view_->open_proposals = happened.state.leading.proposals.size();
 }
@@ -136,14 +148,26 @@ void Story::OnMoment(const Happened& happened) {
 void Story::OnEnd() {
   diagnosis_.Finish();
   if (const Pause* outage = leadership_.Finish()) ReportOutage(*outage);
+  lines_.Advance(INT64_MAX / 2, diagnosis_.unit_micros());
+}
+
+void Story::ReportJumps() {
+  const std::vector<ClockFinding>& clocks = background_->clocks;
+  for (; told_clocks_ < clocks.size() && clocks[told_clocks_].from_micros <= now_; ++told_clocks_) {
+    const ClockFinding& jump = clocks[told_clocks_];
+    if (jump.kind != ClockFinding::Kind::kJump) continue;
+    lines_.Add({jump.from_micros, jump.member, ToString(jump.kind),
+                absl::StrCat("sees its clock jump ", jump.micros > 0 ? "forward" : "back", " by ",
+                             DurationText(std::abs(jump.micros)))});
+  }
 }
 
 void Story::ReportOutage(const Pause& outage) {
   const bool has_ended = outage.new_leader != kNoNode;
-  emit_({outage.commit_micros, has_ended ? outage.new_leader : outage.old_leader, "outage",
-         absl::StrCat(has_ended ? "serves, after " : "has no successor when the recordings end, after ",
-                      outage.is_upper_bound ? "at most " : "", DurationText(outage.micros()),
-                      " without a leader: ", CauseText(outage))});
+  lines_.Add({outage.commit_micros, has_ended ? outage.new_leader : outage.old_leader, "outage",
+              absl::StrCat(has_ended ? "serves, after " : "has no successor when the recordings end, after ",
+                           outage.is_upper_bound ? "at most " : "", DurationText(outage.micros()),
+                           " without a leader: ", CauseText(outage, names()))});
 }
 
 void Story::ReportForced(const ForcedRestart& restart) {
@@ -162,8 +186,8 @@ void Story::OnDifference(size_t member, const Difference& difference) {
 }
 
 void Story::OnFinding(const Finding& finding) {
-  emit_({finding.time_micros, finding.node, "violation",
-         absl::StrCat("VIOLATION of ", finding.property, " at step ", finding.step, ": ", finding.evidence)});
+  lines_.Add({finding.time_micros, finding.node, "violation",
+              absl::StrCat("VIOLATION of ", finding.property, " at step ", finding.step, ": ", finding.evidence)});
 }
 
 void Story::ReportStart(const Happened& happened) {
@@ -260,7 +284,12 @@ void Story::ReportOutcomes(const Happened& happened) {
                                        happened.state.storage.failing ? ": its disk is stalled" : ""));
     } else if (const auto* changed = std::get_if<effect::ConfigurationChanged>(&effect)) {
       if (happened.state.role == Role::kLeader) {
-        AddLine("members", "changes the members to " + ToString(changed->configuration.configuration));
+        const Configuration& members = changed->configuration.configuration;
+        std::string words = "changes the members to " + ToString(members);
+        for (const auto& [id, name] : names().all()) {
+          if (members.IsMember(id)) absl::StrAppend(&words, "; ", ToString(id), " is ", name);
+        }
+        AddLine("members", words);
       }
     } else if (std::holds_alternative<effect::Halt>(effect)) {
       AddLine("halted", "STOPS FOR GOOD: " + lockstep::ToString(effect));
@@ -294,7 +323,10 @@ void Story::ReportNote(const traces::proto::Note& note) {
     case traces::proto::NOTE_KIND_RECORDING_LOST:
       return AddLine("unknown", "was not recorded for a while before this" + why);
     default:
-      if (!runtime::ServiceSummary::FromText(note.words()).has_value()) AddLine("note", note.words());
+      if (runtime::ServiceSummary::FromText(note.words()).has_value() ||
+          runtime::NameNote::FromText(note.words()).has_value() || note.words() == runtime::kStuckNote)
+        return;
+      AddLine("note", note.words());
   }
 }
 

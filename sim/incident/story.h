@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,20 +17,15 @@
 #include "sim/incident/impact.h"
 #include "sim/incident/incident.h"
 #include "sim/incident/leadership.h"
+#include "sim/incident/story_lines.h"
 
 namespace lockstep::sim {
 
-struct StoryLine {
-  int64_t time_micros = 0;  // This is a Unix time.
-  NodeId member;
-  const char* kind = "";  // Holds a machine-readable name, such as "elected" or "unknownRequests".
-  std::string words;
-};
-
 class Story final : public IncidentObserver {
  public:
-  explicit Story(std::function<void(const StoryLine&)> emit) : emit_(std::move(emit)) {}
+  explicit Story(std::function<void(const StoryLine&)> emit) : lines_(std::move(emit)) {}
 
+  void OnBegin(const std::shared_ptr<const Background>& background) override { background_ = background; }
   void OnMoment(const Happened& happened) override;
   void OnDifference(size_t member, const Difference& difference) override;
   void OnFinding(const Finding& finding) override;
@@ -39,10 +35,13 @@ class Story final : public IncidentObserver {
   const std::vector<Pause>& outages() const { return leadership_.outages(); }
   const std::optional<Pause>& longest_pause() const { return leadership_.longest(); }
   const std::vector<ForcedRestart>& forced_restarts() const { return forced_restarts_; }
+  // These two require that the incident has begun.
+  const Background& background() const { return *background_; }
+  const MemberNames& names() const { return background_->survey.names; }
   // These three are complete after OnEnd.
   const Diagnosis& diagnosis() const { return diagnosis_; }
   const Impact& impact() const { return impact_; }
-  Impact::Headline headline() const { return impact_.Summarize(diagnosis_, outages()); }
+  Impact::Headline headline() const { return impact_.Summarize(diagnosis_, outages(), *background_); }
 
   uint64_t unknown_requests() const { return unknown_requests_; }
 
@@ -58,6 +57,8 @@ class Story final : public IncidentObserver {
   };
 
   void AddLine(const char* kind, const std::string& words);
+  std::string Name(NodeId id) const { return names().Of(id); }
+  void ReportJumps();
   void RecordLeaderContact(const Happened& happened);
   void ReportStart(const Happened& happened);
   void ReportStep(const Happened& happened);
@@ -69,7 +70,9 @@ class Story final : public IncidentObserver {
   void ReportForced(const ForcedRestart& restart);
   void ReportNote(const traces::proto::Note& note);
 
-  const std::function<void(const StoryLine&)> emit_;
+  StoryLines lines_;
+  std::shared_ptr<const Background> background_;
+  size_t told_clocks_ = 0;  // This many of the background's findings about clocks have been told.
   std::map<size_t, View> views_;
   View* view_ = nullptr;  // Points to the member whose event is being reported.
   int64_t now_ = 0;
@@ -83,12 +86,16 @@ class Story final : public IncidentObserver {
 };
 
 // Returns text like "member 1, which led, was paused; members 1 and 2 were down or paused".
-std::string CauseText(const Pause& outage);
+std::string CauseText(const Pause& outage, const MemberNames& names);
 // Returns text like "was forced to continue alone ...: 3 committed entries (8 to 10) are lost".
 std::string LossText(const ForcedRestart& restart);
 
 // Formats a time in UTC, like "2026-12-19 03:12:04.123456".
 std::string TimeText(int64_t micros);
+// Formats a time in UTC, like "03:12:04".
+std::string TimeOfDayText(int64_t micros);
+// Returns `text` with its first letter in upper case.
+std::string Capitalized(std::string text);
 // Formats a duration, like "812 ms" or "1.25 s".
 std::string DurationText(int64_t micros);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -22,6 +23,7 @@ struct KindWords {
 constexpr auto kKindWords = std::to_array<KindWords>({
     {"down", "down", "member $0 was down for $1"},
     {"paused", "paused", "member $0 was paused for $1: its process did not run"},
+    {"throttled", "throttled", "member $0 was throttled for $1: its process ran only in short bursts"},
     {"unreachable", "no response",
      "member $0 neither responded nor was recorded for $1: it was down, paused or cut off"},
     {"diskError", "cannot write", "the disk of member $0 was full or failed for $1"},
@@ -49,6 +51,7 @@ bool CanExplain(const Trouble& cause, const Trouble& effect) {
   switch (cause.kind) {
     case TroubleKind::kDown:
     case TroubleKind::kPaused:
+    case TroubleKind::kThrottled:
     case TroubleKind::kStarved:
       return true;
     case TroubleKind::kUnreachable:
@@ -96,6 +99,36 @@ Trouble TakeLinks(std::vector<Trouble>& links, int64_t unit_micros) {
   return joined;
 }
 
+// Every stall and pause is observed as throttling too. This decides for each such period whether it is told as
+// throttling, as a milder lack of CPU, or only by its pauses.
+void FindThrottling(std::vector<Trouble>& observed, int64_t unit_micros) {
+  const auto is_throttled = [](const Trouble& trouble) { return trouble.kind == TroubleKind::kThrottled; };
+  std::vector<Trouble> periods;
+  std::ranges::copy_if(observed, std::back_inserter(periods), is_throttled);
+  std::erase_if(observed, is_throttled);
+  for (Trouble& stalls : periods) {
+    const auto is_within = [&](const Trouble& other) {
+      return other.kind == TroubleKind::kPaused && other.member == stalls.member &&
+             Overlap(other.period, stalls.period) > 0;
+    };
+    const auto is_short = [&](const Trouble& other) {
+      return is_within(other) && IsShortPause(other.period.micros(), unit_micros);
+    };
+    int64_t rest = stalls.period.slow_micros;
+    for (const Trouble& other : observed) rest -= is_within(other) ? other.period.micros() : 0;
+    if (static_cast<size_t>(std::ranges::count_if(observed, is_short)) >= kThrottlingPausesMin ||
+        (rest >= 2 * unit_micros && 2 * stalls.period.slow_micros >= stalls.period.micros())) {
+      std::erase_if(observed, is_short);
+    } else if (rest >= (rest == stalls.period.slow_micros ? 0 : unit_micros)) {
+      // A member may report a pause a second late, which then counts twice.
+      stalls.kind = TroubleKind::kStarved;
+    } else {
+      continue;
+    }
+    observed.push_back(std::move(stalls));
+  }
+}
+
 }  // namespace
 
 const char* ToString(TroubleKind kind) { return WordsOf(kind).name; }
@@ -103,22 +136,23 @@ const char* LabelOf(TroubleKind kind) { return WordsOf(kind).label; }
 
 bool Trouble::Involves(NodeId id) const { return id == member || std::ranges::count(peers, id) != 0; }
 
-std::string TroubleText(const Trouble& trouble) {
+std::string TroubleText(const Trouble& trouble, const MemberNames& names) {
   std::string peers = trouble.peers.size() == 1 ? "member" : "members";
   for (const NodeId peer : trouble.peers)
     absl::StrAppend(&peers,
                     peer == trouble.peers.front()  ? " "
                     : peer == trouble.peers.back() ? " and "
                                                    : ", ",
-                    ToString(peer));
+                    names.Label(peer));
   std::string text =
-      absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), ToString(trouble.member),
+      absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), names.Label(trouble.member),
                        DurationText(trouble.period.micros()), DurationText(trouble.period.worst_micros), peers);
   if (!trouble.detail.empty()) absl::StrAppend(&text, " (", trouble.detail, ")");
   return trouble.has_cost_leadership ? text + ", and it gave up leadership because of its disk" : text;
 }
 
 std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros) {
+  FindThrottling(observed, unit_micros);
   std::ranges::stable_sort(observed, {},
                            [](const Trouble& trouble) { return std::pair(trouble.kind, -trouble.period.micros()); });
   std::vector<Trouble> unexplained, causes, links;

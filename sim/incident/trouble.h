@@ -2,12 +2,14 @@
 #ifndef LOCKSTEP_SIM_INCIDENT_TROUBLE_H_
 #define LOCKSTEP_SIM_INCIDENT_TROUBLE_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include "core/types.h"
 #include "runtime/timing/episode.h"
+#include "sim/incident/names.h"
 
 namespace lockstep::sim {
 
@@ -15,6 +17,7 @@ namespace lockstep::sim {
 enum class TroubleKind : uint8_t {
   kDown,
   kPaused,
+  kThrottled,    // The process runs only in short bursts.
   kUnreachable,  // The member does not respond, and is not recorded at that time.
   kDiskError,    // The disk is full, or fails.
   kStalledDisk,
@@ -31,6 +34,10 @@ const char* ToString(TroubleKind kind);
 // Returns a label, such as "disk stalled".
 const char* LabelOf(TroubleKind kind);
 
+// This many short pauses in a row are one period of throttling.
+inline constexpr size_t kThrottlingPausesMin = 3;
+inline bool IsShortPause(int64_t micros, int64_t unit_micros) { return micros <= 3 * unit_micros; }
+
 struct Trouble {
   TroubleKind kind = TroubleKind::kDown;
   NodeId member;
@@ -44,10 +51,10 @@ struct Trouble {
 };
 
 // Returns text like "the disk of member 3 stalled for 10.02 s".
-std::string TroubleText(const Trouble& trouble);
+std::string TroubleText(const Trouble& trouble, const MemberNames& names);
 
 // Returns the causes among `observed`, in the order of time. It drops the troubles that others explain, such as the
-// silence of a member that is down, and joins the links that have a member in common.
+// silence of a member that is down. It joins a series of short pauses, and the links that have a member in common.
 std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micros);
 
 }  // namespace lockstep::sim

@@ -73,9 +73,10 @@ void RevisionCheck::Finish() {
 void RevisionCheck::CheckTime(const RevisionedAnswer& answer) {
   for (const auto& [server, names] : highest_) {
     const int64_t skew = server == answer.name.server ? 0 : options_.clock_error_micros;
-    const auto behind = std::partition_point(names.begin(), names.end(), [&](const AnswerName& name) {
-      return name.end_micros < answer.name.begin_micros - skew;
-    });
+    const int64_t bound =
+        options_.certainly_before ? options_.certainly_before(server) : answer.name.begin_micros - skew;
+    const auto behind = std::partition_point(names.begin(), names.end(),
+                                             [&](const AnswerName& name) { return name.end_micros < bound; });
     if (behind == names.begin()) continue;
     const AnswerName& before = *std::prev(behind);
     if (before.revision < answer.name.revision || (before.revision == answer.name.revision && !answer.changes))

@@ -73,6 +73,9 @@ struct Contradiction {
 
 struct RevisionOptions {
   int64_t clock_error_micros = 100'000;  // The clocks of two servers differ by at most this much.
+  // If this is set, it takes the place of that bound. It is called during Add, and returns a time such that the
+  // responses of `server` that ended before it certainly preceded the request that is being added.
+  std::function<int64_t(uint32_t server)> certainly_before = nullptr;
   // The checker waits this long for a request's response before it moves on to later revisions. A slower response
   // may come too late for its keys and values to be checked.
   int64_t request_micros_max = 15'000'000;

@@ -3,11 +3,13 @@
 import fcntl
 import json
 import os
+import signal
 import subprocess
 import time
 import unittest
 
 from faulty_cluster import FaultyCluster, pause, put, wait_for
+from wire import Connection, Op
 
 
 def lines(member, message):
@@ -27,14 +29,18 @@ def seconds(text):
     return float(text.removesuffix('s'))
 
 
+def replay(*recordings):
+    output = subprocess.check_output([os.environ['LOCKSTEP'], 'replay', '--json', *recordings])
+    return json.loads(output.splitlines()[-1])['summary']
+
+
 class SymptomsTest(unittest.TestCase):
     def assert_replay_names(self, cluster, kind, member):
         number = member.call_until_answered('maintenance/status', {})['header']['member_id']
         for each in cluster.members:
             each.stop()
-        directories = [each.data for each in cluster.members]
-        output = subprocess.check_output([os.environ['LOCKSTEP'], 'replay', '--json', *directories])
-        summary = json.loads(output.splitlines()[-1])['summary']
+        summary = replay(*(each.data for each in cluster.members))
+        self.assertEqual(summary['names'][number], member.name)
         self.assertIn((kind, number), [(cause['kind'], cause['member']) for cause in summary['causes']], summary)
         return summary['headline']
 
@@ -78,6 +84,45 @@ class SymptomsTest(unittest.TestCase):
         await_line(member, 'blocked event loop')
         self.assertTrue(any(lines(other, 'late reply to heartbeats') for other in cluster.members))
         self.assert_replay_names(cluster, 'paused', member)
+
+    def test_a_throttled_member_is_named_and_no_disk_is_blamed(self):
+        cluster = FaultyCluster(self).start()
+        leader, member = cluster.leader(), cluster.follower()
+        for _ in range(24):
+            member.send_signal(signal.SIGSTOP)
+            put(leader)
+            time.sleep(0.24)
+            member.send_signal(signal.SIGCONT)
+            time.sleep(0.01)
+        self.assertIn(f'({member.name}) was throttled', self.assert_replay_names(cluster, 'throttled', member))
+
+    def test_a_recording_that_is_saved_while_its_disk_stalls_says_that_it_ends_early(self):
+        cluster = FaultyCluster(self).start()
+        member, saved = cluster.follower(), cluster.directory / 'saved.recording'
+        save = [os.environ['LOCKSTEP'], 'recording', 'save', f'http://{member.host}:{member.port}', f'--output={saved}']
+        wait_for(lambda: subprocess.run(save).returncode == 0 and replay(saved)['names'], 'the member has recorded')
+        self.assertEqual(replay(saved)['earlyEnds'], [])
+        with cluster.disk(member, 'stalled'):
+            wait_for(lambda: b'ends early' in subprocess.run(save, capture_output=True).stderr, 'save warns')
+        self.assertIn(f'({member.name}) ends early', replay(saved)['headline'])
+
+    def test_the_requests_of_zookeepers_clients_are_counted(self):
+        cluster = FaultyCluster(self, ['memory'])
+        member = cluster.members[0]
+        address = (member.host, cluster.addresses.next_port())
+        member.flags.update({'zookeeper-client-address': member.host, 'zookeeper-client-port': str(address[1])})
+        cluster.start()
+
+        def open_session():
+            connection = self.enterContext(Connection(address))
+            return connection.connect() and connection
+
+        with wait_for(open_session, 'the member opens a session') as connection:
+            for _ in range(1000):
+                connection.call(Op.EXISTS, '/')
+                connection.call(Op.PING, None)
+        member.stop()
+        self.assertRegex(replay(member.data)['headline'], r'^\w+ of 1\d\d\d requests failed')
 
     def test_followers_report_a_silent_leader(self):
         cluster = FaultyCluster(self).start()

@@ -12,28 +12,26 @@ namespace lockstep::sim {
 AnsweredRun RunWithAnswers(uint64_t seed, const std::string& directory, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant) {
   Scenario scenario = DrawScenario(seed, {.stack = Stack::kService});
-  // The linearizability check of the responses relies on the members' timestamps, so clock faults are disabled.
-  for (const Fault fault : {Fault::kClockDrift, Fault::kClockJump, Fault::kSuspend}) scenario.fault_ppm[fault] = 0;
-  scenario.clock_drift_ppm_max = 0;
-  scenario.clock_error_max_micros = 0;
   Choices choices = Choices::Seeded(seed);
   RecordedRun recording(256 << 20);
   recording.plant = std::move(plant);
+  Choices draws = Choices::Seeded(~seed);
+  for (uint32_t number = 1; number <= scenario.servers; ++number)
+    recording.SetClocks(number, WrongClocks::Draw(draws, 0, scenario.safety_micros));
   AnsweredRun answered;
   const RunResult result = Run(scenario, choices, &recording, checks);
   if (result.violation.has_value()) answered.violation = result.violation->property + ": " + result.violation->evidence;
-  const auto report =
-      CheckAnswers(recording.Save(directory), {.clock_error_micros = 0}, [&](const auto& so_far, const auto& found) {
-        if (answered.wrong.empty()) {
-          answered.wrong =
-              InWords(so_far, found.later, "") + ", " + found.words + ": " + InWords(so_far, found.earlier, "");
-        }
-      });
+  const auto report = CheckAnswers(recording.Save(directory), std::nullopt, [&](const auto& so_far, const auto& found) {
+    if (answered.wrong.empty()) {
+      answered.wrong =
+          InWords(so_far, found.later, "") + ", " + found.words + ": " + InWords(so_far, found.earlier, "");
+    }
+  });
   if (!report.ok()) {
     answered.violation = std::string(report.status().message());
   } else {
     answered.totals = report->totals;
-    for (const std::string& lost : report->lost) answered.violation += lost;
+    if (report->is_damaged) answered.violation += report->lost.front();
   }
   return answered;
 }

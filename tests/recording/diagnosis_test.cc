@@ -1,101 +1,69 @@
-// These tests inject one long fault into simulated nodes, and compare it with what their recordings alone reveal.
+// These tests inject one long fault into simulated nodes, whose clocks are wrong, and compare it with what their
+// recordings alone reveal.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
-#include <memory>
-#include <optional>
+#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "sim/full/application.h"
-#include "sim/full/stack_cluster.h"
 #include "sim/incident/story.h"
-#include "sim/simulation.h"
+#include "tests/recording/faulted_run.h"
 #include "tests/recording/recorded_run.h"
 
 namespace lockstep::sim {
 namespace {
 
-constexpr int64_t kTimeout = 1'000'000;
-
-struct LongFault {
-  std::optional<TroubleKind> kind;
-  uint32_t server = 0;
-  ServerSet peers = 0;  // A lost link leads to these servers.
-  int64_t from = 0;
-  int64_t until = 0;
+struct Diagnosed {
+  std::map<uint32_t, WrongClocks> clocks;
+  std::vector<Trouble> causes;  // Their times count from the beginning of the run.
+  std::vector<ClockFinding> findings;
+  std::vector<EarlyEnd> early_ends;
+  int64_t leaderless_micros = 0;
+  std::string headline;
 };
 
-class ClusterWithFault final : public Cluster {
- public:
-  ClusterWithFault(World& world, const LongFault& fault)
-      : world_(world),
-        fault_(fault),
-        real_(MakeStackCluster(world, MakeMapApplication(world.commands, world.scenario.session_ttl_millis))) {}
-
-  Servers& servers() override { return real_->servers(); }
-  Wires& wires() override { return real_->wires(); }
-  Workload* workload() override { return real_->workload(); }
-  void EndFaults() override { real_->EndFaults(); }
-  void Handle(const QueuedEvent& event) override { real_->Handle(event); }
-
-  void MoreFaults() override {
-    const bool is_on = world_.now >= fault_.from && world_.now < fault_.until;
-    if (std::exchange(is_on_, is_on) == is_on) return;
-    Server& server = servers()[fault_.server - 1];
-    if (fault_.kind == TroubleKind::kDown) is_on ? server.Crash() : server.Start();
-    if (fault_.kind == TroubleKind::kPaused) is_on ? server.Pause() : server.Resume();
-    if (fault_.kind == TroubleKind::kLostLink)
-      wires().Cut(is_on ? LinkSet::Both(Only(fault_.server), fault_.peers) : LinkSet(), 0, 0);
-    if (fault_.kind == TroubleKind::kStalledDisk && is_on) server.StallDisk(fault_.until);
-    if (fault_.kind == TroubleKind::kSlowDisk && is_on) server.SlowDisk(fault_.until);
-    if (fault_.kind == TroubleKind::kDiskError && is_on) server.FillDisk(fault_.until);
+// Every member of every run has wrong clocks, and at least one of them jumps.
+Diagnosed Diagnose(const Scenario& scenario, const LongFault& fault) {
+  Diagnosed result;
+  Choices draws = Choices::Seeded(scenario.seed + (uint64_t{1} << 32));
+  RecordedRun recording(256 << 20, kTimeout, scenario.heartbeat_micros);
+  for (uint32_t number = 1; number <= scenario.servers; ++number) {
+    result.clocks[number] = WrongClocks::Draw(draws, 5 * kTimeout, 35 * kTimeout);
+    if (number != scenario.seed % 3 + 1 && draws.Below(2) == 0) result.clocks[number].jump_micros = 0;
+    recording.SetClocks(number, result.clocks[number]);
   }
-
- private:
-  World& world_;
-  const LongFault fault_;
-  const std::unique_ptr<Cluster> real_;
-  bool is_on_ = false;
-};
-
-Scenario QuietScenario(uint64_t seed) {
-  Scenario scenario;
-  scenario.seed = seed;
-  scenario.full_stack = true;
-  scenario.servers = scenario.founders = seed % 5 == 0 ? 5 : 3;
-  scenario.options.check_quorum = true;
-  scenario.election_timeout_micros = kTimeout;
-  scenario.heartbeat_micros = kTimeout / 5;
-  scenario.request_timeout_micros = 3 * kTimeout;
-  scenario.disk_delay_min_micros = 2'000;
-  scenario.disk_delay_max_micros = 10'000;
-  scenario.safety_micros = 42 * kTimeout;
-  scenario.fault_interval_micros = kTimeout / 10;
-  scenario.think_time_max_micros = kTimeout / 2;
-  return scenario;
-}
-
-std::vector<Trouble> Diagnose(const Scenario& scenario, const LongFault& fault) {
-  Choices choices = Choices::Seeded(scenario.seed);
-  RecordedRun recording(256 << 20, kTimeout);
-  {
-    World world(scenario, choices, &recording, {.refinement = false, .history = false, .heals = false});
-    ClusterWithFault cluster(world, fault);
-    const RunResult result = Simulation(world, cluster).Run();
-    EXPECT_EQ(result.violation.value_or(Violation()).evidence, "") << scenario.seed;
+  EXPECT_EQ(RunWithFault(scenario, fault, recording), "") << scenario.seed;
+  int64_t begin = INT64_MAX;
+  Story story([&begin](const StoryLine& line) { begin = std::min(begin, line.time_micros); });
+  EXPECT_EQ(Incident::Open(recording.Save(testing::TempDir() + "/diagnosis")).value().Run(story).differences, 0u);
+  begin -= recording.first_start_micros();
+  result.causes = story.diagnosis().causes();
+  for (Trouble& cause : result.causes) {
+    cause.period.from_micros -= begin;
+    cause.period.until_micros -= begin;
   }
-  Story story([](const StoryLine&) {});
-  Incident::Open(recording.Save(testing::TempDir() + "/diagnosis")).value().Run(story);
-  return story.diagnosis().causes();
+  result.findings = story.background().clocks;
+  for (ClockFinding& finding : result.findings) finding.from_micros -= begin;
+  result.early_ends = story.background().early_ends;
+  for (const Pause& outage : story.outages()) result.leaderless_micros += outage.micros();
+  result.headline = story.headline().cause;
+  return result;
 }
 
 std::string Listed(const std::vector<Trouble>& causes) {
   std::string text;
   for (const Trouble& cause : causes)
-    absl::StrAppend(&text, " [", cause.period.from_micros, ": ", TroubleText(cause), "]");
+    absl::StrAppend(&text, " [", cause.period.from_micros, ": ", TroubleText(cause, {}), "]");
   return text;
+}
+
+bool NamesOnly(const std::vector<Trouble>& causes, const LongFault& fault) {
+  return causes.size() == 1 && causes[0].kind == fault.kind && causes[0].member.number == fault.server &&
+         std::abs(causes[0].period.from_micros - fault.from) <= 4 * kTimeout &&
+         std::abs(causes[0].period.until_micros - fault.until) <= 4 * kTimeout;
 }
 
 // A diagnosis is right if it names nothing else, and each end of its period is within four election timeouts.
@@ -114,10 +82,10 @@ TEST(DiagnosisTest, NamesTheKindTheMemberAndThePeriodOfOneLongFault) {
     fault.peers = ~Only(fault.server);
     fault.from = draws.Between(6 * kTimeout, 10 * kTimeout);
     fault.until = fault.from + draws.Between(15 * kTimeout, 25 * kTimeout);
-    const std::vector<Trouble> causes = Diagnose(scenario, fault);
-    if (causes.size() == 1 && causes[0].kind == fault.kind && causes[0].member.number == fault.server &&
-        std::abs(causes[0].period.from_micros - fault.from) <= 4 * kTimeout &&
-        std::abs(causes[0].period.until_micros - fault.until) <= 4 * kTimeout) {
+    const Diagnosed diagnosed = Diagnose(scenario, fault);
+    const std::vector<Trouble>& causes = diagnosed.causes;
+    EXPECT_TRUE(diagnosed.early_ends.empty()) << seed;
+    if (NamesOnly(causes, fault)) {
       ++right;
     } else {
       absl::StrAppend(&wrong, "seed ", seed, ": ", ToString(*fault.kind), " at ", fault.server, " from ", fault.from,
@@ -129,14 +97,76 @@ TEST(DiagnosisTest, NamesTheKindTheMemberAndThePeriodOfOneLongFault) {
   EXPECT_GE(right, kSeeds * 95 / 100) << wrong;
 }
 
-TEST(DiagnosisTest, BlamesNothingWithoutAFaultEvenOnSlowerHardware) {
+// Expects that each jump is reported once, and that each reported skew is the true one at the beginning of its period
+// or, if it varies, at some time.
+void ExpectTrueClockFindings(const Diagnosed& diagnosed, int64_t slack) {
+  std::map<uint32_t, int> jumps;
+  int skews = 0;
+  for (const ClockFinding& finding : diagnosed.findings) {
+    SCOPED_TRACE(ClockText(finding, {}));
+    ASSERT_NE(finding.kind, ClockFinding::Kind::kUnaligned);
+    const WrongClocks& own = diagnosed.clocks.at(finding.member.number);
+    if (finding.kind == ClockFinding::Kind::kJump) {
+      ++jumps[finding.member.number];
+      EXPECT_NEAR(finding.micros, own.jump_micros, slack);
+      EXPECT_NEAR(finding.from_micros, own.jump_at_micros, kTimeout);
+      continue;
+    }
+    ++skews;
+    const WrongClocks& peer = diagnosed.clocks.at(finding.peer.number);
+    const int64_t jumped = jumps[finding.member.number] > 0 ? own.jump_micros : 0;
+    const int64_t error = own.offset_micros + jumped - peer.offset_micros - finding.micros;
+    const int64_t drifted = 42'000;  // Two clocks run apart by at most this much in a run.
+    EXPECT_LE(std::min(std::abs(error), std::abs(error - peer.jump_micros)), slack + drifted);
+  }
+  for (const auto& [number, clocks] : diagnosed.clocks)
+    EXPECT_EQ(jumps[number], clocks.jump_micros != 0 ? 1 : 0) << number;
+  EXPECT_GT(skews, 0);
+}
+
+TEST(DiagnosisTest, BlamesOnlyTheClocksWithoutAnotherFaultEvenOnSlowerHardware) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     Scenario scenario = QuietScenario(seed);
     scenario.steady_slow_disks = scenario.steady_far_servers = UINT32_MAX;
     scenario.steady_sync_micros = seed % 2 == 0 ? kTimeout / 20 : 0;
     scenario.steady_link_micros = seed % 3 == 0 ? kTimeout / 10 : 0;
-    EXPECT_EQ(Listed(Diagnose(scenario, {})), "") << seed;
+    SCOPED_TRACE(seed);
+    const Diagnosed diagnosed = Diagnose(scenario, {});
+    EXPECT_EQ(Listed(diagnosed.causes), "");
+    EXPECT_EQ(diagnosed.leaderless_micros, 0);
+    EXPECT_NE(diagnosed.headline.find("locks were wrong"), std::string::npos) << diagnosed.headline;
+    ExpectTrueClockFindings(diagnosed, /*slack=*/30'000 + scenario.steady_link_micros);
   }
+}
+
+TEST(DiagnosisTest, ALeaderThatWaitsForDistantFollowersIsNotThrottled) {
+  Scenario scenario = QuietScenario(5);  // This run has leases.
+  scenario.steady_far_servers = UINT32_MAX;
+  scenario.steady_link_micros = kTimeout / 6;
+  scenario.think_time_max_micros = 20 * kTimeout;
+  EXPECT_EQ(Listed(Diagnose(scenario, {}).causes), "");
+}
+
+TEST(DiagnosisTest, TellsRepeatedPausesAsOnePeriodAndBlamesNoDisk) {
+  constexpr int kSeeds = 40;
+  int right = 0;
+  std::string wrong;
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Scenario scenario = QuietScenario(seed);
+    scenario.fault_interval_micros = kTimeout / 100;
+    scenario.think_time_max_micros = kTimeout / 20;
+    const LongFault fault{.kind = TroubleKind::kThrottled,
+                          .server = 1 + static_cast<uint32_t>(seed % 3),
+                          .from = 8 * kTimeout,
+                          .until = 24 * kTimeout,
+                          .cycle = 40 + static_cast<int64_t>(6 * seed)};
+    scenario.safety_micros = 32 * kTimeout;
+    const std::vector<Trouble> causes = Diagnose(scenario, fault).causes;
+    right += NamesOnly(causes, fault) ? 1 : 0;
+    if (!NamesOnly(causes, fault)) absl::StrAppend(&wrong, "seed ", seed, ":", Listed(causes), "\n");
+  }
+  RecordProperty("right", right);
+  EXPECT_GE(right, kSeeds * 95 / 100) << wrong;
 }
 
 }  // namespace

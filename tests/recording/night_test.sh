@@ -63,7 +63,7 @@ for file in night.html night.scenario; do
   [[ -s $file ]] || fail "the page's commands write no $file"
 done
 grep -q '^expect leader' night.scenario || fail "the scenario does not say who leads: $(cat night.scenario)"
-for words in "member $old leads from now on" "no message from its leader, member $old, for" 'starts in term' \
+for words in "member $old (m$old) leads from now on" "no message from its leader, member $old (m$old), for" 'starts in term' \
   'The longest time without a leader' 'every property holds'; do
   grep -q "$words" story || fail "the story does not say: $words"
 done

@@ -13,6 +13,7 @@
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/recording/recorder.h"
+#include "sim/choices.h"
 #include "sim/observer.h"
 
 namespace lockstep::sim {
@@ -20,12 +21,32 @@ namespace lockstep::sim {
 // Steps holds a hash of the result of each step of a Raft core.
 using Steps = std::vector<Fingerprint>;
 
+// WrongClocks describes how a member's clocks differ from the simulator's.
+struct WrongClocks {
+  // Draws an offset of up to an hour, a drift, and a jump between the two true times.
+  static WrongClocks Draw(Choices& draws, int64_t jump_from_micros, int64_t jump_until_micros);
+
+  int64_t offset_micros = 0;  // The wall clock is ahead by this much at first.
+  int64_t drift_ppm = 0;      // Both clocks run this much too fast.
+  int64_t jump_at_micros = 0;
+  int64_t jump_micros = 0;
+  // If this is not 0, the monotonic clock shows it at each start, as after a reboot. It is 0 for a monotonic clock that
+  // stays the simulator's, which it also does in a core with leases, whose steps depend on the time.
+  int64_t uptime_micros = 0;
+  bool jumps_monotonic = false;  // The monotonic clock jumps too. This requires an uptime.
+};
+
 // RecordedRun records a simulation. As in production, a crash loses the records that were not yet written to disk.
 class RecordedRun final : public Observer {
  public:
   // `bytes_max` limits the size of each member's recording.
-  explicit RecordedRun(uint64_t bytes_max, int64_t election_timeout_micros = 0)
-      : bytes_max_(bytes_max), election_timeout_micros_(election_timeout_micros) {}
+  explicit RecordedRun(uint64_t bytes_max, int64_t election_timeout_micros = 0, int64_t heartbeat_micros = 0)
+      : bytes_max_(bytes_max), election_timeout_micros_(election_timeout_micros), heartbeat_micros_(heartbeat_micros) {}
+
+  // This is the true Unix time at which a run with wrong clocks begins.
+  static constexpr int64_t kEpochMicros = 1'800'000'000'000'000;
+  // Call this before the run, for all members or for none.
+  void SetClocks(uint32_t number, const WrongClocks& clocks) { wrong_clocks_[number] = clocks; }
 
   void OnStart(const StartEvent& event) override;
   void OnStep(const StepEvent& event) override;
@@ -37,6 +58,7 @@ class RecordedRun final : public Observer {
 
   // Stops the recorders, writes the recordings below `directory`, and returns the members' directories.
   std::vector<std::string> Save(const std::string& directory);
+  int64_t first_start_micros() const { return first_start_micros_; }
   const Steps& StepsOf(uint32_t number) const { return members_.at(number).steps; }
 
  private:
@@ -55,12 +77,21 @@ class RecordedRun final : public Observer {
     std::unique_ptr<runtime::MemoryFiles> files;
     std::unique_ptr<runtime::Recorder> recorder;
     Steps steps;
+    int64_t ahead_micros = 0;    // The node's simulated clock was ahead by this much at its last step.
+    int64_t started_micros = 0;  // This is the true time of the last start.
+    bool has_leases = false;
   };
-  Member& At(NodeId id, int64_t micros, int64_t wall_micros);
+  // Sets the member's clocks for the true time `micros`.
+  Member& At(NodeId id, int64_t micros);
+  // Returns what the recorded monotonic clock shows when the node's simulated one shows `micros`.
+  int64_t Recorded(uint32_t number, int64_t micros);
 
   const uint64_t bytes_max_;
   const int64_t election_timeout_micros_;
+  const int64_t heartbeat_micros_;
+  std::map<uint32_t, WrongClocks> wrong_clocks_;
   std::map<uint32_t, Member> members_;
+  int64_t first_start_micros_ = INT64_MAX;
 };
 
 }  // namespace lockstep::sim

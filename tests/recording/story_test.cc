@@ -118,7 +118,7 @@ void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, 
     // When fault injection ends, the simulator restores a healthy majority, but does not pass those actions to the
     // observer as fault events. Later outages therefore have no known cause to compare with, and are skipped.
     if (outage.heard_micros > truth.healed - kSlackMicros) continue;
-    SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage));
+    SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage, {}));
     ++seen[outage.cause];
     const auto at_start = [&](const std::vector<Truth::Span>& spans, int64_t slack) {
       return Touches(spans, outage.old_leader, outage.heard_micros - slack, outage.heard_micros + slack);

@@ -1246,10 +1246,11 @@ lockstep_library(lockstep.sim.shrink.shrink
   LINKS lockstep.sim.run lockstep.sim.script.script lockstep.sim.sim lockstep.spec.properties.properties)
 lockstep_library(lockstep.sim.incident.incident
   DIRECTORY sim/incident
-  SOURCES answers.cc diagnosis.cc excerpt.cc forced_restart.cc impact.cc incident.cc leadership.cc member.cc order.cc
-    reenactment.cc schedule.cc story.cc trouble.cc window.cc
+  SOURCES answers.cc background.cc bounds.cc collapse.cc common_time.cc diagnosis.cc excerpt.cc forced_restart.cc
+    impact.cc incident.cc leadership.cc member.cc order.cc reenactment.cc schedule.cc stalls.cc story.cc
+    story_lines.cc survey.cc trouble.cc window.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
+  LINKS absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::time lockstep.core.core
     lockstep.runtime.timing.timing lockstep.sim.recording.recording lockstep.sim.script.script
     lockstep.sim.shrink.shrink lockstep.sim.sim lockstep.spec.linearizability.linearizability
     lockstep.spec.properties.properties lockstep.spec.refinement.refinement lockstep.traces.readers
@@ -1458,10 +1459,10 @@ lockstep_library(lockstep.cli.other_verbs
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.campaign_verbs
     lockstep.cli.check.check lockstep.cli.fuzz_verb lockstep.cli.replay_verbs lockstep.runtime.posix.posix
-    lockstep.server.etcd.history.history lockstep.server.http.http lockstep.server.member.posix.posix
-    lockstep.sim.explore.explore lockstep.sim.incident.incident lockstep.spec.linearizability.linearizability
-    lockstep.spec.model.searches lockstep.spec.refinement.refinement lockstep.traces.readers lockstep.traces.traces
-    pkg:CLI11 pkg:nlohmann_json)
+    lockstep.runtime.timing.timing lockstep.server.etcd.history.history lockstep.server.http.http
+    lockstep.server.member.posix.posix lockstep.sim.explore.explore lockstep.sim.incident.incident
+    lockstep.spec.linearizability.linearizability lockstep.spec.model.searches lockstep.spec.refinement.refinement
+    lockstep.traces.readers lockstep.traces.traces pkg:CLI11 pkg:nlohmann_json)
 lockstep_library(lockstep.cli.version
   DIRECTORY cli
   SOURCES version.cc

@@ -14,7 +14,7 @@
 
   function addLane(name, style = '') {
     const lane = add(timeline, 'div', {className: 'lane ' + style});
-    add(lane, 'span', {textContent: name});
+    add(lane, 'span', {textContent: name, title: name});
     const track = add(lane, 'div', {className: 'track'});
     add(lane, 'output');
     return track;

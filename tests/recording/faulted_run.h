@@ -1,0 +1,33 @@
+// RunWithFault simulates a quiet cluster that suffers one long fault, or none.
+#ifndef LOCKSTEP_TESTS_RECORDING_FAULTED_RUN_H_
+#define LOCKSTEP_TESTS_RECORDING_FAULTED_RUN_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "sim/incident/trouble.h"
+#include "sim/links.h"
+#include "sim/observer.h"
+#include "sim/scenario.h"
+
+namespace lockstep::sim {
+
+inline constexpr int64_t kTimeout = 1'000'000;
+
+struct LongFault {
+  std::optional<TroubleKind> kind;
+  uint32_t server = 0;
+  ServerSet peers = 0;  // A lost link leads to these servers.
+  int64_t from = 0;
+  int64_t until = 0;
+  int64_t cycle = 0;  // A throttled server runs for one in this many fault intervals.
+};
+
+Scenario QuietScenario(uint64_t seed);
+// Returns the evidence of a violation, or an empty string.
+std::string RunWithFault(const Scenario& scenario, const LongFault& fault, Observer& observer);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_TESTS_RECORDING_FAULTED_RUN_H_
