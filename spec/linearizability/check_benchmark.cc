@@ -137,6 +137,8 @@ BENCHMARK(FiveValueRegister)
     ->Args({2'000, 20, 1})
     ->Args({2'000, 5, 4})
     ->Args({100'000, 5, 0})
+    ->Args({10'000, 10, 5})
+    ->Args({100'000, 10, 5})
     ->Unit(benchmark::kMillisecond);
 
 void ListAppend(benchmark::State& state) {

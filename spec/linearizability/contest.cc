@@ -12,6 +12,8 @@ namespace {
 // The frontier algorithm (frontier.h) gets at least this many steps per register operation. That is enough to finish a
 // history in which it rarely branches.
 constexpr uint64_t kStepsPerAccess = 8;
+// The windows (windows.h) get this many in their first turn, with which they usually finish.
+constexpr uint64_t kWindowStepsPerAccess = 64;
 
 }  // namespace
 
@@ -38,10 +40,24 @@ void Contest::AdvanceFrontier(uint64_t steps) {
   Answer answer = CheckFrontier(accesses_, initial, want_order_, &meter);
   meter_->Spend(meter.steps());
   if (answer.decision == Decision::kInapplicable) {
+    windows_.reset();
     accesses_ = MeteredVector<Access>(meter_);
   } else {
     Take(Engine::kFrontier, answer);
   }
+}
+
+bool Contest::AdvanceWindows(uint64_t steps) {
+  if (!std::exchange(windows_started_, true) && accesses_.size() > 16 * Windows::kUsualSize &&
+      std::ranges::any_of(accesses_, &Access::optional)) {
+    windows_ = std::make_unique<Windows>(accesses_, InitialOf(semantics_, history_.operation(ids_[0]).key), meter_);
+    steps = std::max(steps, kWindowStepsPerAccess * accesses_.size());
+  }
+  if (windows_ == nullptr || !windows_->Advance(steps)) return false;
+  const std::unique_ptr<Windows> done = std::move(windows_);
+  if (done->answer().decision != Decision::kLinearizable) return false;
+  Take(Engine::kFrontier, done->answer());
+  return true;
 }
 
 void Contest::StartOthers() {
@@ -57,6 +73,7 @@ void Contest::StartOthers() {
 }
 
 bool Contest::Advance(uint64_t steps) {
+  if (steps != 0 && AdvanceWindows(steps)) return true;
   if (!accesses_.empty()) {
     AdvanceFrontier(steps);
     if (answer_.decision != Decision::kExhausted) return true;

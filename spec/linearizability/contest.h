@@ -3,7 +3,8 @@
 // Which engine is fastest depends on the history. For a register, the frontier algorithm (frontier.h) restarts with a
 // longer time slice each time, which at most doubles its work. The search (search.h) and, for all other models, the
 // state frontier (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory
-// drops out. A counter has an engine of its own (counter.h), which replaces the others if it applies.
+// drops out. A counter has an engine of its own (counter.h), which replaces the others if it applies. A long
+// history of a register with unknown outcomes is first given to windows.h, which is fast but can only find a pass.
 //
 // The result is a function of the history, the semantics and the budget. See witness.h and zones.h for cases that need
 // no search, and conflict.h for the evidence of a violation.
@@ -25,6 +26,7 @@
 #include "spec/linearizability/search.h"
 #include "spec/linearizability/state_frontier.h"
 #include "spec/linearizability/state_table.h"
+#include "spec/linearizability/windows.h"
 
 namespace lockstep::linearizability {
 
@@ -50,6 +52,8 @@ class Contest {
 
  private:
   void AdvanceFrontier(uint64_t steps);
+  // Returns true if the windows have found an order.
+  bool AdvanceWindows(uint64_t steps);
   void StartOthers();
   void Take(Engine engine, const Answer& answer);
 
@@ -63,6 +67,8 @@ class Contest {
   // to be inapplicable.
   MeteredVector<Access> accesses_;
   const bool want_order_;
+  bool windows_started_ = false;
+  std::unique_ptr<Windows> windows_;
 
   bool others_started_ = false;
   std::vector<Call> calls_;

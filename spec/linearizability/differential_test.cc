@@ -17,6 +17,7 @@
 #include "spec/linearizability/state_frontier.h"
 #include "spec/linearizability/testing/naive_checker.h"
 #include "spec/linearizability/testing/random_history.h"
+#include "spec/linearizability/windows.h"
 #include "spec/linearizability/zones.h"
 
 namespace lockstep::linearizability {
@@ -191,6 +192,51 @@ TEST(DifferentialTest, Lease) { Fuzz(ModelKind::kLease, 5'000'000, 5'000); }
 TEST(DifferentialTest, Set) { Fuzz(ModelKind::kSet, 6'000'000, 20'000); }
 TEST(DifferentialTest, Queue) { Fuzz(ModelKind::kQueue, 7'000'000, 5'000); }
 TEST(DifferentialTest, Counter) { Fuzz(ModelKind::kCounter, 8'000'000, 20'000); }
+
+// The windows are tiny, so that a history that the exact frontier can decide has many.
+TEST(DifferentialTest, WindowsFindOnlyValidOrdersAndNearlyAll) {
+  int legal = 0, found = 0, illegal = 0;
+  for (uint64_t seed = 0; seed < 4000; ++seed) {
+    const Choose choose = FromSeed(seed);
+    HistoryShape shape = DrawShape(ModelKind::kRegister, choose);
+    shape.operations = 1 + choose(40);
+    shape.keys = 1;
+    shape.lies_percent /= 4;
+    const Semantics semantics = DrawSemantics(ModelKind::kRegister, choose(15));
+    const History history = MakeHistory(shape, choose).history;
+    const Partition partition(history, semantics);
+    if (partition.size() != 1) continue;
+    std::vector<Access> accesses = AccessesOf(history, semantics, partition.ids(0));
+    DropUnread(&accesses);
+    Meter meter(Budget{});
+    const bool is_legal = CheckFrontier(accesses, kNil, false, &meter).decision == Decision::kLinearizable;
+    ++(is_legal ? legal : illegal);
+    Windows windows(accesses, kNil, &meter, 1 + choose(8));
+    for (uint64_t steps = 16; !windows.Advance(steps); steps *= 2) ASSERT_FALSE(meter.exhausted());
+    if (windows.answer().decision != Decision::kLinearizable) continue;
+    ++found;
+    ASSERT_TRUE(is_legal && VerifyOrders(history, semantics, std::vector<Order>(1, windows.answer().order)).ok())
+        << "seed " << seed << "\n"
+        << Show(history);
+  }
+  EXPECT_GT(illegal, 200);
+  EXPECT_GT(found, legal * 99 / 100);
+}
+
+TEST(DifferentialTest, TheStepsForJepsensRegisterGrowWithItsLength) {
+  for (const uint32_t semantics : {1u, 3u}) {
+    const HistoryShape shape{.operations = 30'000,
+                             .processes = 10,
+                             .values = 5,
+                             .reads_percent = 33,
+                             .cas_percent = 50,
+                             .unknown_percent = 5};
+    const auto result = Check(MakeHistory(shape, FromSeed(semantics)).history,
+                              {DrawSemantics(ModelKind::kRegister, semantics), {.steps = 100 * shape.operations}});
+    ASSERT_TRUE(result.ok()) << result.status();
+    EXPECT_EQ(result->verdict, Verdict::kLinearizable);
+  }
+}
 
 // The same with RapidCheck's bytes as the source of choices, so that a disagreement is shrunk.
 RC_GTEST_PROP(DifferentialTest, ShrinkableRegister, (const std::vector<uint8_t>& bytes)) {
