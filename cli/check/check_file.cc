@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <functional>
 #include <new>
 #include <string_view>
 #include <system_error>
@@ -13,7 +12,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/check/counterexample.h"
 #include "cli/check/readings.h"
+#include "cli/check/run_parts.h"
 #include "spec/linearizability/declared/declared_history.h"
 #include "spec/linearizability/etcd/etcd_check.h"
 #include "spec/linearizability/etcd/etcd_model.h"
@@ -40,57 +41,12 @@ using format::Reading;
 using format::Source;
 using linearizability::CheckOptions;
 using linearizability::CheckResult;
-using linearizability::LogOrder;
 using linearizability::OneLine;
 using linearizability::Stage;
 using linearizability::Verdict;
 using transactions::Consistency;
 using transactions::TransactionResult;
 using Clock = std::chrono::steady_clock;
-
-std::string StageInWords(Stage stage) {
-  switch (stage) {
-    case Stage::kWitness:
-      return "log order";
-    case Stage::kZones:
-      return "zones";
-    case Stage::kFrontier:
-      return "frontier";
-    case Stage::kStateFrontier:
-      return "state frontier";
-    case Stage::kQueue:
-      return "queue";
-    case Stage::kSearch:
-      break;
-  }
-  return "search";
-}
-
-// Describes the operations that cannot be linearized in the order of their log indices. Returns an empty string if
-// there are none, or if the history is not linearizable at all.
-std::string LogOrderInWords(const HistoryFile& file, const CheckResult& result) {
-  if (result.log_order != LogOrder::kViolated || result.verdict == Verdict::kNotLinearizable) return "";
-  std::string text = "The order that the log indices claim does not explain the answers, though another order does";
-  absl::StrAppend(&text, result.log_order_evidence.empty() ? ".\n" : ":\n");
-  for (linearizability::OperationId id : result.log_order_evidence) {
-    absl::StrAppend(&text, "  ", OneLine(file.history.Describe(id)), ", log index ", file.history.log_index(id));
-    if (const uint32_t line = file.history.invoke_line(id); line != 0) absl::StrAppend(&text, "  (line ", line, ")");
-    absl::StrAppend(&text, "\n");
-  }
-  return text;
-}
-
-std::vector<std::string> EtcdFilesIn(const fs::path& directory) {
-  std::vector<std::string> files;
-  std::error_code failed, ignored;
-  for (fs::directory_iterator at(directory, failed), end; !failed && at != end; at.increment(failed)) {
-    const fs::path file = at->path() / "operations.json";
-    if (at->path().filename().string().starts_with("client-") && fs::exists(file, ignored))
-      files.push_back(file.string());
-  }
-  std::sort(files.begin(), files.end());
-  return files;
-}
 
 class FileCheck {
  public:
@@ -105,25 +61,32 @@ class FileCheck {
     };
   }
 
-  FileVerdict Run(std::string* write_error) && {
+  // If `source` is null, the file is opened by its name.
+  FileVerdict Run(const Source* source, std::string* write_error) && {
     absl::Status status;
     try {
-      status = Dispatch();
+      status = source == nullptr ? Open() : Dispatch(*source);
     } catch (const std::bad_alloc&) {
       Withhold("unknown", "out of memory; raise the process's memory limit, or check a shorter history");
     }
     *write_error = std::string(written_.message());
+    const bool is_joined = source != nullptr && source->is_joined();
+    if (is_joined) {
+      for (std::string* text : {&out_.reason, &out_.explanation, &out_.jepsen}) *text = WithFileNames(*text, *source);
+      for (std::string& text : out_.assumed) text = WithFileNames(text, *source);
+      out_.assumed.emplace_back("the files are one run, and their times come from one clock (--join)");
+    }
     if (status.ok()) return std::move(out_);
     FileVerdict error{.file = out_.file, .verdict = "error", .reason = std::string(status.message())};
     const std::string name = OneLine(error.file);
     absl::StrReplaceAll({{error.file, name}}, &error.reason);
-    if (error.reason.find(name) == std::string::npos && name != "-")
+    if (error.reason.find(name) == std::string::npos && name != "-" && !is_joined)
       error.reason = absl::StrCat(name, ": ", error.reason);
     return error;
   }
 
  private:
-  absl::Status Dispatch() {
+  absl::Status Open() {
     if (const std::vector<std::string> files = EtcdFilesIn(out_.file); !files.empty()) return CheckEtcdDirectory(files);
     if (std::error_code ignored; fs::is_directory(out_.file, ignored)) {
       return absl::InvalidArgumentError(
@@ -132,15 +95,18 @@ class FileCheck {
           "(Jepsen's binary test.jepsen is not read)");
     }
     const absl::StatusOr<Source> source = Source::Open(out_.file);
-    if (!source.ok()) return source.status();
+    return source.ok() ? Dispatch(*source) : source.status();
+  }
+
+  absl::Status Dispatch(const Source& source) {
     const absl::StatusOr<format::Format> kind =
-        options_.read.format ? *options_.read.format : DetectFormat(*source, options_.read);
+        options_.read.format ? *options_.read.format : DetectFormat(source, options_.read);
     if (!kind.ok()) return kind.status();
     out_.format = Name(*kind);
-    if (options_.model != nullptr) return CheckDeclared(*source);
-    if (*kind != format::Format::kEtcdReport) return CheckBuiltIn(*source);
+    if (options_.model != nullptr) return CheckDeclared(source);
+    if (*kind != format::Format::kEtcdReport) return CheckBuiltIn(source);
     format::EtcdReport etcd;
-    if (absl::Status status = ReadEtcdOperations(*source, options_.read, &etcd); !status.ok()) return status;
+    if (absl::Status status = ReadEtcdOperations(source, options_.read, &etcd); !status.ok()) return status;
     return CheckEtcd(etcd, /*is_whole=*/false);
   }
 
@@ -176,19 +142,52 @@ class FileCheck {
       out_.reason = "the search ran out of steps, memory or time; raise --budget, --budget-bytes or --seconds";
     }
     if (out_.status == CheckStatus::kUnknown) return absl::OkStatus();
-    const absl::StatusOr<Objection> objection = Challenge(verdict, doubts, [this](Verdict v) { return Words(v); });
+    absl::StatusOr<Objection> objection = Challenge(verdict, doubts, [this](Verdict v) { return Words(v); });
     if (!objection.ok()) return objection.status();
+    agreeing_ = std::move(objection->agreeing);
     if (!objection->reason.empty()) {
+      if (!holds) DropCounterexample();
       out_.deciding_options = objection->options;
       Withhold(objection->is_ambiguous ? "ambiguous" : "unknown", objection->reason);
     } else if (const std::string why = report::WhyVacuous(out_.basis); holds && !why.empty()) {
       Withhold("unknown", why + ", so the history proves nothing");
       if (doubts.readings.empty()) return absl::OkStatus();
       const Reading& first = doubts.readings.front();
-      out_.deciding_options = OptionsFor(first.option, doubts.readings);
-      absl::StrAppend(&out_.reason, " ", OneLine(first.words), "; pass ", InWords(out_.deciding_options));
+      out_.deciding_options = OptionsFor(first.option, verdict, doubts);
+      if (!out_.deciding_options.empty())
+        absl::StrAppend(&out_.reason, " ", OneLine(first.words), "; pass ", InWords(out_.deciding_options));
+    } else if (holds && doubts.fit.is_vacuous) {
+      out_.reason =
+          "no read could have failed by missing a write, because none began after a write of its key had ended";
     }
     return absl::OkStatus();
+  }
+
+  void DropCounterexample() {
+    out_.explanation.clear();
+    out_.jepsen.clear();
+    out_.anomalies.clear();
+    shows_counterexample_ = false;
+  }
+
+  // Replaces a counterexample that does not hold under `reading`, although the verdict does.
+  void WithholdCounterexample(const Reading& reading, const Doubts& doubts) {
+    DropCounterexample();
+    out_.deciding_options = OptionsFor(reading.option, Verdict::kNotLinearizable, doubts);
+    out_.reason = "every plausible reading has a violation, but not the same one; to see it, pass " +
+                  InWords(out_.deciding_options);
+  }
+
+  // Makes sure that the counterexample holds under every open reading. That may replace *file and *result.
+  void SettleCounterexample(const Source& source, const Doubts& doubts, HistoryFile* file, TransactionResult* result) {
+    const auto decide = [this](const HistoryFile& other, const CheckOptions& check) {
+      return Decide(other, check, level_);
+    };
+    if (const Reading* dissent = FindCommonCounterexample(source, agreeing_, check_, decide, file, result))
+      return WithholdCounterexample(*dissent, doubts);
+    out_.explanation.clear();
+    out_.anomalies.clear();
+    Explain(*file, *result);
   }
 
   bool HasTransactions(const HistoryFile& file) const {
@@ -223,7 +222,7 @@ class FileCheck {
         std::ranges::any_of(file.doubts, [&](const Reading& own) { return &own == &doubt; })) {
       out_.basis = report::BasisOf(history, check.semantics);
     }
-    return Judgement{result->check.verdict, std::move(other->doubts)};
+    return Judgement{result->check.verdict, std::move(other->doubts), FitOf(history, check.semantics)};
   }
 
   // Returns what is unclear about `file` when it is checked at `level`.
@@ -239,6 +238,8 @@ class FileCheck {
            "", Reading::Overturns::kPass});
     }
     doubts.file_bytes = source.text().size();
+    doubts.fit.is_vacuous = report::NoReadCouldFail(file.history, file.semantics);
+    if (!file.doubts.empty() || !file.caveats.empty()) doubts.fit = FitOf(file.history, file.semantics);
     return doubts;
   }
 
@@ -286,7 +287,7 @@ class FileCheck {
     // Whether such a caveat matters depends on the operations that a violation needs.
     if (std::ranges::any_of(file->caveats, [](const auto& caveat) { return !caveat.lines.empty(); }))
       check_.want_minimal_conflict = true;
-    const absl::StatusOr<TransactionResult> result = Decide(*file, check_, level_);
+    absl::StatusOr<TransactionResult> result = Decide(*file, check_, level_);
     if (!result.ok()) return result.status();
     out_.check_seconds = Lap();
     const CheckResult& check = result->check;
@@ -296,12 +297,13 @@ class FileCheck {
     out_.engine = by_graph                                     ? "dependency graph"
                   : check.stage == Stage::kZones && !has_zones ? "no search"
                                                                : StageInWords(check.stage);
+    out_.format = Name(file->format);
     out_.model = Name(file->semantics.model);
     if (HasTransactions(*file)) out_.consistency = Name(level_);
     out_.keys = file->history.key_count();
     out_.basis = report::BasisOf(file->history, file->semantics);
     out_.assumed = file->assumed;
-    if (HasTransactions(*file) && !file->has_clients) {
+    if (HasTransactions(*file) && !file->has_clients && file->format == format::Format::kIntervals) {
       out_.assumed.emplace_back("records without a client form sessions in the order of their times");
     }
     out_.ignored = file->ignored;
@@ -322,7 +324,9 @@ class FileCheck {
     absl::Status status = Conclude(check.verdict, doubts);
     if (by_graph && out_.status == CheckStatus::kViolated && check_.want_minimal_conflict)
       status.Update(SurveyLevels(source, *file));
-    if (status.ok()) written_ = WriteFiles(*file, *result);
+    if (status.ok() && out_.status == CheckStatus::kViolated && check_.want_minimal_conflict && !agreeing_.empty())
+      SettleCounterexample(source, doubts, &*file, &*result);
+    if (status.ok()) written_ = WriteFiles(source, *file, *result);
     return status;
   }
 
@@ -338,7 +342,7 @@ class FileCheck {
       for (const auto& line : transactions::Explain(file.history, anomaly))
         absl::StrAppend(&text, OneLine(line.text), "\n");
     }
-    text += LogOrderInWords(file, result.check);
+    text += LogOrderInWords(file.history, result.check);
   }
 
   absl::Status WriteCertificate(const HistoryFile& file, const TransactionResult& result) const {
@@ -351,7 +355,7 @@ class FileCheck {
     return format::WriteFile(options_.certificate, *text);
   }
 
-  absl::Status WriteFiles(const HistoryFile& file, const TransactionResult& result) {
+  absl::Status WriteFiles(const Source& source, const HistoryFile& file, const TransactionResult& result) {
     absl::Status status;
     // A copy holds one interpretation and no unused input, so it would get the verdict that was withheld here.
     const bool is_in_doubt =
@@ -369,9 +373,14 @@ class FileCheck {
     report::PageOptions page{.verdict = out_.verdict, .anomalies = result.anomalies};
     page.facts = {Counted(file.history.size(), "operation"), Counted(file.history.key_count(), "key"), Timing(out_)};
     CheckResult shown = result.check;
-    if (is_withheld) {
-      page.facts.push_back(out_.reason);
-      if (shown.verdict == Verdict::kLinearizable) shown.verdict = Verdict::kUnknown;
+    if (source.is_joined())
+      page.facts.emplace_back("lines are counted through all files, in the order of their names in the command");
+    if (!out_.reason.empty() && result.check.verdict != Verdict::kUnknown) page.facts.push_back(out_.reason);
+    if (is_withheld) shown.verdict = Verdict::kUnknown;
+    if (!shows_counterexample_) {
+      shown.conflict.clear();
+      shown.event = linearizability::kNever;
+      page.anomalies = {};
     }
     status.Update(format::WriteFile(options_.page, report::MakePage(file, shown, page)));
     return status;
@@ -393,9 +402,18 @@ class FileCheck {
     const auto judge = [&](const Reading& doubt) -> absl::StatusOr<Judgement> {
       auto other = check(doubt.other);
       if (!other.ok()) return other.status();
-      return Judgement{other->verdict, std::move(other->doubts)};
+      return Judgement{other->verdict, std::move(other->doubts), {!WhyVacuous(other->basis).empty()}};
     };
-    return Conclude(result->verdict, {result->caveats, result->doubts, judge, source.text().size()});
+    Doubts doubts{result->caveats, result->doubts, judge, source.text().size()};
+    doubts.fit.is_vacuous = !WhyVacuous(result->basis).empty();
+    const absl::Status status = Conclude(result->verdict, doubts);
+    if (!status.ok() || out_.status != CheckStatus::kViolated) return status;
+    const auto dissent = std::ranges::find_if(agreeing_, [&](const Reading& reading) {
+      const auto other = check(reading.other);
+      return other.ok() && other->words != result->words;
+    });
+    if (dissent != agreeing_.end()) WithholdCounterexample(*dissent, doubts);
+    return status;
   }
 
   absl::Status CheckEtcdDirectory(const std::vector<std::string>& files) {
@@ -451,56 +469,37 @@ class FileCheck {
   Clock::time_point lap_ = Clock::now();
   FileVerdict out_;
   absl::Status written_;
+  std::vector<Reading> agreeing_;  // These other readings have the same verdict.
+  bool shows_counterexample_ = true;
 };
 
 }  // namespace
 
-std::optional<std::string> EtcdReportOf(const std::string& name) {
-  if (!EtcdFilesIn(name).empty()) return name;
-  std::error_code failed;
-  const fs::path path = fs::absolute(name, failed).lexically_normal();
-  if (path.filename() != "operations.json" || !path.parent_path().filename().string().starts_with("client-") ||
-      !fs::exists(path, failed)) {
-    return std::nullopt;
-  }
-  return (fs::path(name).parent_path() / "..").lexically_normal().string();
+absl::StatusOr<HistoryFile> ReadSource(const Source& source, const FileCheckOptions& options) {
+  return options.model == nullptr ? ReadHistory(source, options.read)
+                                  : linearizability::declared::ReadDeclared(source, options.read, *options.model);
 }
 
-std::vector<std::string> JepsenHistoriesIn(const std::string& name) {
-  constexpr int kDepthMax = 2;  // A store has a directory for each test, and that has one for each run.
-  const auto find = [](const auto& self, const fs::path& directory, int depth) -> std::vector<std::string> {
-    std::error_code failed, ignored;
-    for (const char* file : {"history.edn", "history.edn.gz", "history.json", "history.txt", "jepsen.log"}) {
-      if (fs::is_regular_file(directory / file, ignored)) return {(directory / file).string()};
-    }
-    // A run without a readable history is reported as an error.
-    if (depth > 0 && fs::exists(directory / "test.jepsen", ignored)) return {directory.string()};
-    std::vector<std::string> files;
-    for (fs::directory_iterator at(directory, failed), end; depth < kDepthMax && !failed && at != end;
-         at.increment(failed)) {
-      if (at->is_symlink(ignored) || !at->is_directory(ignored)) continue;
-      for (std::string& file : self(self, at->path(), depth + 1)) files.push_back(std::move(file));
-    }
-    std::ranges::sort(files);
-    return files;
-  };
-  return find(find, name, 0);
+absl::StatusOr<std::string> MapOfSource(const Source& source, const FileCheckOptions& options) {
+  FileCheckOptions with_table = options;
+  with_table.read.wants_table = true;
+  const absl::StatusOr<HistoryFile> file = ReadSource(source, with_table);
+  if (!file.ok()) return file.status();
+  return WriteMap(*file, with_table.read);
 }
 
 absl::StatusOr<std::string> MapOfFile(const std::string& name, const FileCheckOptions& options) {
   const absl::StatusOr<Source> source = Source::Open(name);
-  if (!source.ok()) return source.status();
-  format::ReadOptions read = options.read;
-  read.wants_table = true;
-  const absl::StatusOr<HistoryFile> file = options.model == nullptr
-                                               ? ReadHistory(*source, read)
-                                               : linearizability::declared::ReadDeclared(*source, read, *options.model);
-  if (!file.ok()) return file.status();
-  return WriteMap(*file, read);
+  return source.ok() ? MapOfSource(*source, options) : source.status();
+}
+
+FileVerdict CheckSource(const std::string& name, const Source& source, const FileCheckOptions& options,
+                        std::string* write_error) {
+  return FileCheck(name, options).Run(&source, write_error);
 }
 
 FileVerdict CheckFile(const std::string& name, const FileCheckOptions& options, std::string* write_error) {
-  return FileCheck(name, options).Run(write_error);
+  return FileCheck(name, options).Run(nullptr, write_error);
 }
 
 }  // namespace lockstep::cli

@@ -9,9 +9,11 @@
 
 #include "absl/status/statusor.h"
 #include "cli/check/check_verdict.h"
+#include "cli/check/directories.h"
 #include "spec/linearizability/check.h"
 #include "spec/linearizability/declared/declared_model.h"
 #include "spec/linearizability/format/history_file.h"
+#include "spec/linearizability/format/source.h"
 #include "spec/linearizability/transactions/anomaly.h"
 
 namespace lockstep::cli {
@@ -29,13 +31,16 @@ struct FileCheckOptions {
   std::string copy;
 };
 
-// Returns the directory of etcd's robustness report if `name` is such a directory, or a client-*/operations.json in
-// one.
-std::optional<std::string> EtcdReportOf(const std::string& name);
+// Returns how the history is read, as a file for --map.
+absl::StatusOr<std::string> MapOfSource(const linearizability::format::Source& source, const FileCheckOptions& options);
 
-// Returns the history of each run in `name`, if that is the directory of a run of Jepsen, of a test, or the whole
-// store.
-std::vector<std::string> JepsenHistoriesIn(const std::string& name);
+// Reads the history, with the declared model if there is one.
+absl::StatusOr<linearizability::format::HistoryFile> ReadSource(const linearizability::format::Source& source,
+                                                                const FileCheckOptions& options);
+
+// Works like CheckFile for a file that is already open, or for joined files. `name` is shown in the verdict.
+FileVerdict CheckSource(const std::string& name, const linearizability::format::Source& source,
+                        const FileCheckOptions& options, std::string* write_error);
 
 // Returns how the history file is read, as a file for --map.
 absl::StatusOr<std::string> MapOfFile(const std::string& name, const FileCheckOptions& options);

@@ -131,7 +131,7 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Write("{'Err':'timeout'}") + Read("{'value':null}"), 0, "the error \"timeout\""},
       {Write() + Read("{'Err':'ErrNoKey'}"), 1},
       {Write() + Read("{'exists':false,'value':0}"), 1},
-      {Write() + Read("{'got':7}"), 3, "--ignore-field=got"},
+      {Write() + Read("{'got':7}"), 3, "pass --map output=Output.got"},
       {Write() + Read("{'got':7}"), 2, "matches no pattern after", "write x -> ok\nread -> ok x\n  x == 1\n"},
       {Write() + Read("{'value':1,'shard':3}"), 0, "output field \"shard\" (once)"},
       {Write("{'rejected':true}"), 3, "rejected"},
@@ -142,8 +142,8 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Write() + Record(exchange, "3", "false", "'Return':4"), 1},
       {Write() + Record(exchange, "3", "{'applied':false}", "'Return':4"), 3, "applied"},
       {Write("{}", "'Return':2,'key':'a'") + Read("{'value':null}", "'Return':4,'key':'b'"), 0},
-      {Edn("read", "nil", ":ok :result 7"), 3, "--ignore-field=result"},
-      {Edn("read", "nil", ":ok :value nil :result 7"), 3, "--ignore-field=result"},
+      {Edn("read", "nil", ":ok :result 7"), 3, "--map output=result"},
+      {Edn("read", "nil", ":ok :value nil :result 7"), 3, "--map output=result"},
       {Edn("cas", "[nil 1]", ":ok :value [nil 1] :success false"), 3, "--ignore-field=success"},
       {Edn("write", "1", ":ok :shard 7"), 3, "field \"shard\" (once)"},
       {Edn("read", "nil", ":ok :value nil :value 7"), 2, "two fields named value"},
@@ -189,7 +189,8 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
   const std::string store =
       "state v = nil\nput x -> ok\n  v = x\nget -> ok x\n  v == x\ndelete -> ok {found}\n  found == (v != nil)\n  v = "
       "nil\n";
-  const std::string events = Edn("write", "1 :cell :a", ":ok") + Edn("read", "nil :cell :b", ":ok :value 1");
+  const std::string events = Edn("write", "1 :cell :a", ":ok") + Edn("read", "nil :cell :a", ":ok :value 1") +
+                             Edn("read", "nil :cell :b", ":ok :value 1");
   const std::string read = Edn("write", "1", ":ok") + Edn("read", "nil", ":ok :value 1");
   Expect({
       {Flat({put, get, found}), 3, "--ignore-field=delete.found"},
@@ -200,10 +201,12 @@ TEST(CheckFileTest, InputThatMayMatterIsUsedOrWithholdsTheVerdict) {
       {Flat({put + ",'output':{'prev':null}", get}), 3, "--ignore-field=prev"},
       {Flat({"'op':'incr','value':1,'output':1", get}), 3, "--ignore-field=incr.output"},
       {Flat({put + ",'type':'fail'", get + ",'type':'ok'"}), 1},
-      {Flat({put + ",'http':409", get + ",'http':200"}), 3, "outcome=http"},
+      {Flat({put + ",'http':409", get + ",'http':200"}), 1, "outcome=http,ok=200,fail=409"},
+      {Flat({put + ",'rc':9", get + ",'rc':2"}), 3, "outcome=rc"},
       {Flat({put + ",'http':409", get + ",'http':200"}), 1, "", "", "outcome=http,ok=200,fail=409"},
       {Flat({put + ",'run':'a','id':1", get + ",'run':'a','id':2"}), 0},
-      {Flat({put + ",'id':'a'", get + ",'id':'b'"}), 3, "key=id"},
+      {Flat({put + ",'id':'a'", get + ",'id':'b'"}), 0},
+      {Flat({put + ",'id':'a'", get + ",'id':'b'", get + ",'id':'b'"}), 3, "key=id"},
       {Flat({put, get, "'op':'get','error':'key does not exist'"}), 1},
       {Flat({put, get, "'op':'get','error':'leader not found'"}), 3, "unknown=leader not found"},
       {Flat({put, get, "'op':'get','error':'get: context deadline exceeded'"}), 0},
@@ -256,7 +259,8 @@ TEST(CheckFileTest, AViolationStandsIfItNeedsNoDoubtfulField) {
   Expect({
       {Flat({put("1,'http':200"), put("2,'http':503"), get + "9,'http':200"}), 1},
       {Flat({put("1,'http':200"), put("2,'http':200"), put("3,'http':503"), get + "1,'http':200"}), 1},
-      {Flat({put("1,'http':200"), put("2,'http':503"), get + "1,'http':200"}), 3, "outcome=http,ok=200"},
+      {Flat({put("1,'http':200"), put("2,'http':503"), get + "1,'http':200"}), 0, "unknown=503"},
+      {Flat({put("1,'rc':2"), put("2,'rc':5"), get + "1,'rc':2"}), 3, "outcome=rc,ok=2"},
       {Flat({put("1,'ttl':5"), get + "null"}), 3, "--ignore-field=ttl"},
       {Edn("add", "1", ":ok") + Edn("read", "nil :final? true", ":ok :value #{} :final? true"), 1, "lost: 1 (1)"},
   });
@@ -273,8 +277,9 @@ TEST(CheckFileTest, AFailureMayMeanSeveralThings) {
       {refused, 0, "", "", "unknown=no leader"},
       {Flat({first, second + ",'status':'fail','error':'no leader'", get + "4"}), 0},
       {Flat({first, second + ",'status':'fail'", get + "5"}), 1},
-      {Flat({first, second + ",'status':'failure'", get + "5"}), 1, "--map unknown=failure"},
-      {flagged, 1, "--map unknown=false"},
+      {Flat({first, second + ",'status':'failure'", get + "5"}), 3, "pass --map unknown=failure"},
+      {flagged, 3, "pass --map unknown=false, or --map fail=false"},
+      {flagged, 1, "", "", "fail=false"},
       {flagged, 0, "", "", "unknown=false"},
       {Flat({first, cas + "'status':'fail'", get + "4"}), 3, "--failed-cas=dropped"},
       {Flat({first, cas + "'status':'fail'", get + "5"}), 1},
@@ -393,7 +398,7 @@ TEST(CheckFileTest, NoNameKeepsAFieldFromBeingTheKey) {
     const std::string events = Edn("write", "1 :" + name + " :a", ":ok") + Edn("write", "2 :" + name + " :b", ":ok") +
                                Edn("read", "nil :" + name + " :a", ":ok :value 2");
     Expect({
-        {records("a", "2"), 3, "--map key=" + name + ", or --ignore-field=" + name},
+        {records("a", "2"), 3, "--ignore-field=" + name + ", or --map key=" + name},
         {records("a", "2"), 1, "", "", "key=" + name},
         {records("a", "1"), 3},
         {records("b", "2"), 0},
@@ -405,7 +410,7 @@ TEST(CheckFileTest, NoNameKeepsAFieldFromBeingTheKey) {
     EXPECT_EQ(CheckText(events, {.read = {.ignored_fields = {name}}}).status, CheckStatus::kHolds);
   }
   const auto with = [](const std::string& put, const std::string& get) {
-    return Flat({"'op':'put','value':1" + put, "'op':'get','value':1" + get});
+    return Flat({"'op':'put','value':1" + put, "'op':'get','value':1" + get, "'op':'get','value':1" + get});
   };
   Expect({
       {with(",'node':0", ",'node':1"), 3},
@@ -559,7 +564,7 @@ TEST(CheckFileTest, ConventionsOfGoProgramsAreNoViolation) {
       {Flat({cas, put + ",'ok':true", get}), 3, "--missing-flag=false"},
       {Flat({put + ",'ok':true,'swapped':false,'old':0", get + ",'ok':true,'swapped':false,'old':0"}), 0},
       {Flat({put + ",'ok':false,'exists':false", get + ",'ok':false,'exists':true"}), 0},
-      {Flat({put + ",'ok':false,'exists':false", get + ",'ok':true,'exists':true"}), 1},
+      {Flat({put + ",'ok':false,'exists':false", get + ",'ok':true,'exists':true"}), 3, "fail=false"},
       {Flat({put + ",'status':'fail','error':'timeout'", get}), 0},
       {Write() + Read("0", "'Return':9223372036854775807") + Flat({get}), 0},
       {Write() + Read("7", "'Return':9223372036854775807") + Flat({get}), 1},
@@ -879,7 +884,12 @@ TEST(CheckFileTest, EveryFormatNoticesOneChangedResultOrOutcome) {
       }
     }
     for (size_t s = 0; s < texts.size(); ++s) {
-      Expect({{Json(texts[s] + (shapes[s].head.empty() ? "" : "]}")), expected, "", "", shapes[s].map}});
+      // A false flag may be a timeout, until the user says that it is none.
+      const std::string text = Json(texts[s] + (shapes[s].head.empty() ? "" : "]}")), map = shapes[s].map;
+      const bool is_in_doubt =
+          changed < kOperations && changed % 2 == 0 && shapes[s].record.find("$Y") != std::string::npos;
+      Expect({{text, is_in_doubt ? 3 : expected, "", "", map},
+              {text, expected, "", "", map + (map.empty() ? "" : ",") + "fail=false"}});
     }
     for (const std::string& text : Spellings({.history = std::move(builder).Finish()})) Expect({{text, expected}});
     Expect({{etcd, expected}});

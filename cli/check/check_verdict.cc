@@ -72,6 +72,39 @@ std::string Counted(size_t count, std::string_view noun) {
   return absl::StrCat(count, " ", std::string(noun), count == 1 ? "" : "s");
 }
 
+std::string StageInWords(linearizability::Stage stage) {
+  using linearizability::Stage;
+  switch (stage) {
+    case Stage::kWitness:
+      return "log order";
+    case Stage::kZones:
+      return "zones";
+    case Stage::kFrontier:
+      return "frontier";
+    case Stage::kStateFrontier:
+      return "state frontier";
+    case Stage::kQueue:
+      return "queue";
+    case Stage::kSearch:
+      break;
+  }
+  return "search";
+}
+
+std::string LogOrderInWords(const linearizability::History& history, const linearizability::CheckResult& result) {
+  if (result.log_order != linearizability::LogOrder::kViolated ||
+      result.verdict == linearizability::Verdict::kNotLinearizable)
+    return "";
+  std::string text = "The order that the log indices claim does not explain the answers, though another order does";
+  absl::StrAppend(&text, result.log_order_evidence.empty() ? ".\n" : ":\n");
+  for (linearizability::OperationId id : result.log_order_evidence) {
+    absl::StrAppend(&text, "  ", OneLine(history.Describe(id)), ", log index ", history.log_index(id));
+    if (const uint32_t line = history.invoke_line(id); line != 0) absl::StrAppend(&text, "  (line ", line, ")");
+    absl::StrAppend(&text, "\n");
+  }
+  return text;
+}
+
 std::string Timing(const FileVerdict& verdict) {
   if (verdict.engine.empty()) return Duration(verdict.read_seconds + verdict.check_seconds);
   return absl::StrCat(verdict.engine, " ", Duration(verdict.check_seconds), ", read ", Duration(verdict.read_seconds));

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "spec/linearizability/check.h"
 #include "spec/linearizability/report/basis.h"
 
 namespace lockstep::cli {
@@ -48,6 +49,13 @@ struct FileVerdict {
 
 // Returns the count and the noun in singular or plural, such as "1 key" or "2 keys".
 std::string Counted(size_t count, std::string_view noun);
+
+// Returns the name of an algorithm, for FileVerdict::engine.
+std::string StageInWords(linearizability::Stage stage);
+
+// Describes the operations that cannot be linearized in the order of their log indices. Returns an empty string if
+// there are none, or if the history is not linearizable at all.
+std::string LogOrderInWords(const linearizability::History& history, const linearizability::CheckResult& result);
 
 // Returns the name of the algorithm that reached the verdict, its running time, and the time taken to read the file. An
 // example for the algorithm named "zones" is "zones 0.4 ms, read 1.2 ms".

@@ -20,6 +20,7 @@
 #include "cli/arguments.h"
 #include "cli/check/check_file.h"
 #include "cli/check/check_verdict.h"
+#include "cli/check/run_parts.h"
 #include "cli/escape.h"
 #include "cli/memory.h"
 #include "cli/terminal.h"
@@ -56,8 +57,8 @@ Exit status:
   0  every history is linearizable (the output says if it is not linearizable in the order of its log indices)
   1  a history is not linearizable
   2  invalid arguments or input, or an internal error
-  3  unknown: the budget ran out, no operation returned a result, an unused field may matter, or the file has two
-     interpretations of which only one is linearizable (the output names the options that decide)
+  3  unknown: the budget ran out, no operation returned a result, an unused field may matter, the files look like parts
+     of one run, or a file has two interpretations of which only one is linearizable (the output names the options)
 With several files, 1 takes precedence over 2, and 2 over 3.)";
 
 struct Arguments : FileCheckOptions {
@@ -65,6 +66,7 @@ struct Arguments : FileCheckOptions {
   bool quiet = false;
   bool json = false;
   bool print_map = false;
+  std::optional<bool> join;  // If true, the files are one run. If false, they are independent.
   std::string junit;
   std::string model_file;  // A declared model; empty: a built-in one.
   RecordingCheckOptions recordings;
@@ -78,7 +80,7 @@ class Reporter {
     for (const std::string& name : arguments.files) text_.name_width = std::max(text_.name_width, name.size());
     text_.name_width = std::min<size_t>(text_.name_width, 60);
     text_.color = UseColor(stdout, /*no_color=*/false);
-    text_.is_one_of_many = arguments.files.size() > 1;
+    text_.is_one_of_many = arguments.files.size() > 1 && arguments.join != true;
   }
 
   // `is_printed`: the text for people has been printed already.
@@ -147,6 +149,58 @@ std::vector<std::string> WithWholeReports(const std::vector<std::string>& files)
       inputs.push_back(report.value_or(name));
   }
   return inputs;
+}
+
+absl::StatusOr<Source> OpenJoined(const std::vector<std::string>& names) {
+  std::vector<Source> sources;
+  for (const std::string& name : names) {
+    if (std::ranges::count(names, name) > 1) return absl::InvalidArgumentError(name + ": is named twice; join it once");
+    absl::StatusOr<Source> source = Source::Open(name);
+    if (!source.ok()) return source;
+    sources.push_back(*std::move(source));
+  }
+  return Source::Join(sources);
+}
+
+struct Input {
+  std::string name;
+  std::optional<Source> source;  // This is set if the input cannot be opened by its name, or not a second time.
+  std::optional<FileVerdict> withheld;
+};
+
+// Withholds the verdict of each input that looks like a part of the same run as another.
+void FindParts(const Arguments& arguments, std::vector<Input>* inputs) {
+  std::vector<Outline> outlines(inputs->size());
+  for (size_t i = 0; i < inputs->size(); ++i) {
+    Input& input = (*inputs)[i];
+    const absl::StatusOr<Source> source = Source::Open(input.name);
+    if (!source.ok()) continue;
+    if (std::error_code ignored; input.name == "-" || !std::filesystem::is_regular_file(input.name, ignored))
+      input.source = *source;
+    auto file = ReadSource(*source, arguments);
+    // The additions of a client that never reads fit several models.
+    if (FileCheckOptions as_set = arguments; !file.ok() && !as_set.read.model) {
+      as_set.read.model = linearizability::ModelKind::kSet;
+      auto set = ReadSource(*source, as_set);
+      const auto adds = [](const auto& op) { return op.kind == linearizability::OperationKind::kAdd; };
+      if (set.ok() && std::ranges::all_of(set->history.operations(), adds)) file = std::move(set);
+    }
+    if (file.ok()) outlines[i] = OutlineOf(*file, /*has_values=*/arguments.model == nullptr);
+  }
+  for (size_t i = 0; i < inputs->size(); ++i) {
+    Input& input = (*inputs)[i];
+    for (size_t other = 0; other < inputs->size() && !input.withheld; ++other) {
+      const std::string& name = (*inputs)[other].name;
+      const std::string why = name == input.name ? "" : WhyOneRun(outlines[i], outlines[other]);
+      if (why.empty()) continue;
+      input.withheld = {.file = input.name,
+                        .status = CheckStatus::kUnknown,
+                        .verdict = "not checked",
+                        .reason = absl::StrCat("this file and ", OneLine(name), " look like parts of one run, because ",
+                                               why, "; pass --join, or --no-join"),
+                        .deciding_options = {"--join", "--no-join"}};
+    }
+  }
 }
 
 // KEY=VALUE
@@ -261,8 +315,8 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          },
          "The file's own names, as in client=who,call=t.from,return=t.to,read=0,ok=200, or a file of such\n"
          "entries (see --print-map); may be repeated\n"
-         "fields: client, call, return, duration, time, op, key, scope, input, output, outcome, old, found,\n"
-         "error, records, ignore\n"
+         "fields: client, call, return, duration, time, op, key, scope, input, output, outcome, old, new,\n"
+         "swapped, found, error, pair, phase, records, ignore\n"
          "values: invoke, ok, fail, unknown, absent (all with * as a wildcard), nil, scale, and each function")
       ->type_name("NAME=TEXT,...|FILE")
       ->allow_extra_args(false);
@@ -283,6 +337,10 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
   CLI::App app("Decides whether recorded histories of client operations are linearizable.", "lockstep check");
   app.footer(kFooter);
   app.add_option("FILE", arguments.files, "History files; - is standard input")->required()->type_name("");
+  app.add_flag_function(
+      "--join,!--no-join", [&arguments](int64_t count) { arguments.join = count > 0; },
+      "The files are parts of one run, such as one for each client; or they are independent, even if they look like "
+      "parts");
   AddReadOptions(app, &arguments.read);
   app.add_option_function<std::string>(
          "--model",
@@ -370,8 +428,9 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
     reporter.Add(members->judge(arguments.files, arguments.recordings), /*is_printed=*/true);
     return reporter.Finish();
   }
-  if (one_only && arguments.files.size() != 1) {
-    std::fprintf(stderr, "lockstep check: --html, --certificate and --write are for one FILE\n");
+  const bool joins = arguments.join == true && arguments.files.size() > 1;
+  if (one_only && arguments.files.size() != 1 && !joins) {
+    std::fprintf(stderr, "lockstep check: --html, --certificate and --write are for one FILE, or for --join\n");
     return kUnusable;
   }
   arguments.check.want_orders = page->count() + certificate->count() > 0;
@@ -392,18 +451,34 @@ int RunCheckCommand(int argc, char** argv, const RecordingChecker* members) {
     model = *std::move(parsed);
     arguments.model = &*model;
   }
+  const absl::StatusOr<Source> joined = joins ? OpenJoined(arguments.files) : absl::StatusOr<Source>();
+  if (joins && !joined.ok()) {
+    reporter.Add(
+        {.file = arguments.files[0], .verdict = "error", .reason = OneLine(std::string(joined.status().message()))});
+    return reporter.Finish();
+  }
   if (arguments.print_map) {
     const absl::StatusOr<std::string> map =
-        arguments.files.size() == 1 && !one_only && !arguments.json && arguments.junit.empty()
-            ? MapOfFile(arguments.files[0], arguments)
-            : absl::InvalidArgumentError("--print-map is for one FILE, and gives no other output");
+        (arguments.files.size() != 1 && !joins) || one_only || arguments.json || !arguments.junit.empty()
+            ? absl::InvalidArgumentError("--print-map is for one FILE, and gives no other output")
+        : joins ? MapOfSource(*joined, arguments)
+                : MapOfFile(arguments.files[0], arguments);
     if (map.ok()) std::fputs(TerminalText(*map).c_str(), stdout);
     if (!map.ok()) reporter.Complain(std::string(map.status().message()));
     return map.ok() ? 0 : kUnusable;
   }
-  for (const std::string& name : arguments.files) {
+  std::vector<Input> inputs;
+  if (joins) {
+    inputs.push_back({joined->name(), *joined});
+  } else {
+    for (const std::string& name : arguments.files) inputs.push_back({name});
+    if (inputs.size() > 1 && !arguments.join) FindParts(arguments, &inputs);
+  }
+  for (const Input& input : inputs) {
     std::string write_error;
-    reporter.Add(CheckFile(name, arguments, &write_error));
+    reporter.Add(input.withheld ? *input.withheld
+                 : input.source ? CheckSource(input.name, *input.source, arguments, &write_error)
+                                : CheckFile(input.name, arguments, &write_error));
     if (!write_error.empty()) reporter.Complain(OneLine(write_error));
   }
   return reporter.Finish();

@@ -47,7 +47,8 @@ class Author {
       std::vector<std::string> advice = verdict["decidingOptions"];
       for (std::string& option : advice) option = WithRole(option);
       const auto right = std::ranges::find_if(advice, [&](const std::string& option) { return IsRight(option); });
-      if (right == advice.end()) return dialect_.is_linearizable && !dialect_.has_results ? "" : "no right advice";
+      // The checker does not advise an option that makes the check vacuous, even if it is right.
+      if (right == advice.end()) return dialect_.is_linearizable && dialect_.is_vacuous ? "" : "no right advice";
       options_.push_back(Unquoted(*right));
     }
     return "endless advice";

@@ -145,8 +145,13 @@ class Writer {
     const bool is_fact = layout_ != kEdn || outcomes_ != kWordsAndErrors;
     out_.truths.insert(is_fact ? "--failed-cas=fact" : "--failed-cas=dropped");
     out_.is_linearizable = IsLinearizable(ops_, is_fact ? FailedCas::kFact : FailedCas::kDropped);
-    out_.has_results = std::ranges::any_of(ops_, [](const Op& op) {
-      return op.outcome == Outcome::kOk && (op.kind == Kind::kRead || op.kind == Kind::kCompareAndSet);
+    out_.is_vacuous = std::ranges::none_of(ops_, [&](const Op& op) {
+      const auto precedes = [&](const Op& write) {
+        return write.kind != Kind::kRead && write.outcome == Outcome::kOk && write.key == op.key &&
+               write.end < op.begin;
+      };
+      return op.outcome == Outcome::kOk && (op.kind == Kind::kRead || op.kind == Kind::kCompareAndSet) &&
+             std::ranges::any_of(ops_, precedes);
     });
     return std::move(out_);
   }

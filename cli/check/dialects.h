@@ -14,7 +14,7 @@ namespace lockstep::cli {
 struct Dialect {
   std::string text;
   bool is_linearizable = false;    // This is the verdict of brute force.
-  bool has_results = false;        // If false, no read or failed cas has a response, so a pass proves nothing.
+  bool is_vacuous = false;         // If true, no result follows a write of its key, so a pass proves nothing.
   std::vector<std::string> names;  // These entries of --map give the fields, beginning with the indispensable ones.
   std::set<std::string> truths;    // These further entries of --map, and these options, are right.
   std::map<std::string, std::string> meanings;  // This maps each status and each error to its role.

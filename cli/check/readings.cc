@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "spec/linearizability/one_line.h"
+#include "spec/linearizability/report/basis.h"
 
 namespace lockstep::cli {
 namespace {
@@ -30,11 +33,10 @@ Objection FromCaveats(Verdict verdict, const Doubts& doubts) {
     if (!CanOverturn(caveat.overturns, verdict) || !is_needed) continue;
     std::string words = caveat.words;
     if (!caveat.option.empty() && std::ranges::count(objection.options, caveat.option) == 0) {
-      const std::vector<std::string> options = OptionsFor(caveat.option, doubts.readings);
+      const std::vector<std::string> options = OptionsFor(caveat.option, verdict, doubts);
       objection.options.insert(objection.options.end(), options.begin(), options.end());
-      // The options that give a field a role come before the one that ignores it.
       if (words.ends_with(caveat.option))
-        words.replace(words.size() - caveat.option.size(), caveat.option.size(), absl::StrJoin(options, ", or "));
+        words.replace(words.size() - caveat.option.size(), caveat.option.size(), InWords(options));
     }
     absl::StrAppend(&objection.reason, objection.reason.empty() ? "" : "\n  ", OneLine(words));
   }
@@ -43,12 +45,48 @@ Objection FromCaveats(Verdict verdict, const Doubts& doubts) {
 
 }  // namespace
 
-std::vector<std::string> OptionsFor(const std::string& option, std::span<const Reading> readings) {
-  std::vector<std::string> options;
-  for (const Reading& reading : readings) {
-    if (reading.option == option) options.push_back(reading.other_option);
+Fit FitOf(const linearizability::History& history, const linearizability::Semantics& semantics) {
+  namespace report = linearizability::report;
+  return {!WhyVacuous(report::BasisOf(history, semantics)).empty() || report::NoReadCouldFail(history, semantics),
+          report::CountUnwrittenResults(history, semantics)};
+}
+
+std::vector<std::string> OptionsFor(const std::string& option, Verdict verdict, const Doubts& doubts) {
+  constexpr size_t kJudgedMax = 16;
+  // A vacuous reading comes last. Among readings that fit equally well, a field's own role comes first, and then one
+  // that does not lead to a pass.
+  using Rank = std::tuple<bool, size_t, bool, bool>;
+  std::multimap<Rank, std::pair<std::string, bool>> ranked;  // The flag is true if the option ends in a vacuous pass.
+  bool may_check = false;
+  const auto offer = [&](const std::string& text, Verdict its_verdict, const Fit& fit, bool is_likely,
+                         std::span<const Reading> left) {
+    const bool passes = its_verdict == Verdict::kLinearizable;
+    // A later option may still give the check something to do.
+    const auto gains_results = [&](const Reading& next) {
+      if (next.option == option || next.overturns == Reading::Overturns::kNeither) return false;
+      const absl::StatusOr<Judgement> other = doubts.judge(next);
+      return other.ok() && !other->fit.is_vacuous;
+    };
+    const bool may_gain_results =
+        fit.is_vacuous && std::ranges::any_of(left.first(std::min(left.size(), kJudgedMax)), gains_results);
+    may_check = may_check || !fit.is_vacuous;
+    ranked.emplace(Rank{fit.is_vacuous, fit.unwritten, !is_likely, passes},
+                   std::pair(text, passes && fit.is_vacuous && !may_gain_results));
+  };
+  offer(option, verdict, doubts.fit, /*is_likely=*/false, doubts.readings);
+  size_t judged = 0;
+  for (const Reading& reading : doubts.readings) {
+    if (reading.option != option) continue;
+    if (reading.overturns == Reading::Overturns::kNeither || ++judged > kJudgedMax) {
+      ranked.emplace(Rank{true, SIZE_MAX, true, true}, std::pair(reading.other_option, false));
+    } else if (const absl::StatusOr<Judgement> other = doubts.judge(reading); other.ok()) {
+      offer(reading.other_option, other->verdict, other->fit, reading.is_likely, other->readings);
+    }
   }
-  options.push_back(option);
+  std::vector<std::string> options;
+  for (const auto& [rank, offered] : ranked) {
+    if (!offered.second || !may_check) options.push_back(offered.first);
+  }
   return options;
 }
 
@@ -75,11 +113,13 @@ absl::StatusOr<Objection> Challenge(Verdict verdict, const Doubts& doubts,
     }
   };
   extend({}, doubts.readings);
+  Objection none;
   for (size_t tried = 0; tried < paths.size(); ++tried) {
     const Path& path = paths[tried];
     const Reading& first = *path.front();
-    Objection objection{.options = OptionsFor(first.option, doubts.readings)};
+    Objection objection;
     if (tried == limit) {
+      objection.options = OptionsFor(first.option, verdict, doubts);
       objection.reason = absl::StrCat("the file has more than ", limit, " plausible readings; --print-map lists the ",
                                       "doubts, one of which is settled by ", InWords(objection.options));
       return objection;
@@ -88,22 +128,28 @@ absl::StatusOr<Objection> Challenge(Verdict verdict, const Doubts& doubts,
     if (absl::IsInternal(other.status())) return other.status();
     if (!other.ok()) continue;
     if (other->verdict == verdict) {
+      none.agreeing.push_back(*path.back());
+      none.agreeing.back().option = first.option;
       extend(path, kept.emplace_back(std::move(other->readings)));
       continue;
     }
     std::string how;
     for (const Reading* reading : path) absl::StrAppend(&how, how.empty() ? "" : " and ", reading->other_words);
-    std::stable_partition(objection.options.begin(), objection.options.end(),
-                          [&](const auto& option) { return option == first.other_option; });
+    objection.options = OptionsFor(first.option, verdict, doubts);
+    const auto describe = [&](Verdict its_verdict, const Fit& fit) {
+      return its_verdict == Verdict::kLinearizable && fit.is_vacuous && doubts.fit.is_vacuous != other->fit.is_vacuous
+                 ? "vacuous (no read could fail)"
+                 : words(its_verdict);
+    };
     objection.is_ambiguous = true;
-    objection.reason =
-        absl::StrCat("this file is ambiguous: ", OneLine(first.words), " it is ", words(verdict), ", ", OneLine(how),
-                     " it is ", words(other->verdict), ": pass ", InWords(objection.options));
+    objection.reason = absl::StrCat("this file is ambiguous: ", OneLine(first.words), " it is ",
+                                    describe(verdict, doubts.fit), ", ", OneLine(how), " it is ",
+                                    describe(other->verdict, other->fit), ": pass ", InWords(objection.options));
     if (std::ranges::any_of(doubts.readings, [&](const Reading& reading) { return reading.option != first.option; }))
       objection.reason += "; --print-map lists the other doubts";
     return objection;
   }
-  return Objection();
+  return none;
 }
 
 }  // namespace lockstep::cli

@@ -16,10 +16,19 @@
 
 namespace lockstep::cli {
 
+// A Fit says how well a reading suits the data.
+struct Fit {
+  bool is_vacuous = false;  // If true, no result could have been wrong.
+  size_t unwritten = 0;     // This counts the results that nobody wrote.
+};
+
+Fit FitOf(const linearizability::History& history, const linearizability::Semantics& semantics);
+
 // A Judgement holds the verdict under one reading, and the doubts that this reading leaves.
 struct Judgement {
   linearizability::Verdict verdict;
   std::vector<linearizability::format::Reading> readings;
+  Fit fit;
 };
 
 struct Doubts {
@@ -29,21 +38,25 @@ struct Doubts {
   std::function<absl::StatusOr<Judgement>(const linearizability::format::Reading&)> judge;
   size_t file_bytes = 0;               // Fewer readings of a large file are tried.
   std::vector<uint32_t> needed_lines;  // The operations of the violation were invoked on these lines, if that is known.
+  Fit fit;                             // This is the fit of the proposed reading.
 };
 
 struct Objection {
   std::string reason;  // This is empty if the verdict stands.
   std::vector<std::string> options;
   bool is_ambiguous = false;  // If true, another reading has another verdict.
+  // If the verdict stands, it is also that of these readings. Each has the `option` of the doubt that leads to it.
+  std::vector<linearizability::format::Reading> agreeing;
 };
 
 // Returns why the definite `verdict` does not stand. `words` names a verdict. Errors: Internal, from the judge.
 absl::StatusOr<Objection> Challenge(linearizability::Verdict verdict, const Doubts& doubts,
                                     const std::function<std::string(linearizability::Verdict)>& words);
 
-// Returns the options of all readings that are alternatives to `option`, and then `option`.
-std::vector<std::string> OptionsFor(const std::string& option,
-                                    std::span<const linearizability::format::Reading> readings);
+// Returns `option`, which selects the proposed reading with its `verdict`, and the options of its alternatives. The
+// likeliest is first. An option is left out if its reading does not fit the file, or if it leads to a vacuous pass
+// although another one leaves something to check.
+std::vector<std::string> OptionsFor(const std::string& option, linearizability::Verdict verdict, const Doubts& doubts);
 // Returns "A, or B".
 std::string InWords(const std::vector<std::string>& options);
 

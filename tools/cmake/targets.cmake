@@ -13,7 +13,7 @@ lockstep_library(lockstep.spec.linearizability.linearizability
   SOURCES access.cc certificate_checker.cc check.cc conflict.cc contest.cc counter.cc explain.cc frontier.cc
     frontier_check.cc history.cc invariants.cc model.cc model_check.cc models/abstract_types.cc models/store.cc
     online.cc own_history.cc partition.cc queue.cc refute.cc revisions.cc search.cc set.cc state_frontier.cc
-    validate.cc value.cc witness.cc zones.cc
+    validate.cc value.cc windows.cc witness.cc zones.cc
   PARTS 2
   LINKS absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor absl::str_format
     absl::strings)
@@ -1354,11 +1354,12 @@ lockstep_protos(lockstep.spec.linearizability.format.history_proto
   LINKS lockstep.runtime.protos.protos)
 lockstep_library(lockstep.spec.linearizability.format.format
   DIRECTORY spec/linearizability/format
-  SOURCES assembler.cc assembler_drains.cc assembler_fields.cc assembler_transactions.cc csv.cc durations.cc edn.cc
-    etcd_report.cc event.cc event_order.cc event_time.cc field_map.cc field_roles.cc history_file.cc ignored_input.cc
-    infer.cc initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc
-    outcome_roles.cc output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc
-    record_list.cc settings.cc source.cc unused_fields.cc utf8.cc value_reader.cc write.cc
+  SOURCES assembler.cc assembler_drains.cc assembler_fields.cc assembler_parts.cc assembler_transactions.cc
+    cell_texts.cc csv.cc durations.cc edn.cc etcd_report.cc event.cc event_order.cc event_time.cc field_map.cc
+    field_roles.cc history_file.cc ignored_input.cc infer.cc infer_layout.cc infer_outcomes.cc infer_values.cc
+    initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_roles.cc
+    output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc record_list.cc record_table.cc
+    role_inference.cc settings.cc source.cc unused_fields.cc utf8.cc value_reader.cc write.cc
   PARTS 2
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
     absl::strings absl::time lockstep.spec.linearizability.format.history_proto
@@ -1410,7 +1411,7 @@ lockstep_library(lockstep.spec.linearizability.etcd.etcd
     lockstep.spec.linearizability.linearizability)
 lockstep_library(lockstep.cli.check.check
   DIRECTORY cli/check
-  SOURCES check_file.cc check_verdict.cc command.cc readings.cc
+  SOURCES check_file.cc check_verdict.cc command.cc counterexample.cc directories.cc readings.cc run_parts.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.console
     lockstep.spec.linearizability.declared.declared lockstep.spec.linearizability.etcd.etcd

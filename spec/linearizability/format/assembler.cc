@@ -66,7 +66,12 @@ std::string Assembler::ProcessName(const Event& event) {
 }
 
 absl::Status Assembler::AddHeader(const Data& data, uint32_t map) {
+  std::string text;
+  for (uint32_t i = map; i < data[map].next; ++i) text += Spelling(data[i]) + " ";
+  // Each part of a run may repeat the header.
+  if (events_ != 0 && text == header_text_) return BeginPart(), absl::OkStatus();
   if (events_ != 0) return source_.ErrorAt(data[map].offset, "the header must come before the first event");
+  header_text_ = std::move(text);
   has_header_ = true;
   for (uint32_t key = map + 1; key < data[map].next; key = data[data[key].next].next) {
     constexpr std::string_view kKnown[] = {"lockstep", "model", "initial", "initial-by-key", "nil-read", "failed-cas"};
@@ -95,7 +100,9 @@ absl::Status Assembler::Add(const Data& data, Event event) {
   MatchPaths(data);
   const uint32_t client = event.process;
   if (event.client) {
+    if (part_ > 1) SeparateProcess(&event);
     if (absl::Status status = NumberProcess(&event); !status.ok()) return status;
+    if (part_ == 1) first_processes_.insert(event.process);
   }
   const bool invokes = event.type == Event::Type::kInvoke;
   if (event.client && events_ == 0 && !invokes && options_.functions == nullptr && HasSteps(data, event)) {
@@ -122,8 +129,10 @@ absl::Status Assembler::Add(const Data& data, Event event) {
     }
     return absl::OkStatus();
   }
-  if (options_.functions == nullptr && event.f == "drain") return AddDrain(data, std::move(event));
-  return AddClientEvent(data, std::move(event), client);
+  const std::optional<Data> with_texts = cell_texts_.Apply(data, event);
+  const Data& settled = with_texts ? *with_texts : data;
+  if (options_.functions == nullptr && event.f == "drain") return AddDrain(settled, std::move(event));
+  return AddClientEvent(settled, std::move(event), client);
 }
 
 absl::Status Assembler::AddClientEvent(const Data& data, Event event, uint32_t client) {
@@ -526,6 +535,7 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   }
   file.ignored = ignored_input_.Phrases();
   if (process_missing_) file.assumed.push_back("events without a process are process 0's");
+  file.has_clients = !process_missing_;
   file.events_ignored = ignored_;
   file.notes = std::move(notes_);
   file.looks_independent = asks_pairs_;
@@ -536,6 +546,7 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   file.exact_times = std::move(exact_times_);
   // A fraction is one of a second.
   file.time_unit_ns = format_ == Format::kNdjson || times_have_fractions_ ? 1000 : 1;
+  file.times_have_fractions = times_have_fractions_;
   // An operation without a key still carries key 0, which must exist.
   if (events_ != 0 && !reader_.has_key() && keyless_line_ == 0) reader_.SoleKey();
   if (file.semantics.initial == reader_.absent()) file.semantics.initial = kNil;
@@ -549,6 +560,8 @@ absl::StatusOr<HistoryFile> Assembler::Finish() && {
   }
   file.has_invocations = has_invocations_;
   file.has_header = has_header_;
+  file.has_parts = part_ > (events_ == part_begin_ ? 2 : 1);
+  file.splits_clients = splits_clients_;
   // A string to which others are appended is no number.
   file.quotes_integers = reader_.quotes_integers() && !has_header_ && !evidence_.append_text;
   FinishDrains(&file);

@@ -17,8 +17,10 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "spec/linearizability/format/cell_texts.h"
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/field_roles.h"
 #include "spec/linearizability/format/history_file.h"
@@ -45,6 +47,7 @@ class Assembler final : public EventTaker {
   // A header, the map data[map] (settings.h). Errors: InvalidArgument with its place, also behind an event.
   absl::Status AddHeader(const Data& data, uint32_t map) override;
 
+  void BeginPart() override;
   void Ignore(std::string_view what) override { ignored_input_.Add(what); }
   void Unused(const UnusedField& field, uint32_t line) override;
 
@@ -64,6 +67,8 @@ class Assembler final : public EventTaker {
   }
   static std::string ProcessName(const Event& event);
   absl::Status NumberProcess(Event* event);
+  // Renames the event's process if an earlier part has one of that name, whose operation this event does not end.
+  void SeparateProcess(Event* event);
   // Supplies the function of an event that names none, as in Elle's files.
   absl::Status InferFunction(const Data& data, Event* event) const;
   // Reports the event's unused fields, statuses and errors.
@@ -123,6 +128,14 @@ class Assembler final : public EventTaker {
   UnusedFields unused_;
   FieldRoles field_roles_{options_};
   OutcomeRoles outcome_roles_{options_};
+  CellTexts cell_texts_{options_};
+  uint32_t part_ = 1;  // Parts without events are not counted.
+  Position part_begin_ = 0;
+  std::string header_text_;
+  absl::flat_hash_set<uint32_t> first_processes_;  // These are the processes of the first part.
+  // This maps a process's name in the file to the last part that has it, and to its other name there, if any.
+  std::map<std::string, std::pair<uint32_t, std::string>> aliases_;
+  bool splits_clients_ = false;
   std::map<std::string, std::set<std::string>> used_fields_;  // This maps each role to the paths that have had it.
   std::vector<long double> exact_times_;
   uint8_t time_forms_ = 0;

@@ -26,7 +26,9 @@ void Assembler::MatchPaths(const Data& data) {
     // ReadJsonRecords checks the path of the records.
     if (path.first == "records")
       return format_ == Format::kIntervals || format_ == Format::kNdjson || format_ == Format::kJson;
-    if (format_ == Format::kIntervals ? path.first == "time" : IsOneOf(path.first, {"old", "found", "duration"}))
+    if (path.first == "time" && !options_.map.pair.empty()) return true;  // RecordList checks this one.
+    if (format_ == Format::kIntervals ? path.first == "time"
+                                      : IsOneOf(path.first, {"old", "new", "found", "swapped", "duration"}))
       return false;
     return fields.Take(path.first, {}, {}) != Event::kAbsent;
   });
@@ -73,6 +75,7 @@ void Assembler::FinishFields(HistoryFile* file) {
   if (writes_pairs_ == true && !is_own_format && !options_.independent && file->history.key_count() == 1) {
     file->assumed.emplace_back("a written pair is one value (for [key value], pass --independent)");
   }
+  cell_texts_.Finish(file);
   const auto doubt_types = [&](std::optional<bool> ReadOptions::*differ, const std::string& option, const char* words) {
     if ((options_.*differ).has_value()) return;
     file->doubts.push_back({words, option + "=merged", "if they differ", option + "=distinct", options_});
@@ -109,8 +112,11 @@ bool Assembler::ApplyReasons(const Data& data, Event* event) {
   bool finds_nothing = false, is_settled = stated == Type::kInfo;
   for (Event::Reason& reason : event->reasons) {
     OutcomeRole role = RoleOfOutcome(data, reason.field, reason.is_status, *event, options_.map);
-    if (reason.is_status && !role.is_mapped && data[reason.field].kind == Datum::Kind::kBoolean)
+    if (reason.is_status && !role.is_mapped && data[reason.field].kind == Datum::Kind::kBoolean) {
       role.word = data[reason.field].integer != 0 ? OutcomeWord::kOk : OutcomeWord::kFail;
+      event->fails_by_flag = role.word == OutcomeWord::kFail && stated == Type::kOk && kind && !reads &&
+                             kind != OperationKind::kCompareAndSet && kind != OperationKind::kAcquire;
+    }
     const bool is_binding = event->type == Type::kOk || role.is_mapped || reason.is_status;
     if (role.word == OutcomeWord::kAbsent && reads) {
       // Jepsen's `fail` and `info` say that a read has no result, which only the user can overrule.

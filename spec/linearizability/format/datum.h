@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +37,7 @@ struct Datum {
   int64_t integer = 0;    // kInteger; kBoolean as 0 or 1; a collection's number of direct children
   std::string_view text;  // kText decoded, kKeyword, kSymbol, kNumber
   std::string_view tag;   // This holds EDN's tags, such as "#uuid", or is empty.
+  std::optional<std::string_view> cell;  // This is the text of the CSV cell that the datum was made from.
 };
 
 class Data {
@@ -47,10 +49,11 @@ class Data {
   }
 
   const Datum& operator[](size_t index) const { return data_[index]; }
+  Datum& at(size_t index) { return data_[index]; }
   uint32_t size() const { return static_cast<uint32_t>(data_.size()); }
 
   void Add(Datum::Kind kind, size_t offset, std::string_view text = {}, int64_t integer = 0) {
-    data_.push_back({kind, size() + 1, offset, integer, text, {}});
+    data_.push_back({kind, size() + 1, offset, integer, text, {}, {}});
   }
   void AddTag(uint32_t index, std::string_view tag) {
     std::string_view& inner = data_[index].tag;

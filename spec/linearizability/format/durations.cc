@@ -71,7 +71,7 @@ std::vector<double> PlausibleScales(const std::vector<Sample>& samples) {
   const Pace pace(samples);
   const auto is_whole = [](const Sample& sample) { return sample.begin == std::floor(sample.begin); };
   const bool has_whole_starts = std::ranges::all_of(samples, is_whole);
-  const double epoch_unit = first.begin_unit == 0 ? UnitSince1970(first.begin) : 0;
+  const double epoch_unit = first.begin_unit == 0 ? UnitSince1970(std::abs(first.begin)) : 0;
   const bool is_stated = epoch_unit != 0 && first.duration_unit != 0;
   const bool may_share_unit = !first.begin_is_date && first.duration_unit == 0;
   // A clock of ticks that cannot resolve the longest operation would be of no use for a history.
@@ -113,7 +113,9 @@ double Durations::Settle(const ReadOptions& options, HistoryFile* file) {
   std::ranges::sort(samples_, {}, [](const Sample& sample) { return std::pair(sample.client, sample.begin); });
   const std::vector<double> scales = PlausibleScales(samples_);
   const std::string entry = absl::StrCat("scale=", scales[0]);
-  file->assumed.push_back(absl::StrCat("an operation ends at its start plus its duration",
+  const bool counts_back = std::ranges::count(options.map.paths, "return", &FieldMap::Entries::value_type::first) != 0;
+  file->assumed.push_back(absl::StrCat(counts_back ? "an operation begins at its end minus its duration"
+                                                   : "an operation ends at its start plus its duration",
                                        scales[0] == 1 ? "" : absl::StrCat(" times ", scales[0])));
   TableRow row{"scale", absl::StrCat(scales[0])};
   for (size_t i = 1; i < scales.size(); ++i) {

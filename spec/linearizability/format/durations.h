@@ -21,7 +21,7 @@ double UnitInName(std::string_view name);
 class Durations {
  public:
   struct Sample {
-    long double begin = 0, duration = 0;
+    long double begin = 0, duration = 0;       // If a duration counts back from the end, `begin` is the negated end.
     double begin_unit = 0, duration_unit = 0;  // These are in nanoseconds, or 0 if the record does not state them.
     bool begin_is_date = false;
     std::optional<uint32_t> client;  // This is set if the operation has a client.

@@ -63,7 +63,8 @@ struct Event {
     bool contradicts_failure = false;  // If true, this error leaves open an outcome that the status calls a failure.
   };
   std::vector<Reason> reasons;
-  bool fails_by_flag = false;  // If true, only a false flag such as "ok" says that an unconditional operation failed.
+  bool fails_by_flag =
+      false;  // If true, only a false flag such as "ok", which all functions have, says that it failed.
   // If true, the event is half of a record of a whole operation, whose reader has applied the reasons.
   bool is_record = false;
   bool lacks_client = false, lacks_end = false;
@@ -85,6 +86,8 @@ class EventTaker {
   virtual absl::Status Add(const Data& data, Event event) = 0;
   // A header, the map data[map].
   virtual absl::Status AddHeader(const Data& data, uint32_t map) = 0;
+  // The reader calls this before each file, array or table. Several of them are the logs of one run.
+  virtual void BeginPart() {}
   // Called once for each piece of input that the reader leaves out. `what` describes it to the user.
   virtual void Ignore(std::string_view /*what*/) {}
   // The reader calls this for each field that it leaves out although the verdict may depend on it.

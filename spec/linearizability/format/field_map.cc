@@ -88,17 +88,22 @@ absl::Status FieldMap::Add(std::string_view entries) {
       nil = pair.second;
       continue;
     }
+    if (IsOneOf(name, {"pair", "phase"}) && !pair.second.empty()) {
+      (name == "pair" ? this->pair : phase) = pair.second;
+      continue;
+    }
     Entries* list = nullptr;
     if (KindOf(name)) list = &functions;
     if (IsOneOf(name, {"invoke", "ok", "fail", "unknown", "absent"})) list = &outcomes;
     if (IsOneOf(name, {"client", "call", "return", "op", "key", "input", "output", "outcome", "old", "found", "error",
-                       "records", "time", "duration", "scope"}))
+                       "records", "time", "duration", "scope", "new", "swapped"}))
       list = &paths;
     if (list == nullptr || pair.second.empty() || pair.second == "FIELD") {
       return absl::InvalidArgumentError(
           absl::StrCat("--map: cannot use ", Quoted(std::string(entry)),
                        "; give the name of a field after client=, call=, return=, duration=, time=, op=, key=, "
-                       "scope=, input=, output=, outcome=, old=, found=, error=, records= or ignore=; a value after "
+                       "scope=, input=, output=, outcome=, old=, new=, swapped=, found=, error=, pair=, phase=, "
+                       "records= or ignore=; a value after "
                        "invoke=, ok=, fail=, unknown=, absent= or a function such as read=; an integer or \"\" after "
                        "nil=; or a positive number after scale="));
     }

@@ -39,6 +39,9 @@ struct FieldMap {
   using Entries = std::vector<std::pair<std::string, std::string>>;
   Entries paths;  // Each entry has a role, such as "key", and the dotted path of its field.
   Entries outcomes, functions;
+  // If set, each operation is two objects with the same value in the field `pair`, and the field `phase` tells them
+  // apart.
+  std::string pair, phase;
   std::optional<std::string> nil;  // This value, an integer or "", stands for an absent one.
   std::optional<double> scale;     // This factor converts a duration to the unit of the start.
 };

@@ -96,6 +96,9 @@ struct FieldRoles::Field {
   Sample set_on_reads, set_on_others;  // These have only the nonzero values.
   std::vector<uint32_t> lines;         // These operations may depend on the field as an argument.
   Clock clock;
+  absl::flat_hash_set<size_t> write_hashes;  // These are the nonzero values on successful writes, with their keys.
+  size_t counted_writes = 0;
+  bool is_of_additions = false;  // If true, a function other than a read, a write, a cas or a delete has the field.
 };
 
 struct FieldRoles::Sighting {
@@ -150,7 +153,7 @@ class Proposer {
     const bool is_time = !totals_.has_records && clock.invocations == totals_.operations && clock.falls == 0 &&
                          2 * clock.rises > clock.completions && field_.requests.texts.size() > 1;
     if (!IsLabel() && !is_time) {
-      AsKey();
+      if (field_.on_reads != 0 || !IsRevision()) AsKey();
       AsOutcome();
       AsArgumentOrResult();
     }
@@ -181,6 +184,17 @@ class Proposer {
            !(field_.may_replace_result && field_.set_on_reads.count == 0);
   }
 
+  // Returns true if the field numbers the writes, and its values are not those of the store.
+  bool IsRevision() const {
+    const Clock& clock = field_.clock;
+    const Sample& values = field_.set_on_others;
+    const size_t distinct = field_.write_hashes.size();
+    return totals_.has_records && !field_.is_of_additions && !field_.has_words && distinct >= 3 &&
+           4 * distinct >= 3 * field_.counted_writes && clock.completions >= values.count &&
+           (distinct > 2 * values_.written.size() || !Overlaps(values, values_.written)) &&
+           clock.latest - clock.earliest <= 100.0L * totals_.operations;
+  }
+
   void Propose(const std::string& role, const FieldMap::Entries& entries) {
     ReadOptions other = options_;
     for (const auto& entry : entries) {
@@ -192,6 +206,7 @@ class Proposer {
     file_.doubts.push_back({"without the field " + Quoted(field_.name), ignore_,
                             absl::StrCat("with ", Quoted(field_.name), " as ", role), MapOption(text),
                             std::move(other)});
+    file_.doubts.back().is_likely = field_.hint == Hint::kNone && entries[0].first != "client";
     row_.others.push_back(text);
     is_doubtful_ = true;
   }
@@ -211,8 +226,9 @@ class Proposer {
         (field_.set_on_reads.count + field_.set_on_others.count != 0 && requests.count < totals_.operations);
     if (requests.count == 0 || !is_widespread || !varies || field_.has_flags) return;
     if (field_.hint == Hint::kClient || (field_.hint == Hint::kMeasure && !field_.has_words)) return;
-    const bool is_serial = field_.hint == Hint::kSerial && !(field_.has_words && IsOneOf(field_.name, {"id", "index"}));
-    if (!field_.repeats && (is_serial || requests.is_full())) return;
+    // A field that differs in every record names the record.
+    if (!field_.repeats && (requests.count >= totals_.operations || field_.hint == Hint::kSerial || requests.is_full()))
+      return;
     const bool has_keys = totals_.with_key != 0;
     if (field_.repeats && totals_.with_client == 0 && !field_.has_collections &&
         (field_.hint == Hint::kNone || totals_.transactions != 0))
@@ -269,7 +285,7 @@ class Proposer {
   }
 
   void AsArgumentOrResult() {
-    if (field_.hint != Hint::kNone) return;
+    if (field_.hint != Hint::kNone || IsRevision()) return;
     const Sample &on_reads = field_.set_on_reads, &on_others = field_.set_on_others;
     const bool is_output = field_.may_replace_result || (IsResponse() && on_reads.count != 0 &&
                                                          (totals_.results == 0 || Overlaps(on_reads, values_.written)));
@@ -320,6 +336,8 @@ Proposer::Values ValuesOf(const History& history) {
 }
 
 }  // namespace
+
+bool IsBookkeepingName(std::string_view name) { return HintOf(name) != Hint::kNone; }
 
 FieldRoles::FieldRoles(const ReadOptions& options) : options_(options) {}
 FieldRoles::~FieldRoles() = default;
@@ -392,6 +410,14 @@ void FieldRoles::Visit(const Sighting& sighting, uint32_t name, const std::strin
   const bool is_new = asked.empty() || asked.mapped() != hash;
   if (is_new) ++(reads ? field.on_reads : field.on_others);
   if (is_new && is_set) (reads ? field.set_on_reads : field.set_on_others).Add(text);
+  if (is_ok && is_set && !reads && field.counted_writes < kHashesMax) {
+    ++field.counted_writes;
+    const size_t key = event.key == Event::kAbsent ? 0 : std::hash<std::string>()(Spelling(data[event.key]));
+    field.write_hashes.insert(hash * 31 + key);
+    const std::optional<OperationKind> kind = KindOf(event.f);
+    field.is_of_additions |=
+        kind != OperationKind::kWrite && kind != OperationKind::kCompareAndSet && kind != OperationKind::kDelete;
+  }
   if (invokes) {
     if (value.kind == Datum::Kind::kNil) return;
     field.requests.Add(text);

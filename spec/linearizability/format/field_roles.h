@@ -19,6 +19,9 @@
 
 namespace lockstep::linearizability::format {
 
+// Returns true if a field's name suggests a server, a client, the number of a request or a measurement.
+bool IsBookkeepingName(std::string_view name);
+
 class FieldRoles {
  public:
   explicit FieldRoles(const ReadOptions& options);

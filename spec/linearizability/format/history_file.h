@@ -60,6 +60,8 @@ struct ReadOptions {
   std::optional<bool> value_types_differ;      // If true, the values true and "true" differ, and so do #a 1 and #b 1.
   std::optional<std::string> missing_key;      // This is the key of the operations that name none.
   bool unquotes_integers = false;              // If true, a string such as "7" is read as that integer.
+  std::optional<std::string> nil_cell;         // If set, a CSV cell that spells nil in another way is a text.
+  bool infers_roles = true;                    // If true, the data may give roles to fields (role_inference.h).
   bool wants_table = false;                    // If true, HistoryFile::table also has the fields that are used.
 };
 
@@ -83,6 +85,7 @@ struct Reading {
   Overturns overturns = Overturns::kEither;
   // Set if the other reading changes only the semantics, so that the file need not be read again.
   std::optional<Semantics> semantics;
+  bool is_likely = false;  // If true, the other reading is the likelier one, unless the data fits it worse.
 };
 
 // A Caveat describes input that the check leaves out, although the verdict may depend on it.
@@ -112,6 +115,7 @@ struct HistoryFile {
   // When each event happened, by Position, in units of `time_unit_ns`; -1 where not told. Empty if no event tells.
   std::vector<int64_t> times;
   int64_t time_unit_ns = 1;
+  bool times_have_fractions = false;  // If true, `times` counts millionths of the file's numbers, or of seconds.
   // If `times` cannot hold the times exactly, this does, with NaN where none is given. It is empty otherwise.
   std::vector<long double> exact_times;
   // What was inferred or taken by default, a phrase for each: "initial value nil (default)".
@@ -131,6 +135,8 @@ struct HistoryFile {
   std::vector<Caveat> caveats;
   std::vector<TableRow> table;
   bool quotes_integers = false;  // If true, the file has a string such as "7" and may also have that integer.
+  std::optional<std::string> nil_cell;  // If CSV cells spell nil in several ways, this one is nil for certain.
+  bool has_parts = false;               // If true, the events come from several files, arrays or tables.
   bool has_header = false;      // If true, the file states its own semantics.
   bool splits_clients = false;  // If true, a client has overlapping operations, which belong to different processes.
   bool has_clients = true;      // If false, some records name no client, and their processes are made up.

@@ -23,6 +23,18 @@ using Kind = Datum::Kind;
 using Place = UnusedField::Place;
 constexpr uint32_t kAbsent = Event::kAbsent;
 
+const Names kOldNames = {"expected", "old", "oldvalue", "from", "expect", "expectedvalue"};
+const Names kNewNames = {"new", "newvalue", "to"};
+const Names kOkNames = {"ok", "success", "succeeded"};
+const Names kSwappedNames = {"swapped", "casok"};
+const Names kFoundNames = {"exists", "found", "present"};
+const Names kErrorNames = {"error", "err"};
+const Names kDurationNames = {"duration", "latency", "elapsed"};
+
+bool CountsBack(const Fields& fields, uint32_t record) {
+  return fields.IsMapped("return") && Fields(fields).TakeTime("duration", record, kDurationNames) != kAbsent;
+}
+
 // Takes the begin time. If a field of *record wraps the actual record, changes *record to that.
 uint32_t TakeBegin(Fields& fields, uint32_t* record) {
   const Names names = {"call",    "start",   "begin",      "invoke", "called",
@@ -57,7 +69,7 @@ class RecordParser {
     begin_ = TakeBegin(fields_, &top_);
     const Names inputs = {"input", "request", "req", "in", "args", "cmd", "command"};
     const Names outputs = {"output", "response", "result", "resp", "res", "reply", "out"};
-    input_ = fields_.Take("input", {top_}, inputs);
+    input_ = NamesRequest(inputs) ? kAbsent : fields_.Take("input", {top_}, inputs);
     output_ = fields_.Take("output", {top_}, outputs);
     argument_ = Unwrap("input", inputs, &input_);
     result_ = Unwrap("output", outputs, &output_);
@@ -70,9 +82,12 @@ class RecordParser {
       end_ = result_;
       result_ = output_ = kAbsent;
     }
+    // With --map return=, a duration may count back from the end.
+    counts_back_ = begin_ == kAbsent && CountsBack(fields_, top_);
+    if (counts_back_) std::swap(begin_, end_);
     const bool uses_duration = end_ == kAbsent && context.scale.has_value();
     Fields trial = fields_;
-    duration_ = (uses_duration ? fields_ : trial).TakeTime("duration", top_, {"duration", "latency", "elapsed"});
+    duration_ = (uses_duration ? fields_ : trial).TakeTime("duration", top_, kDurationNames);
     const Names functions = {"op", "f", "operation", "kind", "optype", "opname", "method", "action", "type"};
     function_ = fields_.Take("op", {input_, top_}, functions);
     if (IsObject(function_) && input_ == kAbsent) {
@@ -81,6 +96,10 @@ class RecordParser {
     } else if (function_ == kAbsent && input_ != kAbsent && KindOf(data_[input_].text)) {
       std::swap(function_, input_);
       argument_ = kAbsent;
+    } else if (function_ == kAbsent && fields_.IsMapped("input")) {
+      Fields bare = fields_;
+      const uint32_t name = bare.Take("", {top_}, inputs);
+      if (name != kAbsent && KindOf(data_[name].text)) function_ = fields_.Take("", {top_}, inputs);
     }
     if (function_ != kAbsent) f_ = options.map.FunctionOf(data_[function_]);
     if (IsCustom() && argument_ == kAbsent) argument_ = TakeForModel(input_, /*is_output=*/false);
@@ -117,6 +136,22 @@ class RecordParser {
     AccountForRest(*record);
     if (options_.wants_table) ListRoles(record);
     return absl::OkStatus();
+  }
+
+  RecordParts Parts() {
+    RecordParts parts{client_, begin_, end_, duration_, function_, key_, argument_, result_, status_};
+    parts.error = fields_.Take("error", {output_, top_}, kErrorNames);
+    parts.ok = fields_.Take("", {output_, top_}, kOkNames);
+    parts.swapped = fields_.Take("swapped", {output_, top_}, kSwappedNames);
+    parts.found = fields_.Take("found", {output_, top_}, kFoundNames);
+    parts.old = fields_.Take("old", {input_, top_}, kOldNames);
+    parts.fresh = fields_.Take("new", {input_, top_}, kNewNames);
+    parts.f = f_;
+    for (const Fields::Field& field : fields_.Left()) {
+      if (field.key + 1 != duration_ && !IsIgnoredField(options_, f_, data_[field.key].text))
+        parts.rest.push_back(field.key + 1);
+    }
+    return parts;
   }
 
   absl::Status WithHint(const absl::Status& error) const {
@@ -162,6 +197,17 @@ class RecordParser {
   }
   void ReportUnused(Place place, uint32_t value) const {
     if (reporter_ != nullptr) reporter_->Unused({place, f_, NameOf(value)}, context_.line);
+  }
+
+  // Returns true if a field such as "req" only names the request, because another one has the value.
+  bool NamesRequest(Names inputs) const {
+    const uint32_t name =
+        FieldOf(data_, top_, "req") != kAbsent ? FieldOf(data_, top_, "req") : FieldOf(data_, top_, "request");
+    if (name == kAbsent || data_[name].kind >= Kind::kVector || KindOf(data_[name].text) || fields_.IsMapped("input"))
+      return false;
+    Fields trial = fields_;
+    return trial.Take("", {top_}, inputs) == name &&
+           (NameOf(name) == options_.map.pair || trial.Take("", {top_}, {"value", "val"}) != kAbsent);
   }
 
   // Returns *part, the input or the output, if it is a bare value. If --map named that value, sets *part to the object
@@ -240,18 +286,16 @@ class RecordParser {
 
   // Builds the pair [old new] of a compare-and-set whose two values are separate fields.
   void ParseExchange(Event* event) {
-    const Names old_names = {"expected", "old", "oldvalue", "from", "expect", "expectedvalue"};
-    const Names new_names = {"new", "newvalue", "to"};
     if (kind_ != K::kCompareAndSet) {
       // Go writes these fields for every function, with zero values.
-      for (const uint32_t value : {fields_.Take("old", {top_}, old_names), fields_.Take("", {top_}, new_names)}) {
+      for (const uint32_t value : {fields_.Take("old", {top_}, kOldNames), fields_.Take("new", {top_}, kNewNames)}) {
         if (IsSet(value)) ReportUnused(Place::kConflict, value);
       }
       return;
     }
-    const uint32_t expected = old_ = fields_.Take("old", {input_, top_}, old_names);
+    const uint32_t expected = old_ = fields_.Take("old", {input_, top_}, kOldNames);
     if (expected == kAbsent) return;
-    uint32_t replacement = fields_.Take("", {input_, top_}, new_names);
+    uint32_t replacement = fields_.Take("new", {input_, top_}, kNewNames);
     if (replacement == kAbsent) replacement = argument_;
     if (replacement == kAbsent) return;
     if (IsSet(argument_) && !AreEqual(argument_, replacement)) ReportUnused(Place::kConflict, argument_);
@@ -298,8 +342,9 @@ class RecordParser {
       return source_.Expected(data_[end_].offset, "when the operation ended, as a number or an ISO 8601 time");
     if (context_.scale && record->duration && record->duration->duration >= 0) {
       const long double duration = record->duration->duration, scale = *context_.scale;
-      end =
-          Instant{Rounded(record->begin + (scale < 1 ? duration / std::round(1e6L / scale) * 1e6L : duration * scale))};
+      const long double length = scale < 1 ? duration / std::round(1e6L / scale) * 1e6L : duration * scale;
+      end = Instant{counts_back_ ? record->begin : Rounded(record->begin + length)};
+      if (counts_back_) record->begin = Rounded(record->begin - length);
     }
     // Programs write an end time of 0 or -1 for an operation that never returned.
     if (!end || (end->value < record->begin && end->value <= 0)) {
@@ -317,6 +362,8 @@ class RecordParser {
       const long double per_unit = completion.instant->form != Instant::kNumber ? 1e-3L
                                    : completion.time_has_fraction               ? 1e6L
                                                                                 : 1;
+      if (counts_back_)
+        record->invocation.time = static_cast<int64_t>(std::clamp(record->begin * per_unit, 0.0L, 9e18L));
       completion.time = static_cast<int64_t>(std::min(record->end * per_unit, 9e18L));
     }
     return absl::OkStatus();
@@ -325,7 +372,8 @@ class RecordParser {
   absl::Status ParseDuration(IntervalRecord* record) const {
     const bool is_date = record->invocation.instant->form != Instant::kNumber;
     const auto unit = [&](uint32_t time) { return IsObject(time) ? 1 : UnitInName(NameOf(time)); };
-    Durations::Sample sample{record->begin, 0, is_date ? 1 : unit(begin_), unit(duration_), is_date};
+    Durations::Sample sample{counts_back_ ? -record->begin : record->begin, 0, is_date ? 1 : unit(begin_),
+                             unit(duration_), is_date};
     absl::Duration text;
     if (const std::optional<Instant> number = ParseInstant(TimeDatum(data_, duration_));
         number && number->form == Instant::kNumber) {
@@ -354,6 +402,7 @@ class RecordParser {
     }
   }
 
+  std::string_view MeaningOfFalse() const { return options_.map.OutcomeOf({.kind = Kind::kBoolean, .text = "false"}); }
   OutcomeWord WordOf(uint32_t field) const { return StatusWord(options_.map.OutcomeOf(data_[field])); }
 
   void ApplyReasons(Event* event) {
@@ -383,6 +432,8 @@ class RecordParser {
   // Returns true if a result such as "ok" is no value. Reports the result if that cannot be told.
   bool ResultIsStatus() const {
     if (result_ == kAbsent || WordOf(result_) == OutcomeWord::kOther || AreEqual(result_, argument_)) return false;
+    // The codes of --map are those of the status, if there is one.
+    if (status_ != kAbsent && StatusWord(data_[result_].text) == OutcomeWord::kOther) return false;
     if (!has_result_) return true;
     if (kind_ == K::kRead && data_[result_].text == "empty") return false;
     if (IsCustom() || input_ != kAbsent || fields_.IsMapped("output") || Normalized(NameOf(result_)) != "result")
@@ -411,7 +462,7 @@ class RecordParser {
       if (IsSet(flag)) event->type = Event::Type::kInfo;
     }
     if (const uint32_t error = fields_.Take("error", {}, {}); error != kAbsent) event->reasons.push_back({error});
-    for (uint32_t error = 0; (error = fields_.Take("", {output_, top_}, {"error", "err"})) != kAbsent;)
+    for (uint32_t error = 0; (error = fields_.Take("", {output_, top_}, kErrorNames)) != kAbsent;)
       event->reasons.push_back({error});
     ApplyReasons(event);
     return absl::OkStatus();
@@ -425,15 +476,14 @@ class RecordParser {
       (IsSet(value) ? record->true_flags : record->false_flags) |= flag;
     };
     if (Is(status_, Kind::kBoolean) && WordOf(status_) == OutcomeWord::kOther) note(kOkFlag, status_);
-    for (const uint32_t object : {output_, top_})
-      note(kOkFlag, fields_.Take("", {object}, {"ok", "success", "succeeded"}));
-    const uint32_t swapped = fields_.Take("", {output_, top_}, {"swapped", "casok"});
+    for (const uint32_t object : {output_, top_}) note(kOkFlag, fields_.Take("", {object}, kOkNames));
+    const uint32_t swapped = fields_.Take("swapped", {output_, top_}, kSwappedNames);
     record->is_padded = KindOf(f_) == K::kRead && swapped != kAbsent;
     if (!context_.is_padded || IsConditional() || KindOf(f_).value_or(K::kCompareAndSet) == K::kCompareAndSet)
       note(kSwappedFlag, swapped);
     if (IsConditional() && Is(result_, Kind::kBoolean)) note(kSwappedFlag, std::exchange(result_, kAbsent));
     if (IsCustom() && !HasFoundFlag()) return status;
-    found_ = fields_.Take("found", {output_, top_}, {"exists", "found", "present"});
+    found_ = fields_.Take("found", {output_, top_}, kFoundNames);
     if (HasFoundFlag()) note(kFoundFlag, found_);
     return status;
   }
@@ -478,6 +528,8 @@ class RecordParser {
     if (MayFindNothing() && (is_false & kOkFlag) != 0 && !is_absent_ && (record->true_flags & kFoundFlag) == 0) {
       // A false Go-style `ok` flag may mean a failure or an absent key. ReadOptions::missing_result decides which.
       if (IsSet(result_) && event.type == Event::Type::kOk) ReportUnused(Place::kResult, result_);
+      const bool is_error = context_.reads_nil_as_ok || MeaningOfFalse() == "unknown";
+      if (is_error && !IsSet(result_) && event.type == Event::Type::kOk) event.type = Event::Type::kInfo;
       result_ = kAbsent;
     } else if (is_absent_ || (is_false & kFoundFlag) != 0) {
       if (IsSet(result_) && event.type == Event::Type::kOk) ReportUnused(Place::kConflict, result_);
@@ -485,13 +537,13 @@ class RecordParser {
       data_.Add(Kind::kNil, event.offset);
     } else if (is_false != 0 && !MayFindNothing() && event.type == Event::Type::kOk) {
       const bool is_not_ok = (record->false_flags & is_false & kOkFlag) != 0;
-      const std::string_view meaning =
-          is_not_ok ? options_.map.OutcomeOf({.kind = Kind::kBoolean, .text = "false"}) : "";
+      const std::string_view meaning = is_not_ok ? MeaningOfFalse() : "";
       event.type = meaning == "unknown" ? Event::Type::kInfo : Event::Type::kFail;
-      event.fails_by_flag = meaning == "false" && kind_ && !IsConditional();
+      event.fails_by_flag = meaning == "false" && kind_ && (!IsConditional() || context_.ok_is_general);
     }
     if (has_result_ || kind_ == K::kAcquire || kind_ == K::kTransaction) {
       event.value = result_;
+      record->reads_nil_as_ok = MayFindNothing() && Is(result_, Kind::kNil) && (record->true_flags & kOkFlag) != 0;
       return absl::OkStatus();
     }
     return AccountForResult(event);
@@ -533,7 +585,7 @@ class RecordParser {
 
   void ListRoles(IntervalRecord* record) const {
     std::vector<std::pair<std::string_view, uint32_t>> named = {{"client", client_},
-                                                                {"call", begin_},
+                                                                {counts_back_ ? "return" : "call", begin_},
                                                                 {"return", end_},
                                                                 {"duration", duration_},
                                                                 {"op", function_},
@@ -569,6 +621,7 @@ class RecordParser {
   bool has_result_ = false;  // If true, the record's operation returns a value.
   bool is_absent_ = false;   // If true, the record's status or error says that the key does not exist.
   bool has_ended_ = true;
+  bool counts_back_ = false;  // If true, `begin_` is the end, and the operation began one duration earlier.
   bool says_ok_ = false;  // If true, the record's status or error says that the operation succeeded.
 };
 
@@ -586,7 +639,12 @@ bool LooksLikeIntervalRecord(const Data& data, uint32_t root, const ReadOptions&
   if (IsPorcupineEvent(data, root)) return true;
   if (FieldOf(data, root, "lockstep") != kAbsent || LooksLikeInvocation(data, root, options)) return false;
   Fields fields(data, root, options.map, options.ignored_fields);
-  return TakeBegin(fields, &root) != kAbsent;
+  return TakeBegin(fields, &root) != kAbsent || CountsBack(fields, root);
+}
+
+RecordParts PartsOfRecord(const Source& source, const ReadOptions& options, Data& data) {
+  const RecordContext context;
+  return RecordParser(source, options, data, nullptr, context).Parts();
 }
 
 absl::Status WithRecordHint(const absl::Status& error, const Source& source, const ReadOptions& options, Data data) {

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
@@ -28,6 +30,7 @@ struct RecordContext {
   std::optional<double> scale;  // If set, no record has an end time, and this converts a duration to the start's unit.
   bool has_unused_result = false;  // If true, the function's result is only the zero that Go writes for every function.
   bool ok_is_general = false;      // If false, only conditional functions such as cas ever set the flag "ok".
+  bool reads_nil_as_ok = false;    // If true, a read of an absent key has a true flag "ok", so a false one is an error.
   bool is_padded = true;  // If true, every function has the flag "swapped", though only a conditional one uses it.
 };
 
@@ -41,10 +44,21 @@ struct IntervalRecord {
   bool has_zero_result = false, has_nonzero_result = false;
   bool has_output_object = false;
   bool is_padded = false;  // If true, the record is a read and yet has the flag "swapped".
+  bool reads_nil_as_ok = false;
   uint8_t true_flags = 0;
   uint8_t false_flags = 0;
   bool is_blank = false;  // If true, the record counts as a success, but neither says so nor has a nonzero result.
 };
+
+// RecordParts holds the index of each part of a record that --map or a usual name identifies, or Event::kAbsent.
+struct RecordParts {
+  uint32_t client, call, end, duration, function, key, argument, result, status, error, ok, swapped, found, old, fresh;
+  std::string_view f;          // This is the function's name after translation by --map.
+  std::vector<uint32_t> rest;  // These are the values of all other fields.
+};
+
+// Finds the parts of the object data[0], which need not be a complete record.
+RecordParts PartsOfRecord(const Source& source, const ReadOptions& options, Data& data);
 
 // Returns true if the object data[root] has a type that says "invoke".
 bool LooksLikeInvocation(const Data& data, uint32_t root, const ReadOptions& options);

@@ -106,6 +106,7 @@ std::vector<uint32_t> EventsByTime(const std::vector<Interval>& intervals) {
 }  // namespace
 
 bool IsInterval(const Source& source, size_t begin, const ReadOptions& options) {
+  if (!options.map.pair.empty()) return true;
   JsonScanner scanner(source.text(), begin);
   Data data;
   if (const std::optional<CsvTable> table = CsvTable::At(source, begin)) {
@@ -121,8 +122,8 @@ bool IsInterval(const Source& source, size_t begin, const ReadOptions& options) 
 
 absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options,
                            bool* has_ties, HistoryFile* notes) {
-  RecordList records(source, begin);
-  if (absl::Status status = records.Scan(options, taker); !status.ok()) return status;
+  RecordList records(source, begin, options);
+  if (absl::Status status = records.Scan(taker); !status.ok()) return status;
   RecordConventions conventions(options);
   std::vector<Interval> intervals;
   std::vector<Client> clients;

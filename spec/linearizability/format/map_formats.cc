@@ -94,10 +94,10 @@ uint32_t WrappedRecords(const Data& data, const ReadOptions& options) {
 
 absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptions& options, EventTaker& taker,
                              const std::function<absl::Status(const Data&)>& take) {
-  if (const std::optional<CsvTable> table = CsvTable::At(source, begin)) return table->ReadRows(take);
+  if (const std::optional<CsvTable> table = CsvTable::At(source, begin)) return table->ReadRows(taker, take);
   bool may_wrap = true;
   Data record;
-  return ReadJsonObjects(source, begin, [&](const Data& data) {
+  const auto unwrap = [&](const Data& data) {
     const uint32_t records = may_wrap ? WrappedRecords(data, options) : Event::kAbsent;
     may_wrap = records != Event::kAbsent;
     if (!may_wrap && std::ranges::count(options.map.paths, "records", &FieldMap::Entries::value_type::first) != 0) {
@@ -105,6 +105,7 @@ absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptio
                             "this object has no array at the path of --map records=; correct or remove it");
     }
     if (!may_wrap) return take(data);
+    taker.BeginPart();
     for (std::vector<uint32_t> objects = {0}; !objects.empty();) {
       const uint32_t object = objects.back();
       objects.pop_back();
@@ -124,37 +125,57 @@ absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptio
       }
     }
     for (const uint32_t child : data.ChildrenOf(records)) {
-      if (data[child].kind != Datum::Kind::kMap) return source.Expected(data[child].offset, "a record, an object {...}");
+      if (data[child].kind != Datum::Kind::kMap)
+        return source.Expected(data[child].offset, "a record, an object {...}");
       JsonScanner scanner(source.text(), data[child].offset);
       if (absl::Status status = ReadNext(source, scanner, record); !status.ok()) return status;
       if (absl::Status status = take(record); !status.ok()) return status;
     }
     return absl::OkStatus();
-  });
+  };
+  return ReadJsonObjects(source, begin, unwrap, &taker);
 }
 
-absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take) {
-  JsonScanner scanner(source.text(), begin);
-  scanner.SkipBlanks();
-  const bool array = scanner.Peek() == '[';
-  if (array) scanner.Advance();
-  Data data;
-  for (bool first = true;; first = false) {
-    scanner.SkipBlanks();
-    if (scanner.AtEnd() && !array) return absl::OkStatus();
-    if (array && scanner.Peek() == ']') break;
-    if (array && !first) {
-      if (scanner.Peek() != ',') return source.Expected(scanner.offset(), "',' or ']' behind an event");
-      scanner.Advance();
-      scanner.SkipBlanks();
-    }
-    if (scanner.Peek() != '{') return source.Expected(scanner.offset(), "an event, an object {...}");
-    if (absl::Status status = ReadNext(source, scanner, data); !status.ok()) return status;
-    if (absl::Status status = take(data); !status.ok()) return status;
+size_t SkipJsonComments(std::string_view text, size_t at) {
+  for (;;) {
+    at = std::min(text.find_first_not_of(" \t\r\n", at), text.size());
+    if (!text.substr(at).starts_with('#') && !text.substr(at).starts_with("//")) return at;
+    at = text.find_first_of("\r\n", at);
   }
-  scanner.Advance();
-  scanner.SkipBlanks();
-  return scanner.AtEnd() ? absl::OkStatus() : source.Expected(scanner.offset(), "nothing behind the history");
+}
+
+absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take,
+                             EventTaker* taker) {
+  JsonScanner scanner(source.text(), begin);
+  const auto skip = [&](size_t characters) {
+    scanner = JsonScanner(source.text(), SkipJsonComments(source.text(), scanner.offset() + characters));
+  };
+  Data data;
+  const auto read_object = [&] {
+    if (scanner.Peek() != '{') return source.Expected(scanner.offset(), "an event, an object {...}");
+    absl::Status status = ReadNext(source, scanner, data);
+    if (status.ok()) status = take(data);
+    skip(0);
+    return status;
+  };
+  skip(0);
+  const bool has_arrays = scanner.Peek() == '[';
+  while (!scanner.AtEnd()) {
+    if (!has_arrays) {
+      if (absl::Status status = read_object(); !status.ok()) return status;
+      continue;
+    }
+    if (scanner.Peek() != '[') return source.Expected(scanner.offset(), "nothing behind the history, or another array");
+    if (taker != nullptr) taker->BeginPart();
+    skip(1);
+    for (bool is_first = true; scanner.Peek() != ']'; is_first = false) {
+      if (!is_first && scanner.Peek() != ',') return source.Expected(scanner.offset(), "',' or ']' behind an event");
+      skip(is_first ? 0 : 1);
+      if (absl::Status status = read_object(); !status.ok()) return status;
+    }
+    skip(1);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace lockstep::linearizability::format

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "spec/linearizability/format/datum.h"
@@ -19,8 +20,13 @@ namespace lockstep::linearizability::format {
 // Reads from offset `begin` to the end: [{...} ...], ({...} ...) or {...} {...}, with or without tags.
 absl::Status ReadEdnEvents(const Source& source, size_t begin, EventTaker& taker, const ReadOptions& options = {});
 
-// Hands each object of [{...}, ...] or {...} {...} to `take`, which may refuse it.
-absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take);
+// Returns the offset of the first character from `at` on that is neither blank nor in a comment after # or //.
+size_t SkipJsonComments(std::string_view text, size_t at);
+
+// Hands each object of [{...}, ...] or {...} {...} to `take`, which may refuse it. Several arrays may follow each
+// other, and each is a part for `taker`, if that is given.
+absl::Status ReadJsonObjects(const Source& source, size_t begin, const std::function<absl::Status(const Data&)>& take,
+                             EventTaker* taker = nullptr);
 
 // Returns the index of the array of records or events if the object data[0] only wraps it, as {"operations": [...]}
 // does. Otherwise returns Event::kAbsent.

@@ -65,17 +65,18 @@ std::string Masked(std::string text, const std::vector<std::string>& own) {
   return kind;
 }
 
+std::string LettersOf(std::string_view text) {
+  std::string letters = InSmallLetters(text);
+  std::erase_if(letters, [](char c) { return !IsWordCharacter(c); });
+  return letters;
+}
+
 // Sets the role of an error that is a known phrase.
 void InterpretMessage(OutcomeRole* role) {
-  const auto plain = [](std::string_view text) {
-    std::string letters = InSmallLetters(text);
-    std::erase_if(letters, [](char c) { return !IsWordCharacter(c); });
-    return letters;
-  };
   const std::string& kind = role->kind;
-  const std::string whole = plain(kind);
+  const std::string whole = LettersOf(kind);
   // Go puts the context of an error before its cause.
-  const std::string cause = plain(kind.substr(kind.find_last_of(":=") + 1));
+  const std::string cause = LettersOf(kind.substr(kind.find_last_of(":=") + 1));
   const auto says = [&](Names phrases) { return IsOneOf(whole, phrases) || IsOneOf(cause, phrases); };
   role->word = IsOneOf(whole, {"none", "nil", "null", "noerror"}) ? OutcomeWord::kOk : StatusWord(whole);
   if (role->word == OutcomeWord::kFail || kind == "{}" || kind == "true") role->word = OutcomeWord::kError;
@@ -103,6 +104,19 @@ OutcomeWord StatusWord(std::string_view text) {
   const bool is_absent = IsOneOf(word, {"absent", "errnokey", "nokey", "notfound", "errnotfound", "keynotfound",
                                         "nosuchkey", "empty", "queueempty", "emptyqueue", "exhausted"});
   return is_absent ? OutcomeWord::kAbsent : OutcomeWord::kOther;
+}
+
+bool SaysNoResponse(std::string_view text) {
+  const std::string letters = LettersOf(text);
+  const auto has = [&](Names parts) {
+    return std::ranges::any_of(parts, [&](std::string_view part) { return letters.find(part) != std::string::npos; });
+  };
+  // Such a message may quote a key that is named "timeout".
+  if (has({"notfound", "nosuch", "notexist", "nokey"})) return false;
+  return has({"timeout", "timedout", "deadline", "brokenpipe", "unavailable", "unreachable", "disconnect"}) ||
+         text.ends_with("EOF") ||
+         (has({"conn", "socket", "stream", "channel", "peer"}) &&
+          has({"reset", "closed", "lost", "loss", "abort", "refused"}));
 }
 
 OutcomeRole RoleOfOutcome(const Data& data, uint32_t field, bool is_status, const Event& event, const FieldMap& map) {
@@ -135,6 +149,16 @@ OutcomeRole RoleOfOutcome(const Data& data, uint32_t field, bool is_status, cons
   } else if (event.key == Event::kAbsent || Spelling(data[event.key]) != text) {
     InterpretMessage(&role);
   }
+  if (role.word != OutcomeWord::kOther || !SaysNoResponse(role.kind)) return role;
+  // The message may quote any field, such as a key whose role is not known.
+  std::vector<uint32_t> others;
+  AppendScalars(data, 0, &others);
+  others.resize(std::min<size_t>(others.size(), 32));
+  for (const uint32_t other : others) {
+    if (other < field || other >= data[field].next) own.push_back(Spelling(data[other]));
+  }
+  role.may_be_refusal = SaysNoResponse(Masked(text, own));
+  if (role.may_be_refusal) role.word = OutcomeWord::kUnknown;
   return role;
 }
 
@@ -157,7 +181,7 @@ void OutcomeRoles::Add(const Data& data, const Event& event, uint32_t line) {
   const bool writes = function == K::kWrite || function == K::kAppend || function == K::kAdd || function == K::kEnqueue;
   const bool record_fails = event.is_record && event.type == Event::Type::kFail;
   has_unknown_ = has_unknown_ || event.type == Event::Type::kInfo;
-  if (event.fails_by_flag)
+  if (event.fails_by_flag && event.type == Event::Type::kFail)
     kinds_.try_emplace("false", Seen{line, OutcomeWord::kFail}).first->second.may_be_unknown = true;
   for (const Event::Reason& reason : event.reasons) {
     const OutcomeRole role = RoleOfOutcome(data, reason.field, reason.is_status, event, options_.map);
@@ -200,7 +224,7 @@ void OutcomeRoles::Finish(HistoryFile* file) const {
                       absl::StrCat("if ", Quoted(text), " (line ", line, ") means ", meaning),
                       MapOption(role + "=" + text),
                       options_,
-                      Reading::Overturns::kPass};
+                      role == "unknown" ? Reading::Overturns::kViolation : Reading::Overturns::kPass};
       reading.other.map.outcomes.emplace_back(role, text);
       file->doubts.push_back(std::move(reading));
       row.others.push_back(role + "=" + text);
@@ -208,14 +232,11 @@ void OutcomeRoles::Finish(HistoryFile* file) const {
     if (seen.may_be_ok) doubt("ok", "success");
     if (seen.may_be_absent && !seen.ends_write) doubt("absent", "that nothing was found");
     if (seen.may_fail) doubt("fail", "a refusal");
+    if (seen.may_fail) file->doubts.back().is_likely = !seen.ends_write;
     if (seen.may_fail && seen.may_refuse_cas && !options_.failed_cas && options_.functions == nullptr)
       file->doubts.back().other.failed_cas = Semantics::FailedCompareAndSet::kDropped;
-    // A program that never reports an unknown outcome may call a timeout a failure.
-    if (seen.may_be_unknown && !has_unknown_) {
-      file->assumed.push_back(absl::StrCat("the outcome ", Quoted(kind), " (line ", seen.line,
-                                           ") means no effect (if it includes timeouts, pass ",
-                                           MapOption("unknown=" + kind), ")"));
-    }
+    // A flag cannot tell a timeout from a refusal, and a program that never reports an unknown outcome may not either.
+    if (seen.may_be_unknown && (!has_unknown_ || kind == "false")) doubt("unknown", "a timeout");
     // An unused field may say what a bare "error" does not.
     for (size_t i = 0; i < field_doubts && seen.word == OutcomeWord::kError && !row.others.empty(); ++i) {
       const std::string option = file->doubts[i].other_option;

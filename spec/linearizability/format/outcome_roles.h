@@ -1,8 +1,9 @@
 // This file gives each status and each error of a history file a role: ok, fail, unknown or absent.
 //
-// A text has a certain role if --map gives it one, or if it is a known phrase as a whole. Words within a message prove
-// nothing, because they may be the user's data. Any other text gets the role that permits the most orders, and each of
-// its other plausible roles becomes another reading of the file.
+// A text has a certain role if --map gives it one, or if it is a known phrase as a whole. A text that speaks of a
+// timeout or a broken connection, outside the operation's own key and value, leaves the outcome unknown. Any other text
+// gets the role that permits the most orders, and each of its other plausible roles becomes another reading of the
+// file.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_OUTCOME_ROLES_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_OUTCOME_ROLES_H_
 
@@ -28,6 +29,9 @@ enum class OutcomeWord : uint8_t {
 
 // Interprets a status, which must match a known word as a whole.
 OutcomeWord StatusWord(std::string_view text);
+
+// Returns true if a status or an error says that no response arrived, as after a timeout or a reset connection.
+bool SaysNoResponse(std::string_view text);
 
 struct OutcomeRole {
   OutcomeWord word = OutcomeWord::kOther;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "spec/linearizability/format/assembler.h"
 #include "spec/linearizability/format/csv.h"
 #include "spec/linearizability/format/edn.h"
@@ -15,13 +16,10 @@
 #include "spec/linearizability/format/jepsen_log.h"
 #include "spec/linearizability/format/map_formats.h"
 #include "spec/linearizability/format/protobuf.h"
+#include "spec/linearizability/format/role_inference.h"
 
 namespace lockstep::linearizability::format {
 namespace {
-
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-
-size_t SkipByteOrderMark(std::string_view text) { return text.substr(0, 3) == kByteOrderMark ? 3 : 0; }
 
 // The offset of the first character from `at` on that is no blank, comma or comment of EDN.
 size_t FirstCharacter(std::string_view text, size_t at) {
@@ -34,14 +32,14 @@ absl::StatusOr<HistoryFile> ReadAs(const Source& source, Format format, const Re
   Assembler assembler(source, format, options);
   bool has_ties = false;
   HistoryFile notes;
-  const absl::Status status = format == Format::kIntervals ? ReadIntervals(source, SkipByteOrderMark(source.text()),
-                                                                           assembler, options, &has_ties, &notes)
-                                                           : ReadEvents(source, format, assembler, options);
+  const absl::Status status = format == Format::kIntervals
+                                  ? ReadIntervals(source, source.begin(), assembler, options, &has_ties, &notes)
+                                  : ReadEvents(source, format, assembler, options);
   if (!status.ok()) return status;
   absl::StatusOr<HistoryFile> file = std::move(assembler).Finish();
   if (!file.ok()) return file;
-  file->has_clients = notes.has_clients;
-  file->splits_clients = notes.splits_clients;
+  file->has_clients &= notes.has_clients;
+  file->splits_clients |= notes.splits_clients;
   file->table.insert(file->table.end(), notes.table.begin(), notes.table.end());
   file->assumed.insert(file->assumed.end(), notes.assumed.begin(), notes.assumed.end());
   file->doubts.insert(file->doubts.end(), notes.doubts.begin(), notes.doubts.end());
@@ -97,9 +95,11 @@ void DoubtQuotedIntegers(const ReadOptions& options, HistoryFile* file) {
 
 void SettleOrder(const ReadOptions& options, HistoryFile* file) {
   if (file->format == Format::kIntervals) return;  // Its reader delivers the events in order.
+  if (file->has_parts && !file->has_invocations) return;
   const Times times = TimesOf(*file);
   if (times == Times::kPartial || times == Times::kNone) {
-    const bool needs_times = options.order ? options.order == EventOrder::kTime : times == Times::kPartial;
+    const bool needs_times =
+        options.order ? options.order == EventOrder::kTime : times == Times::kPartial || file->has_parts;
     if (needs_times && file->history.size() != 0) {
       file->caveats.push_back(
           {"the events cannot be ordered by time, because some have none; name its field with "
@@ -108,8 +108,8 @@ void SettleOrder(const ReadOptions& options, HistoryFile* file) {
     }
     return;
   }
-  if (times == Times::kForward && options.order != EventOrder::kTime) return;
-  const bool is_clear = times == Times::kJoined;
+  const bool is_clear = times == Times::kJoined || file->has_parts;
+  if (times == Times::kForward && options.order != EventOrder::kTime && !is_clear) return;
   const EventOrder order = options.order.value_or(is_clear ? EventOrder::kTime : EventOrder::kFile);
   if (!options.order && is_clear) {
     file->assumed.push_back("several logs, one behind the other: events in the order of their times (--order=time)");
@@ -122,18 +122,40 @@ void SettleOrder(const ReadOptions& options, HistoryFile* file) {
   if (order == EventOrder::kTime) OrderByTime(file);
 }
 
-}  // namespace
+// Returns the offset at which JSON with an object begins behind comments and empty arrays, if it does.
+std::optional<size_t> JsonBegin(std::string_view text, size_t begin) {
+  // EDN's tags and sets begin with # too.
+  if (const std::string_view line = text.substr(begin, text.find('\n', begin) - begin);
+      line.starts_with('#') && !line.starts_with("# ") && line.find_first_of("{[(") != std::string_view::npos)
+    return std::nullopt;
+  const auto is = [&](size_t at, char c) { return at < text.size() && text[at] == c; };
+  for (size_t at = SkipJsonComments(text, begin);;) {
+    const size_t inner = is(at, '[') ? SkipJsonComments(text, at + 1) : at;
+    if (is(inner, '{') && is(FirstCharacter(text, inner + 1), '"')) return at;
+    if (inner == at || !is(inner, ']')) return std::nullopt;
+    at = SkipJsonComments(text, inner + 1);
+  }
+}
 
-absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& options) {
+bool IsEmptyPart(const Source& part) {
+  const std::string_view text = part.text();
+  return text.find_first_not_of("[] \t\r\n", SkipJsonComments(text, part.begin())) == std::string_view::npos;
+}
+
+absl::StatusOr<Format> FormatOfPart(const Source& source, const ReadOptions& options) {
   const std::string_view text = source.text();
-  if (IsProtobufHistory(text)) return Format::kProtobuf;
-  if (const size_t begin = SkipByteOrderMark(text); CsvTable::At(source, begin) && !JepsenLinesOf(text.substr(begin))) {
+  const size_t begin = source.begin();
+  if (IsProtobufHistory(text.substr(begin))) return Format::kProtobuf;
+  if (CsvTable::At(source, begin) && !JepsenLinesOf(text.substr(begin))) {
     return IsInterval(source, begin, options) ? Format::kIntervals : Format::kNdjson;
   }
-  const size_t first = FirstCharacter(text, SkipByteOrderMark(text));
+  const size_t first = JsonBegin(text, begin).value_or(FirstCharacter(text, begin));
   if (first >= text.size()) return Format::kEdn;
   const char opening = text[first];
-  const size_t second = opening == '{' || opening == '[' ? FirstCharacter(text, first + 1) : first;
+  const size_t second = opening == '{' || opening == '[' ? FirstCharacter(text, opening == '[' && JsonBegin(text, first)
+                                                                                    ? SkipJsonComments(text, first + 1)
+                                                                                    : first + 1)
+                                                         : first;
   const size_t third = second < text.size() && text[second] == '{' ? FirstCharacter(text, second + 1) : second;
   const auto is = [&](size_t at, char c) { return at < text.size() && text[at] == c; };
   if ((opening == '{' && is(second, '"') && IsEtcdRecord(source, first)) ||
@@ -153,8 +175,8 @@ absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& opt
       "a history: EDN, JSON, NDJSON, CSV, Jepsen's log or history.txt, or our protobuf (say which with --format)");
 }
 
-absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, const ReadOptions& options) {
-  const size_t begin = SkipByteOrderMark(source.text());
+absl::Status ReadPart(const Source& source, Format format, EventTaker& taker, const ReadOptions& options) {
+  const size_t begin = source.begin();
   switch (format) {
     case Format::kEdn:
       return ReadEdnEvents(source, begin, taker, options);
@@ -174,7 +196,8 @@ absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, 
   return absl::InternalError("no such format");
 }
 
-absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options) {
+// Reads the file with the roles that `options` and the usual names give.
+absl::StatusOr<HistoryFile> ReadByNames(const Source& source, const ReadOptions& options) {
   absl::StatusOr<Format> format = options.format ? *options.format : DetectFormat(source, options);
   if (!format.ok()) return format.status();
   absl::StatusOr<HistoryFile> file = ReadAs(source, *format, options);
@@ -192,12 +215,17 @@ absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions&
   if (file.ok() && file->quotes_integers && options.value_types_differ == false && !options.unquotes_integers) {
     ReadOptions merged = options;
     merged.unquotes_integers = true;
-    return ReadHistory(source, merged);
+    return ReadByNames(source, merged);
+  }
+  if (file.ok() && file->nil_cell && options.value_types_differ == true && !options.nil_cell) {
+    ReadOptions distinct = options;
+    distinct.nil_cell = file->nil_cell;
+    return ReadByNames(source, distinct);
   }
   if (const std::optional<std::string> zero = file.ok() ? ZeroThatMeansNil(options, *file) : std::nullopt) {
     ReadOptions with_nil = options;
     with_nil.map.nil = zero;
-    file = ReadHistory(source, with_nil);
+    file = ReadByNames(source, with_nil);
     if (!file.ok()) return file;
     file->assumed.push_back(*zero +
                             " stands for an absent value (it is read, nobody writes it, and nil is never read)");
@@ -211,6 +239,43 @@ absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions&
     SettleOrder(options, &*file);
   }
   return file;
+}
+
+}  // namespace
+
+absl::StatusOr<Format> DetectFormat(const Source& source, const ReadOptions& options) {
+  if (!source.is_joined()) return FormatOfPart(source, options);
+  std::optional<Format> common;
+  for (const Source& part : source.Parts()) {
+    if (IsEmptyPart(part)) continue;
+    absl::StatusOr<Format> format = FormatOfPart(part, options);
+    if (!format.ok()) return format;
+    if (*format == Format::kProtobuf || *format == Format::kEtcdReport || *format != common.value_or(*format)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          part.name(), ": cannot be joined, because its format is ", std::string(Name(*format)),
+          "; join files of one text format (--write converts them), and name the directory of etcd's report"));
+    }
+    common = *format;
+  }
+  return common.value_or(Format::kEdn);
+}
+
+absl::Status ReadEvents(const Source& source, Format format, EventTaker& taker, const ReadOptions& options) {
+  if (!source.is_joined() || format == Format::kIntervals) return ReadPart(source, format, taker, options);
+  for (const Source& part : source.Parts()) {
+    if (IsEmptyPart(part)) continue;
+    taker.BeginPart();
+    if (absl::Status status = ReadPart(part, format, taker, options); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<HistoryFile> ReadHistory(const Source& source, const ReadOptions& options) {
+  ReadOptions by_names = options;
+  by_names.infers_roles = false;
+  absl::StatusOr<HistoryFile> file = ReadByNames(source, by_names);
+  if (!options.infers_roles) return file;
+  return WithInferredRoles(source, by_names, std::move(file));
 }
 
 absl::StatusOr<HistoryFile> ReadHistoryFile(const std::string& name, const ReadOptions& options) {

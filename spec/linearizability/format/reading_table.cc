@@ -59,6 +59,8 @@ std::string WriteMap(const HistoryFile& file, const ReadOptions& options) {
     for (const auto& [role, text] : *entries) write(role, text);
   }
   for (const std::string& name : options.ignored_fields) write("ignore", name);
+  if (!options.map.pair.empty()) write("pair", options.map.pair);
+  if (!options.map.phase.empty()) write("phase", options.map.phase);
   if (options.map.nil) write("nil", *options.map.nil);
   if (options.map.scale) write("scale", absl::StrCat(*options.map.scale));
   // Stating a role would rule out the other fields that may have it.

@@ -23,6 +23,7 @@ uint32_t RecordConventions::Add(const IntervalRecord& record) {
   if (record.completion.type == Event::Type::kOk) function.ever_missing |= ~(record.true_flags | record.false_flags);
   function.is_ever_blank = function.is_ever_blank || record.is_blank;
   if (!IsConditional(function.kind) && (record.true_flags & kOkFlag) != 0) ok_is_general_ = true;
+  reads_nil_as_ok_ = reads_nil_as_ok_ || record.reads_nil_as_ok;
   is_padded_ = is_padded_ || record.is_padded;
   function.has_nonzero_result = function.has_nonzero_result || record.has_nonzero_result;
   function.has_output_object = function.has_output_object || record.has_output_object;
@@ -51,7 +52,8 @@ bool RecordConventions::IsClear(const Function& function) {
 }
 
 RecordContext RecordConventions::ContextOf(uint32_t function, uint32_t line) const {
-  RecordContext context{.line = line, .ok_is_general = ok_is_general_, .is_padded = is_padded_};
+  RecordContext context{
+      .line = line, .ok_is_general = ok_is_general_, .reads_nil_as_ok = reads_nil_as_ok_, .is_padded = is_padded_};
   const Function& of = functions_[function];
   context.has_unused_result =
       !of.has_nonzero_result && (writes_have_results_ || (of.kind == OperationKind::kAdd && of.has_output_object));

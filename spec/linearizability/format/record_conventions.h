@@ -45,6 +45,7 @@ class RecordConventions {
   std::map<std::string, uint32_t, std::less<>> numbers_;
   std::vector<Function> functions_;
   bool ok_is_general_ = false;
+  bool reads_nil_as_ok_ = false;
   bool is_padded_ = false;
   bool writes_have_results_ = false;
   std::optional<long double> last_end_;

@@ -121,6 +121,40 @@ Source Source::FromText(std::string name, std::string text) {
   return Source(std::move(name), Hold(std::move(text)), size);
 }
 
+Source Source::Join(const std::vector<Source>& files) {
+  std::string text;
+  std::vector<File> places;
+  uint32_t lines = 0;
+  for (const Source& file : files) {
+    places.push_back({file.name_, text.size(), lines});
+    text += file.text();
+    if (!file.text().ends_with('\n')) text += '\n';
+    lines += static_cast<uint32_t>(std::ranges::count(std::string_view(text).substr(places.back().begin), '\n'));
+  }
+  Source joined = FromText(absl::StrCat(files[0].name_, " and ", files.size() - 1, " more"), std::move(text));
+  joined.files_ = std::make_shared<const std::vector<File>>(std::move(places));
+  return joined;
+}
+
+std::vector<Source> Source::Parts() const {
+  if (!is_joined()) return {*this};
+  std::vector<Source> parts(files_->size(), *this);
+  for (size_t i = 0; i < parts.size(); ++i) {
+    parts[i].name_ = (*files_)[i].name;
+    parts[i].begin_ = (*files_)[i].begin;
+    if (i != 0) parts[i - 1].size_ = parts[i].begin_;
+  }
+  return parts;
+}
+
+size_t Source::begin() const { return begin_ + (text().substr(begin_).starts_with("\xEF\xBB\xBF") ? 3 : 0); }
+
+std::string Source::LineName(uint32_t line) const {
+  if (!is_joined() || line == 0) return absl::StrCat("line ", line);
+  const File& file = *std::prev(std::ranges::lower_bound(*files_, line, {}, &File::lines_before));
+  return absl::StrCat(file.name, ":", line - file.lines_before);
+}
+
 Source::Place Source::PlaceOf(size_t offset) const {
   const std::string_view before = text().substr(0, std::min(offset, size_));
   const size_t line_start = before.rfind('\n') + 1;  // npos + 1 is 0
@@ -132,9 +166,10 @@ absl::Status Source::ErrorAt(size_t offset, std::string_view message) const {
   if (IsBinary(text())) {
     return absl::InvalidArgumentError(OneLine(absl::StrCat(name_, ": byte ", offset, ": ", Shown(message))));
   }
-  const Place place = PlaceOf(offset);
-  return absl::InvalidArgumentError(
-      OneLine(absl::StrCat(name_, ":", place.line, ":", place.column, ": ", Shown(message))));
+  // The end of a part is the beginning of the next.
+  const Place place = PlaceOf(is_joined() ? std::min(offset, size_ - 1) : offset);
+  const std::string line = is_joined() ? LineName(place.line) : absl::StrCat(name_, ":", place.line);
+  return absl::InvalidArgumentError(OneLine(absl::StrCat(line, ":", place.column, ": ", Shown(message))));
 }
 
 absl::Status Source::Expected(size_t offset, std::string_view expected) const {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -25,6 +26,18 @@ class Source {
   static absl::StatusOr<Source> Open(const std::string& name);
   // A source that holds `text`, called `name` in messages.
   static Source FromText(std::string name, std::string text);
+  // Returns a source that holds the texts of `files`, which are parts of one run. Its lines are counted through all of
+  // them, but its errors name the file. Requires: there is a file.
+  static Source Join(const std::vector<Source>& files);
+
+  // Returns one source for each joined file, or else this one. Each has the offsets of the whole, and ends with its
+  // file.
+  std::vector<Source> Parts() const;
+  // Returns the offset of the first character, behind a byte order mark.
+  size_t begin() const;
+  // Returns "a.json:3" for a line of joined files, and else "line 3".
+  std::string LineName(uint32_t line) const;
+  bool is_joined() const { return files_ != nullptr; }
 
   std::string_view text() const { return {data_.get(), size_}; }
   const std::string& name() const { return name_; }
@@ -42,6 +55,12 @@ class Source {
   absl::Status Expected(size_t offset, std::string_view expected) const;
 
  private:
+  struct File {
+    std::string name;
+    size_t begin;
+    uint32_t lines_before;
+  };
+
   static absl::StatusOr<Source> OpenAsItIs(const std::string& name);
   Source(std::string name, std::shared_ptr<const char> data, size_t size)
       : name_(std::move(name)), data_(std::move(data)), size_(size) {}
@@ -49,6 +68,8 @@ class Source {
   std::string name_;
   std::shared_ptr<const char> data_;  // its deleter unmaps or frees
   size_t size_;
+  size_t begin_ = 0;
+  std::shared_ptr<const std::vector<File>> files_;
 };
 
 // Line numbers for offsets that never decrease. Cost: one pass over the text in all.

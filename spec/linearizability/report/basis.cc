@@ -1,6 +1,13 @@
 #include "spec/linearizability/report/basis.h"
 
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
+#include "spec/linearizability/access.h"
 #include "spec/linearizability/model.h"
 
 namespace lockstep::linearizability::report {
@@ -35,6 +42,51 @@ std::string WhyVacuous(const Basis& basis) {
   if (basis.succeeded == 0) return "no operation succeeded";
   if (basis.results == 0 && basis.missing_results != 0) return "no successful read has a recorded result";
   return basis.results == 0 ? "no operation returned a result that could be wrong" : "";
+}
+
+bool NoReadCouldFail(const History& history, const Semantics& semantics) {
+  using K = OperationKind;
+  std::vector<Position> changed_by(history.key_count(), kNever);
+  std::vector<uint32_t> users(history.key_count());
+  bool has_results = false;
+  for (const Operation& op : history.operations()) {
+    if (RelevanceOf(semantics, op) != Relevance::kDefinite) continue;
+    if (op.kind == K::kRange || op.kind == K::kDeleteRange) return false;
+    if (op.kind == K::kTransaction) {
+      // Even concurrent transactions can contradict each other, if they share a key.
+      const Transaction& transaction = history.TransactionOf(op);
+      if (!transaction.guards.empty()) return false;
+      for (const TransactionStep& step : transaction.then) {
+        if (step.kind == K::kRange || step.kind == K::kDeleteRange || users[step.key]++ != 0) return false;
+        has_results = has_results || step.kind == K::kRead;
+      }
+      continue;
+    }
+    const bool reads = op.kind == K::kRead;
+    const bool compares =
+        op.kind == K::kCompareAndSet || op.kind == K::kAcquire || op.kind == K::kRenew || op.kind == K::kDequeue;
+    if ((reads && changed_by[op.key] < op.invoke) || (compares && users[op.key] != 0)) return false;
+    has_results = has_results || reads || compares;
+    const bool shows_change = reads ? op.result != InitialOf(semantics, op.key) : op.outcome == Outcome::kOk;
+    if (shows_change) changed_by[op.key] = std::min(changed_by[op.key], op.complete);
+    users[op.key] += shows_change;
+  }
+  return has_results;
+}
+
+size_t CountUnwrittenResults(const History& history, const Semantics& semantics) {
+  absl::flat_hash_set<std::pair<Key, Value>> written;
+  std::vector<std::pair<Key, Value>> found;
+  for (OperationId id = 0; id < history.size(); ++id) {
+    const Operation& op = history.operation(id);
+    const std::optional<Access> access =
+        RegisterLike(semantics.model, op.kind) ? AccessOf(semantics, op, id) : std::nullopt;
+    if (access && access->writes) written.emplace(op.key, access->set);
+    if (access && !access->optional && access->guard == Access::Guard::kEqual &&
+        access->expect != InitialOf(semantics, op.key))
+      found.emplace_back(op.key, access->expect);
+  }
+  return std::ranges::count_if(found, [&](const auto& one) { return !written.contains(one); });
 }
 
 std::string InWords(const Basis& basis) {
