@@ -136,6 +136,10 @@ absl::StatusOr<Objection> Challenge(Verdict verdict, const Doubts& doubts,
     std::string how;
     for (const Reading* reading : path) absl::StrAppend(&how, how.empty() ? "" : " and ", reading->other_words);
     objection.options = OptionsFor(first.option, verdict, doubts);
+    // A role that only leads to a further question is safer advice than an option that passes at once.
+    if (verdict == Verdict::kLinearizable && first.is_likely && path.size() > 1)
+      std::stable_partition(objection.options.begin(), objection.options.end(),
+                            [&](const auto& option) { return option == first.other_option; });
     const auto describe = [&](Verdict its_verdict, const Fit& fit) {
       return its_verdict == Verdict::kLinearizable && fit.is_vacuous && doubts.fit.is_vacuous != other->fit.is_vacuous
                  ? "vacuous (no read could fail)"

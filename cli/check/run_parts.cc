@@ -99,7 +99,14 @@ std::string WhyOneRun(const Outline& a, const Outline& b) {
   const bool are_sequences = a.is_sequential && b.is_sequential && a_first != b_first;
   const bool continues = !overlap && (a_first < b_first ? b_needs_a : a_needs_b) &&
                          (share_clock || have_own_clients || gap <= std::max(a_last - a_first, b_last - b_first));
-  if ((a_needs_b && b_needs_a) || continues || ((a_needs_b || b_needs_a) && overlap && (share_clock || are_sequences)))
+  // One value among many may be a coincidence.
+  const auto depends = [](const Outline& reader, const Outline& writer) {
+    const size_t explained = std::ranges::count_if(
+        reader.unwritten, [&](size_t hash) { return std::ranges::binary_search(writer.written, hash); });
+    return explained != 0 && 16 * explained >= reader.unwritten.size();
+  };
+  if ((a_needs_b && b_needs_a) || continues ||
+      (overlap && (share_clock || are_sequences) && (depends(a, b) || depends(b, a))))
     return kNeeds;
   if ((have_own_clients && overlap) || are_two_clients) return "they have different clients that use the same keys";
   if (are_sequences && overlap && (share_clock || (a.clients.empty() && b.clients.empty())))
