@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/core/node.h"
+#include "sim/request_note.h"
 
 namespace lockstep::sim {
 namespace {
@@ -36,6 +37,7 @@ void Node::ProposeBatch() {
     requests_.push_back({id, request, 0, 0});
     propose.proposals.push_back({id, world_.commands[request.payload].bytes});
     proposed_.push_back(request.payload);
+    if (world_.observer != nullptr) NoteRequest(world_, id_, id, request.client, request.sequence);
   }
   batch_.clear();
   Take(std::move(propose));

@@ -4,6 +4,7 @@
 #include "absl/status/status.h"
 #include "sim/full/goals.h"
 #include "sim/full/node.h"
+#include "sim/request_note.h"
 
 namespace lockstep::sim {
 namespace {
@@ -45,9 +46,11 @@ void StackNode::TakeRequest(uint32_t slot) {
   absl::StatusOr<RequestId> id;
   if (request.opens_session) {
     id = group_->Propose(runtime::SharedBytes(application_.codec()->EncodeOpenSession(wall_millis)), done);
+    if (id.ok() && world_.observer != nullptr) NoteRequest(world_, id_, *id, "a command that opens a session");
   } else if (request.payload != 0) {
     id = group_->Propose(
         runtime::SharedBytes(application_.codec()->EncodeCommand(request.payload, request.session, wall_millis)), done);
+    if (id.ok() && world_.observer != nullptr) NoteRequest(world_, id_, *id, request.client, request.sequence);
   } else {
     last_key_ = request.key;
     // A stale read beside it, at any time at all. Its value is not checked, only that the node may give it.

@@ -7,12 +7,27 @@
 #include "runtime/crc32c.h"
 #include "runtime/machine/sessions.h"
 #include "sim/full/goals.h"
+#include "sim/request_note.h"
 
 namespace lockstep::sim {
 namespace {
 
 bool EndsSession(std::string_view command) {
   return runtime::SessionOfCommand(command) != 0 && command.front() == runtime::EncodeEndSession(0, 1).front();
+}
+
+// Notes what a client has sent through the client port, if its bytes show that.
+void NoteClientCommand(World& world, OperationCodec& codec, NodeId node, RequestId id, std::string_view command) {
+  constexpr size_t kRecentCommands = 256;
+  if (runtime::RegistersSession(command)) return NoteRequest(world, node, id, "a command that opens a session");
+  if (EndsSession(command)) return NoteRequest(world, node, id, "a command that ends a session");
+  if (runtime::SessionOfCommand(command) == 0) return;
+  command.remove_prefix(std::min(command.size(), runtime::EncodeSessionCommand(0, 1, 1, 1, "").size()));
+  const size_t count = world.commands.size();
+  for (auto payload = static_cast<Payload>(count); payload > 0 && count - payload < kRecentCommands; --payload) {
+    if (codec.EncodePlain(payload) != command) continue;
+    return NoteRequest(world, node, id, world.commands[payload].client, world.commands[payload].sequence);
+  }
 }
 
 }  // namespace
@@ -155,9 +170,13 @@ void StackNode::Sender::Send(runtime::Envelope envelope) {
 // ---- Requests at the client port -----------------------------------------------------------------------
 
 absl::StatusOr<RequestId> StackNode::ClientRequests::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
-  return inner_.Propose(std::move(command), [&node = node_, done = std::move(done)](const runtime::Answer& answer) {
+  OperationCodec* const codec = node_.world_.observer == nullptr ? nullptr : node_.application_.codec();
+  const std::string observed(codec == nullptr ? std::string_view() : command.view());
+  auto id = inner_.Propose(std::move(command), [&node = node_, done = std::move(done)](const runtime::Answer& answer) {
     if (!node.muted()) done(answer);
   });
+  if (id.ok() && codec != nullptr) NoteClientCommand(node_.world_, *codec, node_.id_, *id, observed);
+  return id;
 }
 
 absl::StatusOr<RequestId> StackNode::ClientRequests::Read(std::string query, runtime::ReadLevel level,

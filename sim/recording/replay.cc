@@ -1,19 +1,31 @@
 #include "sim/recording/replay.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "sim/recording/recorder.h"
 #include "sim/recording/scenario_record.h"
+#include "sim/request_note.h"
 
 namespace lockstep::sim {
 namespace {
 
+// The comparison reports a trace that cannot be read, so this function does not.
+bool HasRequestNotes(const std::string& path) {
+  absl::StatusOr<traces::Reader> reader = traces::Reader::Open(path);
+  for (traces::proto::Record record; reader.ok() && reader->Next(&record).value_or(false);) {
+    if (IsRequestNote(record.log().text())) return true;
+  }
+  return false;
+}
+
 // Shows what is behind the records of starts, crashes and steps.
 class ShowingRecorder : public Recorder {
  public:
-  ShowingRecorder(Sink sink, const ReplayView& view) : Recorder(std::move(sink)), view_(view) {}
+  ShowingRecorder(Sink sink, const ReplayView& view, const std::string& path)
+      : Recorder(std::move(sink)), view_(view), path_(path) {}
 
   void OnStart(const StartEvent& event) override {
     Recorder::OnStart(event);
@@ -29,9 +41,19 @@ class ShowingRecorder : public Recorder {
     if (view_.state) view_.state(event.state);
     if (view_.observer != nullptr) view_.observer->OnStep(event);
   }
+  // The traces of earlier releases have no request notes, so their replays have none either.
+  void OnLog(int64_t time_micros, NodeId node, std::string_view text) override {
+    if (IsRequestNote(text)) {
+      if (!has_notes_.has_value()) has_notes_ = HasRequestNotes(path_);
+      if (!*has_notes_) return;
+    }
+    Recorder::OnLog(time_micros, node, text);
+  }
 
  private:
   const ReplayView& view_;
+  const std::string& path_;
+  std::optional<bool> has_notes_;
 };
 
 absl::StatusOr<EventTally> TallyOf(const std::string& path) {
@@ -113,7 +135,7 @@ absl::StatusOr<ReplayReport> Replay(const Replayable& replayable, const ReplayVi
         repeated.Take(record);
         if (view.record) view.record(record);
       },
-      view);
+      view, replayable.path);
   StreamReplay source(replayable.draws, view.alignment);
   Choices choices = replayable.ChoicesFrom(source);
   ReplayReport report;

@@ -1,9 +1,13 @@
 #include "sim/recording/replay.h"
 
 #include <functional>
+#include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "sim/recording/alignment.h"
@@ -204,6 +208,53 @@ TEST(Replay, AnAssertionIsReproducedOnlyByItselfOnAnyLine) {
   });
   EXPECT_EQ(found.value().alignment, 2u);
   EXPECT_EQ(runs, 3u);
+}
+
+TEST(Replay, ATraceWithoutRequestNotesIsTheSameRun) {
+  Recorded(Small(), PathOf("noted.trace"));
+  int notes = 0;
+  Rewrite(PathOf("noted.trace"), PathOf("bare.trace"), [&notes](traces::proto::Record& record) {
+    notes += record.has_log() ? 1 : 0;
+    return !record.has_log();
+  });
+  EXPECT_GT(notes, 0);
+  EXPECT_FALSE(Replayed(PathOf("noted.trace")).divergence.has_value());
+  EXPECT_FALSE(Replayed(PathOf("bare.trace")).divergence.has_value());
+}
+
+// A write can succeed only after the core has reported that one of its proposals is committed.
+TEST(Record, ASuccessfulWriteIsNamedByTheNoteOfACommittedRequest) {
+  namespace proto = traces::proto;
+  for (const auto& [is_full, clients_per_caller] : {std::pair(false, 0), {true, 0}, {true, 2}}) {
+    SCOPED_TRACE(absl::StrCat(is_full, " ", clients_per_caller));
+    Scenario scenario = Small();
+    scenario.full_stack = is_full;
+    scenario.clients_per_caller = clients_per_caller;
+    std::map<uint32_t, std::string> notes;
+    std::set<std::string> committed;
+    int writes = 0;
+    const auto check = [&](const proto::Record& record) {
+      if (record.has_start()) notes.erase(record.start().node().number());
+      if (record.has_log()) absl::StrAppend(&notes[record.log().node().number()], record.log().text(), "\n");
+      for (const proto::Effect& effect : record.step().effects()) {
+        if (!effect.has_outcome() || effect.outcome().kind() != proto::OUTCOME_KIND_DONE) continue;
+        const std::string& own = notes[record.step().node().number()];
+        const std::string start = absl::StrCat("request ", effect.outcome().request_id(), " proposes ");
+        if (const size_t at = own.find(start); at != std::string::npos)
+          committed.insert(own.substr(at + start.size(), own.find('\n', at) - at - start.size()));
+      }
+      const proto::Operation& call = record.operation();
+      if (call.answer() != proto::ANSWER_OK || call.kind() == proto::OPERATION_KIND_READ) return;
+      ++writes;
+      EXPECT_THAT(committed,
+                  testing::Contains(absl::StrCat("operation ", call.sequence(), " of client ", call.client())));
+    };
+    const auto recorded = RecordRun(scenario, Choices::Seeded(5), {"0.0.1", 42}, PathOf("named.trace"), check);
+    ASSERT_TRUE(recorded.ok()) << recorded.status();
+    EXPECT_GT(writes, 5);
+    Choices choices = Choices::Seeded(5);
+    EXPECT_EQ(sim::Run(scenario, choices).digest, recorded->digest);
+  }
 }
 
 TEST(Record, AFolderThatDoesNotExistIsAnError) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/cluster_version.h"
 #include "server/common/command_tag.h"
+#include "sim/request_note.h"
 #include "sim/service/evidence.h"
 
 namespace lockstep::sim {
@@ -196,10 +197,13 @@ void ServiceReplica::Detach() {
 absl::StatusOr<RequestId> ServiceReplica::Propose(runtime::SharedBytes command, runtime::AnswerDone done) {
   has_proposed_ = true;
   CheckProposedVersion(command.view());
-  return driver_->Propose(std::move(command), [this, done = std::move(done)](runtime::Answer answer) {
+  const std::string words = world_.observer == nullptr ? "" : "the command " + DescribeCommand(command.view());
+  auto id = driver_->Propose(std::move(command), [this, done = std::move(done)](runtime::Answer answer) {
     if (absl::IsUnknown(answer.status)) ++unknown_proposals_;
     done(std::move(answer));
   });
+  if (id.ok() && !words.empty()) NoteRequest(world_, host_.node, *id, words);
+  return id;
 }
 
 absl::StatusOr<RequestId> ServiceReplica::Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) {

@@ -617,7 +617,7 @@ lockstep_library(lockstep.sim.core.core
   DIRECTORY sim/core
   SOURCES core_cluster.cc disk.cc network.cc node.cc node_effects.cc node_requests.cc store.cc
   PARTS 1
-  LINKS absl::inlined_vector lockstep.core.core lockstep.sim.sim)
+  LINKS absl::inlined_vector absl::strings lockstep.core.core lockstep.sim.sim)
 lockstep_library(lockstep.sim.full.faulty_disk
   DIRECTORY sim/full
   SOURCES faulty_disk.cc
@@ -1000,11 +1000,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/liveness.cc sim/load_comparison.cc sim/load_comparison.h sim/lost_voters.cc sim/lost_voters.h
     sim/membership.cc sim/membership.h sim/nemesis.cc sim/nemesis.h sim/node_runner.cc sim/node_runner.h
     sim/observer.h sim/operators.cc sim/pool.h sim/portable_watch.h sim/promises.cc sim/promises.h
-    sim/quiet_periods.cc sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/run.cc sim/run.h
-    sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/settings.h sim/simulation.cc
-    sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h sim/table_runner.cc
-    sim/table_runner.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc sim/adapter/adapter.h
-    sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
+    sim/quiet_periods.cc sim/rare_moments.cc sim/rare_moments.h sim/registers.cc sim/registers.h sim/request_note.h
+    sim/run.cc sim/run.h sim/run_names.cc sim/runner.h sim/scenario.h sim/server.h sim/server_disk.h sim/settings.h
+    sim/simulation.cc sim/simulation.h sim/stream_replay.cc sim/stream_replay.h sim/swarm.cc sim/swarm.h
+    sim/table_runner.cc sim/table_runner.h sim/workload.h sim/world.cc sim/world.h sim/adapter/adapter.cc
+    sim/adapter/adapter.h sim/adapter/adapter_cluster.cc sim/adapter/adapter_cluster.h sim/adapter/adapter_node.cc
     sim/adapter/adapter_node.h sim/adapter/adapter_runner.cc sim/adapter/adapter_runner.h sim/adapter/adapter_step.cc
     sim/adapter/applied_commands.cc sim/adapter/applied_commands.h sim/adapter/child.cc sim/adapter/child.h
     sim/adapter/child_cpu.cc sim/adapter/child_cpu.h sim/adapter/conformance.cc sim/adapter/conformance.h
