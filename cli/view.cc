@@ -31,6 +31,7 @@
 #include "sim/incident/window.h"
 #include "sim/recording/play_record.h"
 #include "sim/script/script.h"
+#include "sim/script/setup.h"
 #include "traces/groups.h"
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
@@ -104,6 +105,7 @@ absl::Status ShowScenario(const std::string& path, traces::view::TracePage& page
   const absl::StatusOr<sim::Script> script = sim::ReadScript(path);
   if (!script.ok()) return script.status();
   page.SetStory(absl::StrJoin(script->comment, "\n"));
+  if (const absl::StatusOr<sim::Setup> setup = sim::SetupOf(*script); setup.ok()) page.NameKeys(setup->keys);
   if (const std::string unchecked = UncheckedPart(*script); !unchecked.empty()) page.AddFact(unchecked);
   sim::PlayView view;
   traces::proto::Record end;

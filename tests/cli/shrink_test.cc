@@ -116,9 +116,10 @@ TEST(View, AFailureBeginsWithItsStory) {
     return ReadFile(page);
   };
   const std::string lost = page_of("tests/cli/lost-write.scenario");
-  EXPECT_THAT(lost, AllOf(HasSubstr("Node 1 appends entry 2 of term 1: the command of client 0 to write key 0 = 1."),
-                          HasSubstr("Node 2 restarts without entry 2 of term 1."),
-                          HasSubstr("LOST: committed by node 1, but missing at nodes 2 and 3")));
+  EXPECT_THAT(lost,
+              AllOf(HasSubstr("Node 1 appends entry 2 of term 1: the command of client 0 to write key 0 (x) = 1."),
+                    HasSubstr("Node 2 restarts without entry 2 of term 1."),
+                    HasSubstr("LOST: committed by node 1, but missing at nodes 2 and 3")));
   EXPECT_EQ(lost.find("no order explains this"), lost.rfind("no order explains this"));
   EXPECT_THAT(page_of(FailingTrace("progress")), HasSubstr("Each node at the violation"));
   EXPECT_THAT(page_of(ScenarioFile("unexpected", "nodes 3\nexpect leader 1\n")),

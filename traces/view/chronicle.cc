@@ -36,14 +36,22 @@ std::string MembersInWords(const proto::Configuration& members) {
   return MembersInWords(ids(members.voters()), ids(members.learners()), ids(members.outgoing_voters()));
 }
 
+std::string CommandOfSize(uint32_t bytes) {
+  return absl::StrCat("a command of ", bytes, bytes == 1 ? " byte" : " bytes");
+}
+
 }  // namespace
 
-std::string RequestInWords(const proto::Operation& operation) {
+std::string Chronicle::KeyInWords(uint32_t key) const {
+  return absl::StrCat("key ", key, key < key_names.size() ? " (" + Clipped(key_names[key]) + ")" : "");
+}
+
+std::string Chronicle::RequestInWords(const proto::Operation& operation) const {
   if (!operation.words().empty()) return Clipped(operation.words());
-  if (operation.kind() == proto::OPERATION_KIND_READ) return absl::StrCat("read key ", operation.key());
-  if (operation.kind() == proto::OPERATION_KIND_WRITE)
-    return absl::StrCat("write key ", operation.key(), " = ", operation.argument());
-  return absl::StrCat("change key ", operation.key(), " from ", operation.expected(), " to ", operation.argument());
+  const std::string key = KeyInWords(operation.key());
+  if (operation.kind() == proto::OPERATION_KIND_READ) return "read " + key;
+  if (operation.kind() == proto::OPERATION_KIND_WRITE) return absl::StrCat("write ", key, " = ", operation.argument());
+  return absl::StrCat("change ", key, " from ", operation.expected(), " to ", operation.argument());
 }
 
 bool Holding::Lacks(const Holding& entry) const {
@@ -53,13 +61,16 @@ bool Holding::Lacks(const Holding& entry) const {
 
 void Chronicle::Take(const proto::Record& record) {
   if (record.has_header()) is_scenario = record.header().program_version().empty() && record.header().build() == 0;
+  if (auto note = ReadRequestNote(record.log().text()))
+    notes_[record.log().node().number()][note->first] = std::move(note->second);
   const int newest = static_cast<int>(columns_.events.kind.size()) - 1;
   if (std::exchange(event_, newest) == newest) return;
   if (record.group() != 0) group = record.group();
   const uint32_t node = columns_.events.node.back();
   if (record.has_start()) {
     TakeState(node, record.start().node(), record.start().state(), /*starts=*/true);
-    TakeEffects(node, record.start().effects());
+    notes_.erase(node);  // A new process may use the numbers of its predecessor's requests.
+    TakeEffects(node, record.start().effects(), 0);
     TakeRecords(node, record.start().exchange().input());
     TakeRecords(node, record.start().exchange().output());
   } else if (record.has_step()) {
@@ -67,7 +78,9 @@ void Chronicle::Take(const proto::Record& record) {
     TakeState(node, record.step().node(), record.step().state(), /*starts=*/false);
     if (record.step().has_exchange()) return TakeExchange(node, record.step().exchange());
     TakeOwnEntries(node, record.step(), before);
-    TakeEffects(node, record.step().effects());
+    const proto::Message& received = record.step().input().receive().message();
+    TakeEffects(node, record.step().effects(),
+                received.has_append_entries() ? columns_.LaneOf(group, received.source()) : 0);
   } else if (record.has_crash()) {
     NodeFacts facts = FactsAt(node, event_);
     facts.is_up = false;
@@ -76,6 +89,7 @@ void Chronicle::Take(const proto::Record& record) {
     faults[event_] = record.fault();
   } else if (record.has_operation()) {
     const proto::Operation& operation = operations[event_] = record.operation();
+    if (operation.answer() == proto::ANSWER_PENDING) calls_[{operation.client(), operation.sequence()}] = event_;
     open_writes_.erase(operation.client());
     const bool may_write = operation.kind() != proto::OPERATION_KIND_READ || !operation.words().empty();
     if (may_write && operation.answer() == proto::ANSWER_PENDING) open_writes_[operation.client()] = event_;
@@ -123,14 +137,6 @@ size_t Chronicle::ContentOf(const std::string& key, const std::string& name) {
   return known->second;
 }
 
-size_t Chronicle::ContentOf(uint64_t index, uint64_t term, proto::EntryKind kind, uint32_t bytes) {
-  const std::string name = kind == proto::ENTRY_KIND_COMMAND
-                               ? absl::StrCat("a command of ", bytes, bytes == 1 ? " byte" : " bytes")
-                           : kind == proto::ENTRY_KIND_NO_OP ? "an empty entry"
-                                                             : "a change of members";
-  return ContentOf(absl::StrCat(index, ":", term, " ", name), name);
-}
-
 void Chronicle::Place(uint32_t node, uint64_t index, uint64_t term, size_t content) {
   placements[{node, index}].push_back({event_, term, content});
 }
@@ -140,8 +146,11 @@ void Chronicle::TakeOwnEntries(uint32_t node, const proto::Step& step, const Nod
   const NodeFacts after = FactsAt(node, event_);
   if (!after.leads() || !before.is_up || after.last <= before.last) return;
   if (after.members_index == after.last) {
-    const size_t content = ContentOf(after.last, after.term, proto::ENTRY_KIND_CONFIGURATION, 0);
-    contents[content].name = "the voters " + memberships[after.members];
+    const size_t content = ContentOf(absl::StrCat(after.last, ":", after.term, " a change of members"), "");
+    // Two leaders of one term may have made different changes at this index.
+    std::string& name = contents[content].name;
+    const std::string voters = "the voters " + memberships[after.members];
+    name = name.empty() || name == voters ? voters : "a change of members";
     Place(node, after.last, after.term, content);
   }
   std::set<uint64_t> rejected;
@@ -150,39 +159,83 @@ void Chronicle::TakeOwnEntries(uint32_t node, const proto::Step& step, const Nod
   }
   const auto& proposals = step.input().propose().proposals();
   if (proposals.size() - rejected.size() != after.last - before.last) return;
-  constexpr size_t kOpenWritesMax = 3;
-  std::vector<std::string> open;
-  for (const auto& [client, call] : open_writes_) {
-    if (open_writes_.size() > kOpenWritesMax) break;
-    open.push_back(absl::StrCat("client ", client, " waited to ", RequestInWords(operations[call])));
-  }
   uint64_t index = before.last;
   for (int i = 0; i < proposals.size(); ++i) {
     if (rejected.contains(proposals[i].request_id())) continue;
-    const size_t position = ContentOf(++index, after.term, proto::ENTRY_KIND_COMMAND, proposals[i].bytes());
+    Content content = Proposed(node, step, i);
+    const size_t known = contents.size();
+    const size_t position = ContentOf(absl::StrCat(++index, ":", after.term, " ", content.name), content.name);
+    // Two leaders of one term may have proposed unnamed commands of one size, under different circumstances.
+    if (position < known) content.circumstances.clear();
+    contents[position] = std::move(content);
+    proposed_[{index, after.term, proposals[i].bytes()}].insert(position);
     Place(node, index, after.term, position);
-    Content& content = contents[position];
-    // In a scenario file, the calls of a batch directly precede its step.
-    const auto call = operations.find(event_ - proposals.size() + i);
-    if (is_scenario && call != operations.end() && call->second.answer() == proto::ANSWER_PENDING &&
-        columns_.micros[call->first] == columns_.micros[event_]) {
-      content.name =
-          absl::StrCat("the command of client ", call->second.client(), " to ", RequestInWords(call->second));
-      content.write = {call->second.client(), call->second.argument()};
-    } else if (!open.empty()) {
-      content.circumstances = "proposed while " + absl::StrJoin(open, ", and ");
+  }
+}
+
+Content Chronicle::Proposed(uint32_t node, const proto::Step& step, int i) const {
+  const auto& proposals = step.input().propose().proposals();
+  auto call = operations.end();
+  if (const auto own = notes_.find(node); own != notes_.end() && own->second.contains(proposals[i].request_id())) {
+    const std::string& words = own->second.at(proposals[i].request_id());
+    if (!words.starts_with("operation ")) return {.name = Clipped(words)};
+    const auto known =
+        calls_.find({NumberAfter(words, "client ").value_or(0), NumberAfter(words, "operation ").value_or(0)});
+    if (known != calls_.end()) call = operations.find(known->second);
+  } else if (is_scenario) {
+    // A scenario file has no notes, but the calls of a batch directly precede its step.
+    const auto before = operations.find(event_ - proposals.size() + i);
+    if (before != operations.end() && before->second.answer() == proto::ANSWER_PENDING &&
+        columns_.micros[before->first] == columns_.micros[event_])
+      call = before;
+  }
+  if (call != operations.end()) {
+    const proto::Operation& operation = call->second;
+    return {.name = absl::StrCat("the command of client ", operation.client(),
+                                 operation.words().empty() ? " to " : ": ", RequestInWords(operation)),
+            .client = operation.client(),
+            .sequence = operation.sequence()};
+  }
+  constexpr size_t kOpenWritesMax = 3;
+  Content content{.name = CommandOfSize(proposals[i].bytes())};
+  if (open_writes_.size() > kOpenWritesMax) return content;
+  for (const auto& [client, event] : open_writes_) {
+    absl::StrAppend(&content.circumstances, content.circumstances.empty() ? "proposed while" : ", and", " client ",
+                    client, " waited to ", RequestInWords(operations.at(event)));
+  }
+  return content;
+}
+
+void Chronicle::TakeEffects(uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects,
+                            uint32_t sender) {
+  for (const proto::Effect& effect : effects) {
+    uint64_t index = effect.append_log().first();
+    for (const proto::Entry& entry : effect.append_log().entries()) {
+      Place(node, index, entry.term(), ContentOfWrite(node, index, entry, sender));
+      ++index;
     }
   }
 }
 
-void Chronicle::TakeEffects(uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects) {
-  for (const proto::Effect& effect : effects) {
-    uint64_t index = effect.append_log().first();
-    for (const proto::Entry& entry : effect.append_log().entries()) {
-      Place(node, index, entry.term(), ContentOf(index, entry.term(), entry.kind(), entry.bytes()));
-      ++index;
-    }
+size_t Chronicle::ContentOfWrite(uint32_t node, uint64_t index, const proto::Entry& entry, uint32_t sender) {
+  const bool is_command = entry.kind() == proto::ENTRY_KIND_COMMAND;
+  const auto fitting = proposed_.find({index, entry.term(), entry.bytes()});
+  if (!is_command || fitting == proposed_.end()) {
+    const std::string name = is_command                                ? CommandOfSize(entry.bytes())
+                             : entry.kind() == proto::ENTRY_KIND_NO_OP ? "an empty entry"
+                                                                       : "a change of members";
+    return ContentOf(absl::StrCat(index, ":", entry.term(), " ", name), name);
   }
+  if (fitting->second.size() == 1) return *fitting->second.begin();
+  // The term has had several leaders. The entry is the one that its source has held, if that has held only one.
+  const NodeFacts facts = FactsAt(node, event_);
+  const auto source = placements.find({facts.leads() ? node : sender, index});
+  if (source == placements.end()) return 0;
+  std::set<size_t> held;
+  for (const Placement& placement : source->second) {
+    if (placement.term == entry.term()) held.insert(placement.content);
+  }
+  return held.size() == 1 ? *held.begin() : 0;
 }
 
 void Chronicle::TakeExchange(uint32_t node, const proto::Exchange& exchange) {
@@ -190,7 +243,7 @@ void Chronicle::TakeExchange(uint32_t node, const proto::Exchange& exchange) {
   if (const auto command = NumberAfter(words.second, "command "); command && exchange.input().starts_with("propose ")) {
     Content& content = contents[ContentOf(absl::StrCat("command ", *command), words.second)];
     const auto client = NumberAfter(words.second, "client "), value = NumberAfter(words.second, " = ");
-    if (client && value) content.write = {static_cast<uint32_t>(*client), *value};
+    if (client && value) std::tie(content.client, content.value) = std::pair(static_cast<uint32_t>(*client), *value);
   }
   TakeRecords(node, exchange.output());
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -36,9 +37,11 @@ struct NodeFacts {
 // A Content is what a log entry holds.
 struct Content {
   std::string name = "unknown";
-  // Only an adapter's trace or a scenario file says whose command it is. Otherwise this names the open writes.
+  // If the trace does not say which command it is, this names the writes that were open.
   std::string circumstances;
-  std::optional<std::pair<uint32_t, uint64_t>> write;  // These are the client and the value, if they are known.
+  // These identify the client's operation, if it is known. An adapter's trace has its value, and others its number.
+  std::optional<uint32_t> client;
+  std::optional<uint64_t> value, sequence;
 };
 
 // A Holding is what one log has at one index.
@@ -78,6 +81,12 @@ class Chronicle {
   NodeFacts FactsAt(uint32_t node, int event) const;
   Holding HoldingAt(uint32_t node, int event, uint64_t index) const;
 
+  // Returns a key, such as "key 1" or "key 1 (balance)".
+  std::string KeyInWords(uint32_t key) const;
+  // Returns an operation's request, such as "write key 1 = 7".
+  std::string RequestInWords(const proto::Operation& operation) const;
+
+  std::vector<std::string> key_names;  // Only a scenario file names its keys.
   std::vector<Change> changes;
   std::map<std::pair<uint32_t, uint64_t>, std::vector<Placement>> placements;  // The key is a node and an index.
   std::vector<Content> contents = {Content()};
@@ -91,24 +100,29 @@ class Chronicle {
  private:
   void TakeState(uint32_t node, const proto::NodeId& id, const proto::NodeState& state, bool starts);
   void TakeOwnEntries(uint32_t node, const proto::Step& step, const NodeFacts& before);
-  void TakeEffects(uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects);
+  // Returns what the trace says of proposal `i` of `step`.
+  Content Proposed(uint32_t node, const proto::Step& step, int i) const;
+  // `sender` is the lane whose entries the step has received, or 0.
+  void TakeEffects(uint32_t node, const google::protobuf::RepeatedPtrField<proto::Effect>& effects, uint32_t sender);
+  // Returns the content of an entry that `node` writes. It is unknown if several proposals fit.
+  size_t ContentOfWrite(uint32_t node, uint64_t index, const proto::Entry& entry, uint32_t sender);
   void TakeExchange(uint32_t node, const proto::Exchange& exchange);
   void TakeRecords(uint32_t node, absl::string_view lines);
   void Place(uint32_t node, uint64_t index, uint64_t term, size_t content);
   // Returns the position of the content that has `key`. If there is none, it adds one with `name`.
   size_t ContentOf(const std::string& key, const std::string& name);
-  size_t ContentOf(uint64_t index, uint64_t term, proto::EntryKind kind, uint32_t bytes);
   void AddChange(uint32_t node, const NodeFacts& after);
 
   const Columns& columns_;
   int event_ = -1;
   std::map<uint32_t, std::vector<size_t>> changes_of_;
   std::map<std::string, size_t> content_of_, membership_of_;
+  // This maps an entry's index, term and size to the contents that leaders have given it.
+  std::map<std::tuple<uint64_t, uint64_t, uint32_t>, std::set<size_t>> proposed_;
+  std::map<uint32_t, std::map<uint64_t, std::string>> notes_;  // This has the commands of each node's requests.
+  std::map<std::pair<uint32_t, uint64_t>, int> calls_;         // This maps a client and a sequence number to an event.
   std::map<uint32_t, int> open_writes_;  // This maps a client to the event of its call.
 };
-
-// Returns an operation's request, such as "write key 1 = 7".
-std::string RequestInWords(const proto::Operation& operation);
 
 }  // namespace lockstep::traces::view
 

@@ -15,7 +15,8 @@ void Storyteller::TellCluster() {
   for (const Change& change : chronicle_.changes) {
     if (change.event <= end_ && change.after.commit > (commit ? commit->after.commit : 0)) commit = &change;
   }
-  if (commit != nullptr) {
+  // The story of an entry has told its commit.
+  if (commit != nullptr && commit->after.commit != mark_.index) {
     begin_ = std::min(begin_, commit->event);
     Say(commit->event,
         absl::StrCat("Node ", commit->node, " has committed entry ", commit->after.commit,
@@ -92,8 +93,9 @@ void Storyteller::TellFailedCalls() {
   const proto::Operation& operation = chronicle_.operations.at(first);
   Say(first,
       absl::StrCat(
-          "Client ", operation.client(),
-          operation.answer() == proto::ANSWER_FAILED ? " is refused: " : " gives up: ", RequestInWords(operation), ".",
+          "A call of client ", operation.client(),
+          operation.answer() == proto::ANSWER_FAILED ? " fails: " : " ends with an unknown outcome: ",
+          chronicle_.RequestInWords(operation), ".",
           count == 1 ? ""
                      : absl::StrCat(" No later ", has_words ? "call" : "write", " succeeds (", count - 1, " tried).")),
       Weight::kCause);
@@ -118,7 +120,7 @@ void Storyteller::TabulateNodes() {
     if (facts.is_halted) troubles.emplace_back("halted");
     if (const std::string cut = CutInWords(node, end_); !cut.empty()) troubles.push_back(cut);
     if (last < 0) {
-      cells[2] = "not started";
+      cells[2] = chronicle_.group == 0 ? "not started" : "not started in this group";
     } else {
       const bool has_other_id = chronicle_.has_other_ids || facts.incarnation != 0;
       cells = {"",

@@ -122,6 +122,7 @@ void Columns::Take(const proto::Record& record) {
       AddEvent(record, EventKind::kHealed, 0);
       return;
     case proto::Record::kLog:
+      if (ReadRequestNote(record.log().text()).has_value()) return;  // Only the story needs it.
       AddEvent(record, EventKind::kLog, record.log().node().number());
       return;
     case proto::Record::kEnd:

@@ -63,6 +63,21 @@ std::vector<Storyteller::Commit> Storyteller::CommitsAt(uint64_t index) const {
   return commits;
 }
 
+// Returns the first index at which nodes commit different entries, or 0.
+uint64_t Storyteller::FindConflict() const {
+  std::map<uint64_t, Holding> committed;
+  for (const Change& change : chronicle_.changes) {
+    if (change.event > end_) break;
+    for (auto at = chronicle_.placements.upper_bound({change.node, change.before.commit});
+         at != chronicle_.placements.end() && at->first <= std::pair(change.node, change.after.commit); ++at) {
+      const uint64_t index = at->first.second;
+      const Holding entry = chronicle_.HoldingAt(change.node, change.event, index);
+      if (IsEntry(entry) && entry.Lacks(committed.emplace(index, entry).first->second)) return index;
+    }
+  }
+  return 0;
+}
+
 // An entry is lost if it was committed, and the leader of a later term lacks it.
 void Storyteller::FindLostEntry() {
   const auto newest = std::ranges::max_element(elections_, {}, [](const Change* e) { return e->after.term; });
@@ -88,6 +103,7 @@ void Storyteller::FindLostEntry() {
       if (found.second == 0 || (is_command && !found.first)) found = {is_command, committed};
     }
   }
+  if (may_be_loss && mark_.index == 0 && why_.lost_index == 0 && found.second == 0) mark_.index = FindConflict();
   indexes.push_back(found.second);
   for (const uint64_t index : indexes) {
     const std::vector<Commit> commits = index == 0 ? std::vector<Commit>() : CommitsAt(index);
@@ -201,11 +217,13 @@ void Storyteller::TellCommit(uint64_t index, const Commit& commit) {
     absl::StrAppend(&text, ", when ", NodesInWords(synced), synced.size() > 1 ? " have" : " has", " synced it");
   const bool is_violation = commit.event == end_ && why_.subject == Explanation::Subject::kEntry;
   if (!is_violation) Say(commit.event, text + ".", Weight::kEssential);
-  const auto& write = chronicle_.contents[commit.entry.content].write;
+  const Content& content = chronicle_.contents[commit.entry.content];
   for (const auto& [event, operation] : chronicle_.operations) {
     if (event > end_ || operation.answer() != proto::ANSWER_OK || operation.kind() == proto::OPERATION_KIND_READ)
       continue;
-    if (write == std::pair(operation.client(), operation.argument())) return TellAnswer(event, Weight::kEssential);
+    if (content.client == operation.client() &&
+        (content.value == operation.argument() || content.sequence == operation.sequence()))
+      return TellAnswer(event, Weight::kEssential);
   }
 }
 
@@ -214,10 +232,14 @@ void Storyteller::TabulateEntries(uint64_t index, const std::map<Holding, std::s
     story_.tables.push_back({"The entries in question", {"index", "term", "content", "in the log of", "fate"}});
   const std::vector<Commit> commits = CommitsAt(index);
   for (const auto& [entry, ever] : holders) {
-    std::set<uint32_t> now;
+    // The trace does not show what a log holds after a compaction, because a snapshot may have replaced the entry.
+    std::set<uint32_t> now, earlier;
     for (const uint32_t node : ever) {
-      if (!chronicle_.HoldingAt(node, end_, index).Lacks(entry)) now.insert(node);
+      const Holding held = chronicle_.HoldingAt(node, end_, index);
+      if (!held.Lacks(entry)) (IsEntry(held) ? now : earlier).insert(node);
     }
+    std::string logs = now.empty() && !earlier.empty() ? "" : NodesInWords(now);
+    if (!earlier.empty()) absl::StrAppend(&logs, logs.empty() ? "" : "; ", "earlier ", NodesInWords(earlier));
     std::string fate = "not committed";
     for (const Commit& commit : commits) {
       if (!commit.entry.Lacks(entry)) fate = absl::StrCat("committed by node ", commit.node);
@@ -232,8 +254,7 @@ void Storyteller::TabulateEntries(uint64_t index, const std::map<Holding, std::s
     const Content& content = chronicle_.contents[entry.content];
     story_.tables[0].rows.push_back(
         {{absl::StrCat(index), absl::StrCat(entry.term),
-          content.circumstances.empty() ? content.name : content.name + ", " + content.circumstances, NodesInWords(now),
-          fate},
+          content.circumstances.empty() ? content.name : content.name + ", " + content.circumstances, logs, fate},
          is_lost});
   }
 }

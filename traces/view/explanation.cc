@@ -53,15 +53,24 @@ constexpr auto kOfElections = std::to_array<std::string_view>(
 constexpr auto kOfClients = std::to_array<std::string_view>(
     {"Linearizability", "ReadFreshness", "DeposedLeaderRead", "LeaseSafety", "ModelAgreesProp"});
 
-// Spells out each "INDEX:TERM" in `text`. Sets `first` to the first index, unless it has a value.
+// Spells out each "INDEX:TERM" in `text`, except in quotes, where it is a user's text. Sets `first` to the first index,
+// unless it has a value.
 std::string WithoutNotation(absl::string_view text, uint64_t& first) {
   std::string plain;
+  char quote = 0;  // This is the mark that has opened the current quotation, or 0.
   for (const absl::string_view word : absl::StrSplit(text, ' ')) {
+    for (size_t i = 0; i < word.size(); i += word[i] == '\\' ? 2 : 1) {
+      if (quote != 0) {
+        if (word[i] == quote) quote = 0;
+      } else if (word[i] == '"' || (word[i] == '\'' && i == 0)) {
+        quote = word[i];
+      }
+    }
     const size_t end = word.find_last_not_of(",;.") + 1;
     const std::pair<absl::string_view, absl::string_view> parts =
         absl::StrSplit(word.substr(0, end), absl::MaxSplits(':', 1));
     uint64_t index = 0, term = 0;
-    if (!absl::SimpleAtoi(parts.first, &index) || !absl::SimpleAtoi(parts.second, &term)) {
+    if (quote != 0 || !absl::SimpleAtoi(parts.first, &index) || !absl::SimpleAtoi(parts.second, &term)) {
       absl::StrAppend(&plain, " ", word);
       continue;
     }

@@ -113,7 +113,8 @@ void Storyteller::TellDelays() {
     const bool is_copy = KindAt(sent) == EventKind::kDuplicated;
     const auto fault = chronicle_.faults.find(sent + 1);
     const bool is_delayed = fault != chronicle_.faults.end() && fault->second.name() == "delay" &&
-                            columns_.events.node[sent + 1] == messages.from[k];
+                            columns_.events.node[sent + 1] == messages.from[k] &&
+                            fault->second.peer().number() == messages.to[k];
     if (!is_copy && !is_delayed) continue;
     involved_.insert(is_copy ? sent : sent + 1);
     if (messages.end[k] != end_) continue;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 
 namespace lockstep::traces::view {
 
@@ -85,6 +86,12 @@ std::optional<uint64_t> NumberAfter(absl::string_view text, absl::string_view pr
       return number;
   }
   return std::nullopt;
+}
+
+std::optional<std::pair<uint64_t, std::string>> ReadRequestNote(absl::string_view line) {
+  const std::optional<uint64_t> id = NumberAfter(line, "request ");
+  if (!id.has_value() || !absl::ConsumePrefix(&line, absl::StrCat("request ", *id, " proposes "))) return std::nullopt;
+  return std::pair(*id, std::string(line));
 }
 
 }  // namespace lockstep::traces::view

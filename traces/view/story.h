@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/string_view.h"
@@ -59,6 +60,8 @@ std::string SecondsInWords(int64_t micros);
 std::string Clipped(absl::string_view text);
 // Returns the number that follows the first `prefix` in `text` that has one.
 std::optional<uint64_t> NumberAfter(absl::string_view text, absl::string_view prefix);
+// Returns the request and the command of a log line "request ID proposes COMMAND" (sim/request_note.h).
+std::optional<std::pair<uint64_t, std::string>> ReadRequestNote(absl::string_view line);
 
 }  // namespace lockstep::traces::view
 

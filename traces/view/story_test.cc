@@ -35,7 +35,7 @@ std::vector<std::string> RowsOf(const Story& story) {
 // The fixture writes a run of an adapter with three nodes, whose logs have at most one entry. An event takes 1 ms.
 class RaftStoryTest : public testing::Test {
  protected:
-  RaftStoryTest() {
+  explicit RaftStoryTest(bool has_adapter = true) : has_adapter_(has_adapter) {
     for (const uint32_t node : {1, 2, 3}) Start(node);
   }
 
@@ -53,6 +53,7 @@ class RaftStoryTest : public testing::Test {
   void FillState(Event& event, uint32_t node) {
     Fill(event, node);
     *event.mutable_state() = states_[node];
+    if (!has_adapter_) return;
     event.mutable_exchange();
     if (states_[node].last_log().index() != 0) *event.mutable_exchange()->add_terms() = states_[node].last_log();
   }
@@ -66,10 +67,12 @@ class RaftStoryTest : public testing::Test {
     proto::Record record;
     FillState(*record.mutable_step(), node);
     record.mutable_step()->set_step(++steps_);
-    proto::Exchange& exchange = *record.mutable_step()->mutable_exchange();
-    exchange.set_words(words);
-    exchange.set_input(words == "tick" ? "tick 0" : "propose 0");
-    exchange.set_output(output);
+    if (has_adapter_) {
+      proto::Exchange& exchange = *record.mutable_step()->mutable_exchange();
+      exchange.set_words(words);
+      exchange.set_input(words == "tick" ? "tick 0" : "propose 0");
+      exchange.set_output(output);
+    }
     Take(record);
   }
   void Become(uint32_t node, proto::Role role, uint64_t term, uint32_t vote = 0) {
@@ -85,8 +88,53 @@ class RaftStoryTest : public testing::Test {
     Step(node, absl::StrCat("request 1 proposes command ", command, " (client 0: write key 0 = ", command, ")"),
          absl::StrCat("put entry 1 ", states_[node].term(), " command ", command, "\n"));
   }
+  // These three write the records of the simulator's own stacks, whose commands all have 5 bytes.
+  void Call(uint32_t client, uint64_t value) {
+    proto::Record record;
+    Fill(*record.mutable_operation(), 0);
+    record.mutable_operation()->set_client(client);
+    record.mutable_operation()->set_sequence(4);
+    record.mutable_operation()->set_kind(proto::OPERATION_KIND_WRITE);
+    record.mutable_operation()->set_argument(value);
+    Take(record);
+  }
+  void Log(uint32_t node, const std::string& text) {
+    proto::Record record;
+    Fill(*record.mutable_log(), node);
+    record.mutable_log()->set_text(text);
+    Take(record);
+  }
+  // The node takes its first entry from `sender`, or else from request 9.
+  void Write(uint32_t node, uint32_t sender = 0) {
+    states_[node].mutable_last_log()->set_index(1);
+    states_[node].mutable_last_log()->set_term(1);
+    proto::Record record;
+    proto::Step& step = *record.mutable_step();
+    FillState(step, node);
+    step.set_step(++steps_);
+    proto::Effect& effect = *step.add_effects();
+    effect.mutable_append_log()->set_first(1);
+    proto::Entry& entry = *effect.mutable_append_log()->add_entries();
+    entry.set_term(1);
+    entry.set_bytes(5);
+    entry.set_kind(proto::ENTRY_KIND_COMMAND);
+    if (sender != 0) {
+      proto::Message& message = *step.mutable_input()->mutable_receive()->mutable_message();
+      message.mutable_source()->set_number(sender);
+      *message.mutable_append_entries()->add_entries() = entry;
+    } else {
+      proto::Proposal& proposal = *step.mutable_input()->mutable_propose()->add_proposals();
+      proposal.set_request_id(9);
+      proposal.set_bytes(5);
+    }
+    Take(record);
+  }
   void Commit(uint32_t node) {
     states_[node].set_commit_index(1);
+    Step(node);
+  }
+  void Compact(uint32_t node) {
+    *states_[node].mutable_base() = states_[node].last_log();
     Step(node);
   }
   void Answer(uint64_t value, proto::Answer answer) {
@@ -122,6 +170,7 @@ class RaftStoryTest : public testing::Test {
   }
 
  private:
+  const bool has_adapter_;
   Columns columns_;
   Chronicle chronicle_{columns_};
   proto::NodeState states_[4];
@@ -206,11 +255,80 @@ TEST_F(RaftStoryTest, AFailureOfProgressShowsEachNode) {
   EXPECT_THAT(RowsOf(teller.story()),
               ElementsAre("1||down|1||1|1|1|0|none|0.006 s|", "2||candidate|2||0|0|0|0|none|0.008 s|",
                           "3||follower|0||0|0|0|0|none|0.003 s|no step since the fault pause"));
-  EXPECT_THAT(SentencesOf(teller.story()),
-              ElementsAre("Node 1 becomes the leader of term 1.",
-                          "Node 1 has committed entry 1, and no node commits a later one.", "Node 1 stops.",
-                          "Node 2 campaigns, but no node is elected from now on.", "Node 3 is paused.",
-                          "Client 0 gives up: write key 0 = 8. No later write succeeds (1 tried)."));
+  EXPECT_THAT(
+      SentencesOf(teller.story()),
+      ElementsAre(
+          "Node 1 becomes the leader of term 1.", "Node 1 has committed entry 1, and no node commits a later one.",
+          "Node 1 stops.", "Node 2 campaigns, but no node is elected from now on.", "Node 3 is paused.",
+          "A call of client 0 ends with an unknown outcome: write key 0 = 8. No later write succeeds (1 tried)."));
+}
+
+TEST_F(RaftStoryTest, ACrashSaysHowLongTheNodeIsDown) {
+  Become(1, proto::ROLE_LEADER, 1);
+  Stop(1);
+  Step(2);
+  Start(1);
+  EXPECT_THAT(SentencesOf(Tell("Liveness", 0, "no write has been answered").story()),
+              Contains("Node 1 stops, and is down for 2.0 ms."));
+}
+
+class OwnStackStoryTest : public RaftStoryTest {
+ protected:
+  OwnStackStoryTest() : RaftStoryTest(/*has_adapter=*/false) {}
+};
+
+TEST_F(OwnStackStoryTest, AConflictWithinOneTermShowsBothCommandsAndWhoHoldsThem) {
+  Become(1, proto::ROLE_LEADER, 1);
+  Become(2, proto::ROLE_LEADER, 1);
+  Call(0, 7);
+  Call(1, 8);
+  Log(1, "request 9 proposes operation 4 of client 1");
+  Log(2, "request 9 proposes operation 4 of client 0");
+  Write(1);
+  Write(2);
+  Write(3, /*sender=*/1);
+  Commit(1);
+  Commit(2);
+  EXPECT_THAT(RowsOf(Tell(kUnexpected, 0, "the value is 8").story()),
+              ElementsAre("1|1|the command of client 1 to write key 0 = 8|nodes 1 and 3|committed by node 1",
+                          "1|1|the command of client 0 to write key 0 = 7|node 2|committed by node 2"));
+}
+
+TEST_F(OwnStackStoryTest, ALostWriteNamesItsCommand) {
+  Become(1, proto::ROLE_LEADER, 1);
+  Log(1, "request 9 proposes the command Put {key: \"a\"}");
+  Write(1);
+  Commit(1);
+  Become(2, proto::ROLE_LEADER, 2);
+  EXPECT_THAT(RowsOf(Tell("LeaderCompleteness", 2, "leads term 2 without 1:1").story()),
+              ElementsAre("1|1|the command Put {key: \"a\"}|node 1|LOST: committed by node 1, but missing at node 2"));
+}
+
+TEST_F(OwnStackStoryTest, ACompactedLogIsNotSaidToHoldTheEntry) {
+  Become(1, proto::ROLE_LEADER, 1);
+  Write(1);
+  Write(2, /*sender=*/1);
+  Compact(2);
+  EXPECT_THAT(RowsOf(Tell("LogMatching", 1, "has 1:1").story()), ElementsAre(HasSubstr("|node 1; earlier node 2|")));
+}
+
+TEST_F(OwnStackStoryTest, TheNoteOfAnEarlierProcessNamesNothing) {
+  Call(0, 7);
+  Log(1, "request 9 proposes operation 4 of client 0");
+  Stop(1);
+  Start(1);
+  Become(1, proto::ROLE_LEADER, 1);
+  Write(1);
+  EXPECT_THAT(RowsOf(Tell("LogMatching", 1, "has 1:1").story()),
+              ElementsAre(HasSubstr("|a command of 5 bytes, proposed while client 0 waited to write key 0 = 7|")));
+}
+
+TEST(ExplainTest, LeavesQuotedTextAsItIs) {
+  proto::Violation violation;
+  violation.set_property("SuccessAppliedProp");
+  violation.set_evidence(R"(the node's 'it\'s 10:30 now' and "at 11:45 too" are in 5:3)");
+  EXPECT_EQ(Explain(violation).text,
+            R"(the node's 'it\'s 10:30 now' and "at 11:45 too" are in entry 5 (written in term 3))");
 }
 
 TEST(ExplainTest, FindsTheIndexAtWhichTheLogsDiffer) {

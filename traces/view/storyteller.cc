@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 
 namespace lockstep::traces::view {
 
@@ -41,6 +42,7 @@ Storyteller::Storyteller(const Columns& columns, const Chronicle& chronicle)
     if (sentence.weight != Weight::kBackground) involved_.insert(sentence.at);
   }
   Shorten(story_.sentences);
+  TellReturns();
   HideFaults();
 
   const bool names_node = node_ == 0 || why_.text.starts_with("Node ") || why_.text.starts_with("The ");
@@ -98,6 +100,26 @@ void Storyteller::TellRestart(const Change& start, const std::string& how) {
   const bool is_new = start.after.id != start.before.id || start.after.incarnation != start.before.incarnation;
   Say(start.event, absl::StrCat("Node ", start.node, is_new ? " starts under a new id " : " restarts ", how, "."),
       Weight::kEssential);
+}
+
+void Storyteller::TellReturns() {
+  for (Sentence& sentence : story_.sentences) {
+    if (KindAt(sentence.at) != EventKind::kCrash ||
+        !(sentence.text.ends_with(" crashes.") || sentence.text.ends_with(" stops.")))
+      continue;
+    const auto start = std::ranges::find_if(chronicle_.changes, [&](const Change& change) {
+      return change.event > sentence.at && change.node == columns_.events.node[sentence.at] && change.after.is_up;
+    });
+    if (start == chronicle_.changes.end() || start->event > end_ ||
+        std::ranges::count(story_.sentences, start->event, &Sentence::at) != 0)
+      continue;
+    // A node that returns under a new id may have been removed, while its server ran on.
+    if (start->after.id != start->before.id || start->after.incarnation != start->before.incarnation) continue;
+    sentence.text.pop_back();
+    absl::StrAppend(
+        &sentence.text, ", and is down for ",
+        absl::StrFormat("%.1f ms", static_cast<double>(columns_.micros[start->event] - sentence.micros) / 1e3), ".");
+  }
 }
 
 // Tells the last changes of the members that leaders have made.
@@ -183,12 +205,12 @@ void Storyteller::TellAnswer(int event, Weight weight) {
   const proto::Operation& operation = chronicle_.operations.at(event);
   std::string text = absl::StrCat("Client ", operation.client());
   if (!operation.words().empty()) {
-    absl::StrAppend(&text, " completes ", RequestInWords(operation));
+    absl::StrAppend(&text, " completes ", chronicle_.RequestInWords(operation));
   } else if (operation.kind() == proto::OPERATION_KIND_READ) {
-    absl::StrAppend(&text, " reads ", operation.result(), " from key ", operation.key());
+    absl::StrAppend(&text, " reads ", operation.result(), " from ", chronicle_.KeyInWords(operation.key()));
   } else {
     const bool is_refused = operation.kind() == proto::OPERATION_KIND_COMPARE_AND_SET && operation.result() == 0;
-    absl::StrAppend(&text, " is told that its request to ", RequestInWords(operation),
+    absl::StrAppend(&text, " is told that its request to ", chronicle_.RequestInWords(operation),
                     is_refused ? " has found another value" : " has succeeded");
   }
   const uint32_t node = columns_.events.node[event];

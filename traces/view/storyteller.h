@@ -50,6 +50,8 @@ class Storyteller {
   const Change* LastElection(uint32_t node, int event) const;
   void TellElection(const Change& election, Weight weight);
   void TellRestart(const Change& start, const std::string& how);
+  // Adds to each told crash how long the node is down, unless another sentence tells its start.
+  void TellReturns();
   void TellMembers(Weight weight);
   void TellLastStep();
   void TellOtherViolations();
@@ -58,6 +60,7 @@ class Storyteller {
   void TellAnswer(int event, Weight weight);
 
   // entry_story.cc follows one index through all logs.
+  uint64_t FindConflict() const;
   void FindLostEntry();
   std::vector<Commit> CommitsAt(uint64_t index) const;
   void TellEntry(uint64_t index);

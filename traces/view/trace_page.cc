@@ -79,6 +79,7 @@ void TracePage::Take(const proto::Record& record) {
 
 void TracePage::AddFact(const std::string& fact) { columns_->facts.push_back(fact); }
 void TracePage::SetStory(const std::string& story) { columns_->story = story; }
+void TracePage::NameKeys(const std::vector<std::string>& names) { columns_->chronicle.key_names = names; }
 void TracePage::UseWallClock(int64_t origin_micros) {
   columns_->origin_micros = origin_micros;
   columns_->chronicle.is_scenario = false;

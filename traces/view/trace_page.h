@@ -28,6 +28,8 @@ class TracePage {
   void AddFact(const std::string& fact);
   // Lines that tell what the run is about.
   void SetStory(const std::string& story);
+  // Gives the names of a scenario file's keys, in the order of their numbers. Call it before Take.
+  void NameKeys(const std::vector<std::string>& names);
   // Declares that the run is a part of a real cluster's recordings, which begins at this Unix time. The page then
   // places its events by time, shows UTC, and calls the nodes members.
   void UseWallClock(int64_t origin_micros);
