@@ -49,7 +49,7 @@ class TimelineBuilder final : public sim::IncidentObserver {
     std::vector<sim::Pause> outages = story_.outages();
     std::ranges::stable_sort(outages, std::greater(), &sim::Pause::micros);
     for (const sim::Pause& outage : outages) {
-      const std::string length = (outage.is_upper_bound ? "at most " : "") + sim::DurationText(outage.micros());
+      const std::string length = sim::LengthText(outage);
       Add({"outage", "no leader", length,
            absl::StrCat("No leader for ", length, ": ", sim::CauseText(outage, story_.names())), outage.heard_micros,
            outage.commit_micros},
@@ -131,9 +131,8 @@ class TimelineBuilder final : public sim::IncidentObserver {
   void AddBackground() {
     const sim::MemberNames& names = story_.names();
     for (const sim::ClockFinding& finding : story_.background().clocks) {
-      constexpr const char* kLabels[] = {"clock skew", "clock jump", "not aligned"};
-      Add({"trouble", names.Of(finding.member), kLabels[static_cast<size_t>(finding.kind)],
-           sim::Capitalized(sim::ClockText(finding, names)), finding.from_micros, finding.until_micros},
+      Add({"trouble", names.Of(finding.member), LabelOf(finding.kind), sim::Capitalized(sim::ClockText(finding, names)),
+           finding.from_micros, finding.until_micros},
           finding.from_micros + kLeadInMicros);
     }
     for (const sim::EarlyEnd& end : story_.background().early_ends) {

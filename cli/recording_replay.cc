@@ -64,14 +64,13 @@ class Printer {
 void PrintOutages(const sim::Story& story) {
   std::printf("\nTimes without a leader:\n");
   for (const sim::Pause& outage : story.outages()) {
-    std::printf("  %s  %s%s: %s\n", TimeText(outage.heard_micros).c_str(), outage.is_upper_bound ? "at most " : "",
-                DurationText(outage.micros()).c_str(), sim::CauseText(outage, story.names()).c_str());
+    std::printf("  %s  %s: %s\n", TimeText(outage.heard_micros).c_str(), sim::LengthText(outage).c_str(),
+                sim::CauseText(outage, story.names()).c_str());
   }
   const sim::Pause& pause = *story.longest_pause();
-  std::printf("\nThe longest time without a leader: %s%s, from %s on%s.\n", pause.is_upper_bound ? "at most " : "",
-              DurationText(pause.micros()).c_str(), TimeText(pause.heard_micros).c_str(),
-              pause.new_leader == kNoNode ? ", until the recordings end" : "");
-  if (!pause.has_election) return;
+  std::printf("\nThe longest time without a leader: %s, from %s on%s.\n", sim::LengthText(pause).c_str(),
+              TimeText(pause.heard_micros).c_str(), pause.new_leader == kNoNode ? ", until the recordings end" : "");
+  if (!pause.has_election || pause.is_length_unknown) return;
   std::printf("  %10s  until member %s asked for votes\n",
               DurationText(pause.campaign_micros - pause.heard_micros).c_str(),
               story.names().Label(pause.new_leader).c_str());
@@ -103,6 +102,7 @@ Json CausesJson(const sim::Story& story) {
                       {"peers", std::move(peers)},
                       {"fromMicros", cause.period.from_micros},
                       {"micros", cause.period.micros()},
+                      {"isLengthUnknown", cause.is_length_unknown},
                       {"words", sim::TroubleText(cause, story.names())}});
   }
   return causes;
@@ -140,7 +140,9 @@ void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, co
     std::printf("\nAt %s member %s %s.\n", TimeText(restart.time_micros).c_str(),
                 story.names().Label(restart.member).c_str(), sim::LossText(restart).c_str());
   }
-  if (story.unknown_requests() > 0) {
+  if (story.unknown_requests() == 1) {
+    std::printf("\n1 request ended with an outcome unknown to its client.\n");
+  } else if (story.unknown_requests() > 1) {
     std::printf("\n%llu requests ended with an outcome unknown to their clients.\n",
                 static_cast<unsigned long long>(story.unknown_requests()));
   }
@@ -185,6 +187,7 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
         {{"fromMicros", outage.heard_micros},
          {"micros", outage.micros()},
          {"isUpperBound", outage.is_upper_bound},
+         {"isLengthUnknown", outage.is_length_unknown},
          {"cause", ToString(outage.cause)},
          {"oldLeader", ToString(outage.old_leader)},
          {"newLeader", outage.new_leader == kNoNode ? Json() : Json(ToString(outage.new_leader))}});

@@ -20,6 +20,8 @@ struct ClockError {
   NodeId id;
   int64_t time_micros = 0;
   int64_t micros = 0;
+  size_t stint = 0;
+  int64_t offset_micros = 0;  // The wall clock was this much ahead of the stint's monotonic clock.
 };
 using ClockErrors = std::vector<ClockError>;
 
@@ -43,13 +45,14 @@ std::optional<ClockFinding> FindSkew(std::span<const ClockError> period, const s
   std::optional<ClockFinding> found;
   double least_error = 0;
   for (const ClockErrors* peer : peers) {
-    std::vector<int64_t> skews;
+    std::vector<int64_t> skews, times;  // The clocks disagreed at these times.
     double own_error = 0, peer_error = 0;
     NodeId peer_id;
     for (const ClockError& error : period) {
       const auto other = std::ranges::lower_bound(*peer, error.time_micros, {}, &ClockError::time_micros);
       if (other == peer->end() || other->time_micros - error.time_micros > kSameTimeMicros) continue;
       skews.push_back(error.micros - other->micros);
+      if (std::abs(skews.back()) > kReportedMicrosMin) times.push_back(error.time_micros);
       own_error += static_cast<double>(std::abs(error.micros));
       peer_error += static_cast<double>(std::abs(other->micros));
       peer_id = other->id;
@@ -66,22 +69,38 @@ std::optional<ClockFinding> FindSkew(std::span<const ClockError> period, const s
     found = ClockFinding{ClockFinding::Kind::kSkew,
                          period.back().id,
                          peer_id,
-                         period.front().time_micros,
-                         period.back().time_micros,
+                         times.empty() ? 0 : times.front(),
+                         times.empty() ? 0 : times.back(),
                          varies ? greatest : skews[skews.size() / 2],
                          varies};
   }
   return found.has_value() && std::abs(found->micros) > kReportedMicrosMin ? found : std::nullopt;
 }
 
-void FindSkewsAndJumps(const ClockErrors& errors, const std::vector<const ClockErrors*>& peers,
+// Returns the jump or the standstill between two successive readings, if there is one.
+std::optional<ClockFinding> FindChange(const ClockError& before, const ClockError& after, const CommonTime& time) {
+  const int64_t change = after.micros - before.micros, elapsed = after.time_micros - before.time_micros;
+  if (std::abs(change) <= kReportedMicrosMin + DriftMicros(elapsed)) return std::nullopt;
+  ClockFinding found{ClockFinding::Kind::kJump, after.id, kNoNode, after.time_micros, after.time_micros, change};
+  found.is_least = after.stint != before.stint && change < 0 && time.FollowsUnknownTime(after.stint);
+  if (after.stint != before.stint || std::abs(after.offset_micros - before.offset_micros) > kReportedMicrosMin)
+    return found;
+  // Both of the member's clocks have changed together. If they did so slowly, their rate is wrong, which makes a skew.
+  if (std::abs(change) <= kReportedMicrosMin + elapsed / 4) return std::nullopt;
+  if (change < 0) {
+    found.kind = ClockFinding::Kind::kStandstill;
+    found.from_micros = before.time_micros;
+  }
+  return found;
+}
+
+void FindSkewsAndJumps(const ClockErrors& errors, const std::vector<const ClockErrors*>& peers, const CommonTime& time,
                        std::vector<ClockFinding>& findings) {
   for (size_t begin = 0, end = 1; end <= errors.size(); ++end) {
     if (end < errors.size()) {
-      const ClockError &before = errors[end - 1], &after = errors[end];
-      const int64_t change = after.micros - before.micros;
-      if (std::abs(change) <= kReportedMicrosMin + DriftMicros(after.time_micros - before.time_micros)) continue;
-      findings.push_back({ClockFinding::Kind::kJump, after.id, kNoNode, after.time_micros, after.time_micros, change});
+      const std::optional<ClockFinding> change = FindChange(errors[end - 1], errors[end], time);
+      if (!change.has_value()) continue;
+      findings.push_back(*change);
     }
     if (const auto skew = FindSkew(std::span(errors).subspan(begin, end - begin), peers)) findings.push_back(*skew);
     begin = end;
@@ -92,8 +111,10 @@ std::vector<ClockFinding> FindClockFaults(const Survey& survey, const CommonTime
   std::vector<ClockErrors> errors(survey.first_stint.size());
   for (size_t at = 0; at < survey.stints.size(); ++at) {
     const Stint& stint = survey.stints[at];
-    for (const Stint::WallReading& reading : stint.walls)
-      errors[stint.member].push_back({stint.id, time.At(at, reading.own_micros), time.ErrorAt(at, reading)});
+    for (const Stint::WallReading& reading : stint.walls) {
+      errors[stint.member].push_back({stint.id, time.At(at, reading.own_micros), time.ErrorAt(at, reading), at,
+                                      reading.wall_micros - reading.own_micros});
+    }
   }
   const std::vector<size_t> relatives = Relatives(survey);
   const size_t most = relatives.empty() ? 0 : std::ranges::max(relatives, {}, [&](size_t first) {
@@ -106,7 +127,7 @@ std::vector<ClockFinding> FindClockFaults(const Survey& survey, const CommonTime
     for (size_t other = 0; other < errors.size(); ++other) {
       if (other != member && relatives[other] == relatives[member]) peers.push_back(&errors[other]);
     }
-    FindSkewsAndJumps(own, peers, findings);
+    FindSkewsAndJumps(own, peers, time, findings);
     if (relatives[member] == most || own.empty() || errors[most].empty()) continue;
     findings.push_back({ClockFinding::Kind::kUnaligned, own.back().id, errors[most].back().id, own.front().time_micros,
                         own.back().time_micros});
@@ -137,14 +158,22 @@ std::vector<EarlyEnd> FindEarlyEnds(const Survey& survey, const CommonTime& time
 }  // namespace
 
 const char* ToString(ClockFinding::Kind kind) {
-  constexpr const char* kNames[] = {"clockSkew", "clockJump", "clockUnaligned"};
+  constexpr const char* kNames[] = {"clockSkew", "clockStandstill", "clockJump", "clockUnaligned"};
   return kNames[static_cast<size_t>(kind)];
+}
+
+const char* LabelOf(ClockFinding::Kind kind) {
+  constexpr const char* kLabels[] = {"clock skew", "clock stood still", "clock jump", "not aligned"};
+  return kLabels[static_cast<size_t>(kind)];
 }
 
 std::string ClockText(const ClockFinding& finding, const MemberNames& names) {
   const std::string clock = "the clock of " + names.Of(finding.member), amount = DurationText(std::abs(finding.micros));
-  if (finding.kind == ClockFinding::Kind::kJump)
-    return absl::StrCat(clock, " jumped ", finding.micros > 0 ? "forward" : "back", " by ", amount);
+  if (finding.kind == ClockFinding::Kind::kStandstill) return absl::StrCat(clock, " stood still for ", amount);
+  if (finding.kind == ClockFinding::Kind::kJump) {
+    return absl::StrCat(clock, " jumped ", finding.micros > 0 ? "forward" : "back", " by ",
+                        finding.is_least ? "at least " : "", amount);
+  }
   if (finding.kind == ClockFinding::Kind::kUnaligned) {
     return absl::StrCat("no recorded message relates ", clock, " to that of ", names.Of(finding.peer),
                         ", so the order of their events is not known");

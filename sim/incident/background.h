@@ -17,9 +17,10 @@ namespace lockstep::sim {
 
 struct ClockFinding {
   enum class Kind : uint8_t {
-    kSkew,       // The wall clock was `micros` ahead of that of `peer`.
-    kJump,       // The wall clock jumped forward by `micros`.
-    kUnaligned,  // No message relates the member's clock to that of `peer`.
+    kSkew,        // The wall clock was `micros` ahead of that of `peer`.
+    kStandstill,  // Both clocks stood still for `-micros`, as in a paused virtual machine.
+    kJump,        // The wall clock jumped forward by `micros`.
+    kUnaligned,   // No message relates the member's clock to that of `peer`.
   };
 
   Kind kind = Kind::kSkew;
@@ -29,10 +30,13 @@ struct ClockFinding {
   int64_t until_micros = 0;
   int64_t micros = 0;   // This is negative for a clock that was behind, or jumped back.
   bool varies = false;  // The skew changed during the period, and `micros` is the greatest.
+  bool is_least = false;  // The jump was greater than `micros` by a downtime of unknown length.
 };
 
 // Returns a machine-readable name, such as "clockJump".
 const char* ToString(ClockFinding::Kind kind);
+// Returns a label, such as "clock jump".
+const char* LabelOf(ClockFinding::Kind kind);
 // Returns text like "the clock of member 3 jumped forward by 90.00 s".
 std::string ClockText(const ClockFinding& finding, const MemberNames& names);
 
@@ -52,6 +56,10 @@ struct Background {
 
   // Returns the common time of a reading in the `stint`-th process of a member.
   int64_t TimeOf(size_t member, size_t stint, int64_t own_micros) const;
+  // Returns CommonTime::FollowsUnknownTime for the `stint`-th process of a member.
+  bool FollowsUnknownTime(size_t member, size_t stint) const {
+    return time.FollowsUnknownTime(survey.first_stint[member] + stint);
+  }
 
   const Survey survey;
   const CommonTime time;

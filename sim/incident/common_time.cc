@@ -12,6 +12,8 @@ namespace {
 
 // Wall clocks are recorded in whole milliseconds, so a smaller disagreement is not corrected.
 constexpr int64_t kToleranceMicros = 2'000;
+// Sound wall clocks may disagree by this much.
+constexpr int64_t kSoundErrorMicros = 50'000;
 
 // Requires: `values` is not empty.
 template <typename T>
@@ -50,6 +52,7 @@ class CommonTime::Builder {
       Place(next->first, next->second);
       groups.erase(next);
     }
+    FollowMedianClock();
   }
 
  private:
@@ -244,13 +247,48 @@ class CommonTime::Builder {
       if (survey_.HasPredecessor(at))
         restarts.push_back({at - 1, at, survey_.stints[at - 1].last_micros, survey_.stints[at].first_micros});
     }
-    int64_t shift = Estimate(group, stints);
+    const int64_t estimate = Estimate(group, stints);
+    int64_t shift = estimate;
     for (const std::vector<Passage>* passages : {&std::as_const(restarts), &survey_.messages}) {
       for (const int64_t greatest : Shifts(*passages, group, false)) shift = std::min(shift, greatest);
       for (const int64_t least : Shifts(*passages, group, true)) shift = std::max(shift, least);
     }
     if (std::abs(shift) > kToleranceMicros) Shift(group, shift);
+    if (std::abs(shift - estimate) > kSoundErrorMicros && Shifts(survey_.messages, group, {}).empty() &&
+        Shifts(survey_.coincidences, group, {}).empty())
+      SeparateByUnknownTime(group, stints);
     for (const size_t at : stints) progress_[at].is_placed = true;
+  }
+
+  // Marks the restarts between a group and the placed ones as being of unknown length. Processes that exchanged no
+  // message have probably not run together, so the last one before these restarts ends before the first after them.
+  void SeparateByUnknownTime(size_t group, const std::vector<size_t>& stints) {
+    int64_t end = INT64_MIN, begin = INT64_MAX;
+    bool follows = false, precedes = false;
+    for (const size_t at : stints) {
+      for (const size_t other : PlacedNeighbours(at)) {
+        const size_t later = std::max(at, other);
+        time_.after_unknown_time_.insert(later);
+        end = std::max(end, time_.At(later - 1, survey_.stints[later - 1].last_micros));
+        begin = std::min(begin, time_.At(later, survey_.stints[later].first_micros));
+        follows = follows || later == at;
+        precedes = precedes || later == other;
+      }
+    }
+    if (follows != precedes && end >= begin) Shift(group, (follows ? 1 : -1) * (end - begin + kToleranceMicros));
+  }
+
+  // The group that was placed first has given its date to the others, although its clocks may be in the minority.
+  void FollowMedianClock() {
+    std::vector<int64_t> errors;
+    for (size_t at = 0; at < progress_.size(); ++at) {
+      for (const Stint::WallReading& reading : survey_.stints[at].walls) errors.push_back(time_.ErrorAt(at, reading));
+    }
+    const int64_t shift = errors.empty() ? 0 : Median(std::move(errors));
+    if (std::abs(shift) <= kSoundErrorMicros) return;
+    for (std::vector<Knot>& knots : time_.knots_) {
+      for (Knot& knot : knots) knot.offset_micros += shift;
+    }
   }
 
   // ---- Helpers.

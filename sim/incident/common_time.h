@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "sim/incident/survey.h"
@@ -23,6 +24,9 @@ class CommonTime {
   int64_t ErrorAt(size_t stint, const Stint::WallReading& reading) const {
     return reading.wall_micros - At(stint, reading.own_micros);
   }
+  // Returns true if only wall clocks relate `stint` to the member's previous process, and they were set back by more
+  // than the time in between. The common time then joins the two as closely as it can.
+  bool FollowsUnknownTime(size_t stint) const { return after_unknown_time_.contains(stint); }
 
  private:
   class Builder;
@@ -33,6 +37,7 @@ class CommonTime {
   };
 
   std::vector<std::vector<Knot>> knots_;
+  std::set<size_t> after_unknown_time_;
 };
 
 }  // namespace lockstep::sim

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/match.h"
+#include "runtime/timing/recorded_notes.h"
 #include "runtime/timing/service_summary.h"
 
 namespace lockstep::sim {
@@ -19,7 +20,7 @@ void Diagnosis::Take(const Happened& happened) {
   const bool is_known = view.times.has_value();
   if (!is_known) view.times.emplace([this](const Sample& sample) { TakeSample(sample, /*is_finished=*/true); });
   if (view.is_recorded) {
-    for (const auto& [from, until] : view.stalls.Take(happened, view.recorded_micros, StalledUntil(id_), *view.times))
+    for (const auto& [from, until] : view.stalls.Take(happened, view.alive_micros, StalledUntil(id_), *view.times))
       ObserveStall(from, until);
   }
   if (event.kind == RecordedEventKind::kStep) {
@@ -27,13 +28,16 @@ void Diagnosis::Take(const Happened& happened) {
   } else if (event.kind == RecordedEventKind::kNote) {
     TakeNote(event.note, view);
   } else {
-    if (event.kind == RecordedEventKind::kStart && is_known && view.alive_micros < now_)
-      ObserveOnce(TroubleKind::kDown, view.alive_micros, now_,
+    if (event.kind == RecordedEventKind::kStart && is_known &&
+        (view.alive_micros < now_ || happened.ends_unknown_downtime)) {
+      ObserveOnce(TroubleKind::kDown, std::min(view.alive_micros, now_), now_,
                   view.end.empty() ? "it crashed or was killed" : view.end);
+      observed_.back().is_length_unknown = happened.ends_unknown_downtime;
+    }
     if (event.kind == RecordedEventKind::kResume && view.recorded_micros != 0)
       gap_micros_ += now_ - view.recorded_micros;
     view.times->Clear();
-    view.has_failed_write = false;
+    view.has_failed_write = view.cannot_record = false;
     view.disk_error.clear();
     view.end.clear();
   }
@@ -79,6 +83,7 @@ void Diagnosis::TakeStep(const Happened& happened, View& view) {
 void Diagnosis::TakeNote(const traces::proto::Note& note, View& view) {
   if (note.kind() == traces::proto::NOTE_KIND_STOPPED && view.end.empty()) view.end = "it was stopped";
   if (note.kind() == traces::proto::NOTE_KIND_FAILED) view.end = "it failed: " + note.words();
+  view.cannot_record = note.words() == runtime::kStuckNote;
   if (note.kind() == traces::proto::NOTE_KIND_DISK_WORKS) view.disk_error.clear();
   // The driver reports a stall with the same kind of note. The syncs show that more exactly.
   if (note.kind() == traces::proto::NOTE_KIND_DISK_FAILED && !note.words().starts_with("the disk stalls"))
@@ -173,8 +178,12 @@ void Diagnosis::TakeSent(NodeId dest) {
   if (is_alive && now_ - receiver.alive_micros < unit_micros_)
     return Observe(TroubleKind::kLostLink, dest, unheard.from_micros, id_);
   if (now_ - receiver.alive_micros < 2 * unit_micros_) return;
-  Observe(TroubleKind::kUnreachable, dest, receiver.alive_micros != 0 ? receiver.alive_micros : unheard.from_micros,
-          kNoNode, receiver.end);
+  const int64_t from_micros = receiver.alive_micros != 0 ? receiver.alive_micros : unheard.from_micros;
+  if (receiver.cannot_record) {
+    return Observe(TroubleKind::kDiskError, dest, from_micros, kNoNode,
+                   "or it stalled: the member ran, but neither responded nor recorded");
+  }
+  Observe(TroubleKind::kUnreachable, dest, from_micros, kNoNode, receiver.end);
 }
 
 void Diagnosis::Observe(TroubleKind kind, NodeId member, int64_t from_micros, NodeId peer, const std::string& detail) {

@@ -51,6 +51,7 @@ class Diagnosis {
     int64_t alive_micros = 0;     // The member was last recorded or heard at this time.
     int64_t recorded_micros = 0;  // This is the time of the last event, not counting the end of a gap.
     bool has_failed_write = false;
+    bool cannot_record = false;  // The process ran on without recording, as `recording save` has seen.
     std::string disk_error;
     std::string end;  // This says how the process ended, if it recorded that.
     // While the member is not recorded, its leader has seen its log end here for this period.

@@ -34,8 +34,10 @@ std::string TextWithCompanions(const Trouble& cause, const std::vector<Trouble>&
   for (const Trouble& other : causes) {
     const int64_t common = std::min(cause.period.until_micros, other.period.until_micros) -
                            std::max(cause.period.from_micros, other.period.from_micros);
-    if (&other != &cause && 2 * std::min(common, other.period.slow_micros) > cause.period.micros())
-      absl::StrAppend(&text, "; and ", TroubleText(other, names));
+    const bool is_together = cause.is_length_unknown && other.is_length_unknown
+                                 ? common >= 0
+                                 : 2 * std::min(common, other.period.slow_micros) > cause.period.micros();
+    if (&other != &cause && is_together) absl::StrAppend(&text, "; and ", TroubleText(other, names));
   }
   return text;
 }
@@ -108,7 +110,8 @@ const Trouble& Impact::LikelyCause(const Diagnosis& diagnosis, const std::vector
     if (cause.kind >= TroubleKind::kSlowDisk) waited = std::min(waited, 4 * cause.period.worst_micros);
     const bool has_collapsed =
         collapse.has_value() && from < collapse->until_micros && cause.period.until_micros > collapse->from_micros;
-    return std::tuple(requests().failed.Over(from, until), waited / unit, has_collapsed, cause.period.slow_micros);
+    return std::tuple(requests().failed.Over(from, until), cause.is_length_unknown, waited / unit, has_collapsed,
+                      cause.period.slow_micros);
   });
 }
 
@@ -121,6 +124,7 @@ Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const std::vector
       FindCollapse(requests().ended, requests().slowest_micros, diagnosis.causes());
   Headline headline;
   headline.has_suffered = failed > 0 || collapse.has_value() ||
+                          std::ranges::any_of(outages, &Pause::is_length_unknown) ||
                           std::max(slowest, leaderless) > runtime::Baseline::Ceiling(diagnosis.unit_micros());
   headline.impact = ended == 0 ? "No request was recorded."
                                : absl::StrCat(failed == 0 ? "None" : absl::StrCat(failed), " of ", ended, " requests",
@@ -128,7 +132,9 @@ Impact::Headline Impact::Summarize(const Diagnosis& diagnosis, const std::vector
                                               error_.empty() ? "" : " (" + error_ + ")", ", and the slowest took ",
                                               DurationText(slowest), ".");
   if (collapse.has_value()) headline.impact += CollapseText(*collapse);
-  if (leaderless > 0) {
+  if (std::ranges::any_of(outages, &Pause::is_length_unknown)) {
+    absl::StrAppend(&headline.impact, " There was no leader for ", kUnknownTime, ".");
+  } else if (leaderless > 0) {
     const bool is_bound = std::ranges::any_of(outages, &Pause::is_upper_bound);
     absl::StrAppend(&headline.impact, " There was no leader for ", is_bound ? "at most " : "", DurationText(leaderless),
                     outages.size() > 1 ? " in all." : ".");

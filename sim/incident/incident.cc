@@ -39,14 +39,8 @@ bool HearsLeader(const Happened& happened) {
           std::holds_alternative<InstallSnapshot>(message.body));
 }
 
-absl::StatusOr<Incident> Incident::Open(const std::vector<std::string>& paths) {
-  absl::StatusOr<std::vector<traces::MemberRecording>> recordings = traces::MergeRecordings(paths);
-  if (!recordings.ok()) return recordings.status();
-  return OpenAligned(*recordings, std::make_shared<const Background>(*recordings));
-}
-
-absl::StatusOr<Incident> Incident::OpenAligned(const std::vector<traces::MemberRecording>& recordings,
-                                               const std::shared_ptr<const Background>& background) {
+absl::StatusOr<std::vector<Member>> OpenInCommonTime(const std::vector<traces::MemberRecording>& recordings,
+                                                     const std::shared_ptr<const Background>& background) {
   std::vector<Member> members;
   for (const traces::MemberRecording& recording : recordings) {
     absl::StatusOr<Member> member =
@@ -56,7 +50,20 @@ absl::StatusOr<Incident> Incident::OpenAligned(const std::vector<traces::MemberR
     if (!member.ok()) return member.status();
     members.push_back(*std::move(member));
   }
-  Incident incident(std::move(members));
+  return members;
+}
+
+absl::StatusOr<Incident> Incident::Open(const std::vector<std::string>& paths) {
+  absl::StatusOr<std::vector<traces::MemberRecording>> recordings = traces::MergeRecordings(paths);
+  if (!recordings.ok()) return recordings.status();
+  return OpenAligned(*recordings, std::make_shared<const Background>(*recordings));
+}
+
+absl::StatusOr<Incident> Incident::OpenAligned(const std::vector<traces::MemberRecording>& recordings,
+                                               const std::shared_ptr<const Background>& background) {
+  absl::StatusOr<std::vector<Member>> members = OpenInCommonTime(recordings, background);
+  if (!members.ok()) return members.status();
+  Incident incident(*std::move(members));
   incident.recordings_ = recordings;
   incident.background_ = background;
   return incident;
@@ -66,7 +73,9 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
   observer_ = &observer;
   totals_ = {};
   observer.OnBegin(background_);
-  Order order(*members_);
+  // A member that ran ahead of the others for longer would seem to be cut off from them.
+  constexpr int64_t kErrorMicros = 100'000;
+  Order order(*members_, kErrorMicros);
   while (const std::optional<size_t> at = order.Next()) {
     Member& member = (*members_)[*at];
     const State& state = member.state();
@@ -88,6 +97,8 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
       totals_.is_damaged = true;
     }
     happened.next = &member.next();
+    happened.ends_unknown_downtime =
+        recorded.kind == RecordedEventKind::kStart && background_->FollowsUnknownTime(*at, recorded.stint);
     // The steps after a difference are skipped, which is no silence of the member.
     happened.pause_micros = member.is_lost() ? 0 : PauseAfter(recorded, state, member.next());
     happened.ends_early = std::ranges::any_of(background_->early_ends, [&](const EarlyEnd& end) {

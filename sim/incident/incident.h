@@ -47,6 +47,8 @@ struct Happened {
   // events that is longer than the member's timers allow.
   int64_t pause_micros = 0;
   bool ends_early = false;  // The recording ends with this event, but the member kept running.
+  // The member starts, and no clock tells for how long it was down. The common time leaves out some of that time.
+  bool ends_unknown_downtime = false;
 };
 
 // Returns true if the event is a message from the member's leader that only a leader sends. A former leader still
@@ -78,6 +80,11 @@ struct IncidentTotals {
     return absl::DataLossError("the recordings hold no readable step, so nothing was checked; save them again");
   }
 };
+
+// Opens `recordings`, from which `background` was made, such that their events have the common time. Returns the errors
+// of Member::Open.
+absl::StatusOr<std::vector<Member>> OpenInCommonTime(const std::vector<traces::MemberRecording>& recordings,
+                                                     const std::shared_ptr<const Background>& background);
 
 class Incident {
  public:

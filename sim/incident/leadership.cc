@@ -55,6 +55,7 @@ const Pause* Leadership::Take(const Happened& happened) {
   if (recorded.election_timeout_micros > 0) timeout_micros_ = recorded.election_timeout_micros;
   has_gap_ = has_gap_ || (recorded.kind == RecordedEventKind::kLost && recorded.is_damage) ||
              (recorded.kind == RecordedEventKind::kResume && view.last_micros != 0);
+  has_unknown_time_ = has_unknown_time_ || happened.ends_unknown_downtime;
   RecordAbsence(happened, view);
   if (recorded.kind == RecordedEventKind::kLost) return nullptr;
 
@@ -185,7 +186,7 @@ void Leadership::Contact(int64_t micros, bool is_from_leader) {
   const bool is_gap_known = !has_gap_ && (is_from_leader || 2 * views_.size() > configuration_.voters.size());
   if (micros - contact_micros_ > timeout_micros_ && is_gap_known) Close(leader_, term_, micros);
   contact_micros_ = micros;
-  has_gap_ = false;
+  has_gap_ = has_unknown_time_ = false;
   const int64_t grace_micros = !is_from_leader                      ? kLostTailMicros
                                : cause_ == OutageCause::kHandedOver ? timeout_micros_
                                                                     : 0;
@@ -198,12 +199,13 @@ void Leadership::Serve(NodeId leader, Term term) {
   term_ = term;
   contact_micros_ = now_;
   cause_ = OutageCause::kUnknown;
-  has_gap_ = false;
+  has_gap_ = has_unknown_time_ = false;
 }
 
 void Leadership::Close(NodeId new_leader, Term term, int64_t micros) {
   Pause outage{leader_, new_leader, contact_micros_, contact_micros_, contact_micros_, micros, cause_};
-  outage.is_upper_bound = has_gap_ || 2 * views_.size() <= configuration_.voters.size();
+  outage.is_length_unknown = has_unknown_time_;
+  outage.is_upper_bound = !has_unknown_time_ && (has_gap_ || 2 * views_.size() <= configuration_.voters.size());
   if (const View* view = ViewOf(new_leader); view != nullptr && term != term_ && view->elected_term == term) {
     outage.has_election = true;
     outage.campaign_micros = std::clamp(view->campaign_micros, contact_micros_, micros);
@@ -218,6 +220,7 @@ void Leadership::Close(NodeId new_leader, Term term, int64_t micros) {
     }
     if (2 * away > outage.micros()) outage.absent.push_back(view.id);
   }
+  if (has_unknown_time_) outage.absent.clear();
   if (!longest_.has_value() || outage.micros() > longest_->micros()) longest_ = outage;
   outages_.push_back(std::move(outage));
 }

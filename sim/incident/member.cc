@@ -30,12 +30,18 @@ bool HasWallTime(const traces::proto::Inputs& inputs) {
 
 }  // namespace
 
-absl::StatusOr<Member> Member::Open(const std::string& path) {
+absl::StatusOr<traces::MemberRecording> RecordingAt(const std::string& path) {
   auto files = traces::RecordingFiles(path);
   if (!files.ok()) return files.status();
   traces::MemberRecording recording{path};
   for (std::string& file : *files) recording.pieces.push_back({std::move(file)});
-  return OpenMerged(std::move(recording));
+  return recording;
+}
+
+absl::StatusOr<Member> Member::Open(const std::string& path) {
+  absl::StatusOr<traces::MemberRecording> recording = RecordingAt(path);
+  if (!recording.ok()) return recording.status();
+  return OpenMerged(*std::move(recording));
 }
 
 absl::StatusOr<Member> Member::OpenMerged(traces::MemberRecording recording, TimeOf time_of) {

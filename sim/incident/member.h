@@ -65,6 +65,9 @@ struct Difference {
   std::string words;
 };
 
+// Returns the one recording at `path`. Errors: those of traces::RecordingFiles.
+absl::StatusOr<traces::MemberRecording> RecordingAt(const std::string& path);
+
 class Member {
  public:
   // A TimeOf converts a reading of a process's monotonic clock to Unix time. If it is null, the wall clock is used.

@@ -7,8 +7,6 @@
 namespace lockstep::sim {
 namespace {
 
-// The skew between members' clocks, and the delay of a message, are assumed to be at most this long.
-constexpr int64_t kSkewMicros = 5'000'000;
 constexpr size_t kSentMax = 1 << 18;
 
 uint64_t KeyOf(const Message& message) { return FingerprintOf(message).low; }
@@ -35,7 +33,8 @@ bool Order::IsEarly(const RecordedEvent& recorded, uint64_t* message) const {
   if (sent_.contains(*message) || sent_before_.contains(*message)) return false;
   const RecordedEvent& next = sender->next();
   const bool is_known = next.kind == RecordedEventKind::kStep || next.kind == RecordedEventKind::kNote;
-  return is_known && next.time_micros < recorded.time_micros + kSkewMicros;
+  const int64_t error_micros = recorded.input.now.micros == 0 ? kRoughMicros : error_micros_;
+  return is_known && next.time_micros < recorded.time_micros + error_micros;
 }
 
 std::optional<size_t> Order::Next() {

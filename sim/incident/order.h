@@ -18,7 +18,13 @@ namespace lockstep::sim {
 
 class Order {
  public:
-  explicit Order(const std::vector<Member>& members) : members_(members), waiting_(members.size()) {}
+  // Wall clocks, and the steps that have no time of their own, may be wrong by this much.
+  static constexpr int64_t kRoughMicros = 5'000'000;
+
+  // A receipt waits for its send only if that seems to follow it within `error_micros`. Meanwhile the sender runs ahead
+  // of the others, and it does so for all that time if the send was not recorded.
+  Order(const std::vector<Member>& members, int64_t error_micros)
+      : members_(members), error_micros_(error_micros), waiting_(members.size()) {}
 
   // Returns the index of the member whose event comes next, or nothing after all recordings have ended.
   std::optional<size_t> Next();
@@ -35,6 +41,7 @@ class Order {
   const Member* Find(NodeId id) const;
 
   const std::vector<Member>& members_;
+  const int64_t error_micros_;
   // Holds each member's outgoing messages that wait for a disk write.
   std::vector<std::multimap<WriteId, uint64_t>> waiting_;
   // These maps count the messages in flight, by content. Old entries belong to lost messages, and are eventually

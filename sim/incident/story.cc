@@ -61,6 +61,7 @@ std::string Capitalized(std::string text) {
 std::string DurationText(int64_t micros) {
   if (micros < 1'000) return absl::StrCat(micros, " us");
   if (micros < 1'000'000) return absl::StrCat(micros / 1'000, " ms");
+  if (micros >= 864'000'000'000) return absl::StrFormat("%.1f days", static_cast<double>(micros) / 8.64e10);
   if (micros >= 7'200'000'000) return absl::StrFormat("%.1f h", static_cast<double>(micros) / 3.6e9);
   return absl::StrFormat("%.2f s", static_cast<double>(micros) / 1e6);
 }
@@ -80,6 +81,11 @@ std::string CauseText(const Pause& outage, const MemberNames& names) {
   text += "; down or paused for most of that time:";
   for (const NodeId id : outage.absent) absl::StrAppend(&text, id == outage.absent.front() ? " " : ", ", names.Of(id));
   return text;
+}
+
+std::string LengthText(const Pause& outage) {
+  if (outage.is_length_unknown) return kUnknownTime;
+  return (outage.is_upper_bound ? "at most " : "") + DurationText(outage.micros());
 }
 
 std::string LossText(const ForcedRestart& restart) {
@@ -158,7 +164,7 @@ void Story::ReportJumps() {
     if (jump.kind != ClockFinding::Kind::kJump) continue;
     lines_.Add({jump.from_micros, jump.member, ToString(jump.kind),
                 absl::StrCat("sees its clock jump ", jump.micros > 0 ? "forward" : "back", " by ",
-                             DurationText(std::abs(jump.micros)))});
+                             jump.is_least ? "at least " : "", DurationText(std::abs(jump.micros)))});
   }
 }
 
@@ -166,8 +172,7 @@ void Story::ReportOutage(const Pause& outage) {
   const bool has_ended = outage.new_leader != kNoNode;
   lines_.Add({outage.commit_micros, has_ended ? outage.new_leader : outage.old_leader, "outage",
               absl::StrCat(has_ended ? "serves, after " : "has no successor when the recordings end, after ",
-                           outage.is_upper_bound ? "at most " : "", DurationText(outage.micros()),
-                           " without a leader: ", CauseText(outage, names()))});
+                           LengthText(outage), " without a leader: ", CauseText(outage, names()))});
 }
 
 void Story::ReportForced(const ForcedRestart& restart) {
@@ -195,11 +200,13 @@ void Story::ReportStart(const Happened& happened) {
   std::string words =
       absl::StrCat("starts in term ", state.current_term, " with its log up to ", state.log.last_index());
   if (view_->last_micros != 0) {
-    absl::StrAppend(&words, ", ", DurationText(now_ - view_->last_micros), " after it was last recorded",
-                    happened.moment.is_whole ? "" : "; no clean shutdown was recorded");
+    absl::StrAppend(&words, ", ",
+                    happened.ends_unknown_downtime ? kUnknownTime : DurationText(now_ - view_->last_micros),
+                    " after it was last recorded", happened.moment.is_whole ? "" : "; no clean shutdown was recorded");
     if (view_->open_proposals > 0 && !happened.moment.is_whole) {
       absl::StrAppend(&words, "; ", view_->open_proposals,
-                      " writes were pending, and their clients do not know the outcome");
+                      view_->open_proposals == 1 ? " write was pending, and its client does not know the outcome"
+                                                 : " writes were pending, and their clients do not know the outcome");
       unknown_requests_ += view_->open_proposals;
     }
   }

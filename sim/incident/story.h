@@ -87,9 +87,13 @@ class Story final : public IncidentObserver {
 
 // Returns text like "member 1, which led, was paused; members 1 and 2 were down or paused".
 std::string CauseText(const Pause& outage, const MemberNames& names);
+// Returns text like "at most 1.25 s".
+std::string LengthText(const Pause& outage);
 // Returns text like "was forced to continue alone ...: 3 committed entries (8 to 10) are lost".
 std::string LossText(const ForcedRestart& restart);
 
+// This text replaces a duration that no clock has measured.
+inline constexpr const char* kUnknownTime = "an unknown time";
 // Formats a time in UTC, like "2026-12-19 03:12:04.123456".
 std::string TimeText(int64_t micros);
 // Formats a time in UTC, like "03:12:04".

@@ -144,9 +144,9 @@ std::string TroubleText(const Trouble& trouble, const MemberNames& names) {
                     : peer == trouble.peers.back() ? " and "
                                                    : ", ",
                     names.Label(peer));
-  std::string text =
-      absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), names.Label(trouble.member),
-                       DurationText(trouble.period.micros()), DurationText(trouble.period.worst_micros), peers);
+  std::string text = absl::Substitute(absl::string_view(WordsOf(trouble.kind).sentence), names.Label(trouble.member),
+                                      trouble.is_length_unknown ? kUnknownTime : DurationText(trouble.period.micros()),
+                                      DurationText(trouble.period.worst_micros), peers);
   if (!trouble.detail.empty()) absl::StrAppend(&text, " (", trouble.detail, ")");
   return trouble.has_cost_leadership ? text + ", and it gave up leadership because of its disk" : text;
 }
@@ -159,9 +159,17 @@ std::vector<Trouble> FindCauses(std::vector<Trouble> observed, int64_t unit_micr
   for (Trouble& trouble : observed) {
     if (!IsExplained(trouble, unexplained, unit_micros)) unexplained.push_back(std::move(trouble));
   }
-  for (Trouble& trouble : unexplained) {
+  // A member that cannot write neither responds nor records. Its silence has explained that of its links by now.
+  const auto is_silenced_by_disk = [&](const Trouble& silence) {
+    return silence.kind == TroubleKind::kUnreachable && std::ranges::any_of(unexplained, [&](const Trouble& disk) {
+             return disk.kind == TroubleKind::kDiskError && disk.member == silence.member &&
+                    4 * Overlap(disk.period, silence.period, unit_micros) > 3 * silence.period.micros();
+           });
+  };
+  for (const Trouble& trouble : unexplained) {
+    if (is_silenced_by_disk(trouble)) continue;
     std::vector<Trouble>& list = trouble.peers.empty() ? causes : links;
-    list.push_back(std::move(trouble));
+    list.push_back(trouble);
   }
   while (!links.empty()) causes.push_back(TakeLinks(links, unit_micros));
   std::ranges::stable_sort(causes, {}, [](const Trouble& trouble) { return trouble.period.from_micros; });

@@ -46,6 +46,7 @@ struct Trouble {
   int64_t worst_from_micros = 0;  // The longest operation of the period began at this time.
   std::string detail = {};
   bool has_cost_leadership = false;  // The member handed over or stepped down meanwhile.
+  bool is_length_unknown = false;    // The trouble lasted longer than `period`, but no clock has measured it.
 
   bool Involves(NodeId id) const;
 };

@@ -1,11 +1,14 @@
 #include "tests/proof/recording_steps.h"
 
 #include <deque>
+#include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "sim/incident/incident.h"
 #include "sim/incident/member.h"
 #include "sim/incident/order.h"
 #include "tests/proof/step_writer.h"
@@ -28,12 +31,19 @@ absl::StatusOr<std::deque<State>> ReadStarts(const std::string& path) {
 }
 
 absl::StatusOr<std::vector<sim::Member>> OpenMembers(const std::vector<std::string>& paths) {
-  std::vector<sim::Member> members;
+  std::vector<traces::MemberRecording> recordings;
   for (const std::string& path : paths) {
-    absl::StatusOr<sim::Member> member = sim::Member::Open(path);
-    if (!member.ok()) return member.status();
-    const auto& identity = member->header().recording();
-    for (const sim::Member& other : members) {
+    absl::StatusOr<traces::MemberRecording> recording = sim::RecordingAt(path);
+    if (!recording.ok()) return recording.status();
+    recordings.push_back(*std::move(recording));
+  }
+  absl::StatusOr<std::vector<sim::Member>> members =
+      sim::OpenInCommonTime(recordings, std::make_shared<const sim::Background>(recordings));
+  if (!members.ok()) return members.status();
+  for (size_t at = 0; at < paths.size(); ++at) {
+    const std::string& path = paths[at];
+    const auto& identity = (*members)[at].header().recording();
+    for (const sim::Member& other : std::span(*members).first(at)) {
       const auto& known = other.header().recording();
       if (known.cluster() != identity.cluster() || known.group() != identity.group()) {
         return absl::InvalidArgumentError(absl::StrCat(path, " and ", other.path(), " belong to different clusters"));
@@ -44,7 +54,6 @@ absl::StatusOr<std::vector<sim::Member>> OpenMembers(const std::vector<std::stri
             absl::StrCat(path, " and ", other.path(), " belong to the same node: give one recording for each node"));
       }
     }
-    members.push_back(*std::move(member));
   }
   return members;
 }
@@ -53,7 +62,7 @@ absl::StatusOr<std::vector<sim::Member>> OpenMembers(const std::vector<std::stri
 // a step cannot be reproduced, or if a recording lacks the member's earlier steps. `starts` holds, for each member, the
 // initial states of its remaining restarts.
 void Replay(std::vector<sim::Member>& members, std::vector<std::deque<State>> starts, StepWriter& writer) {
-  sim::Order order(members);
+  sim::Order order(members, sim::Order::kRoughMicros);
   std::vector<bool> is_running(members.size());
   while (const std::optional<size_t> at = order.Next()) {
     sim::Member& member = members[*at];

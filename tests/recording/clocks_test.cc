@@ -13,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "runtime/timing/recorded_notes.h"
 #include "sim/incident/answers.h"
 #include "sim/incident/collapse.h"
 #include "sim/incident/story.h"
@@ -20,6 +21,7 @@
 #include "sim/swarm.h"
 #include "tests/recording/faulted_run.h"
 #include "tests/recording/recorded_run.h"
+#include "traces/frame.h"
 #include "traces/recording_reader.h"
 
 namespace lockstep::sim {
@@ -195,7 +197,84 @@ TEST(ClocksTest, AMonotonicClockThatMisbehavesCausesNoFalseStoryOrVerdict) {
     EXPECT_EQ(story.diagnosis().causes().size(), kind == kStops ? 1u : 0u) << story.headline().cause;
     for (const Trouble& cause : story.diagnosis().causes())
       EXPECT_TRUE(cause.kind == TroubleKind::kPaused && cause.member.number == member) << TroubleText(cause, {});
+    const std::vector<ClockFinding>& clocks = story.background().clocks;
+    const auto count = [&](ClockFinding::Kind wanted) {
+      return std::ranges::count_if(clocks, [&](const ClockFinding& finding) {
+        return finding.kind == wanted && finding.member.number == member;
+      });
+    };
+    EXPECT_EQ(count(ClockFinding::Kind::kJump), kind == kJumps ? 1 : 0);
+    EXPECT_EQ(count(ClockFinding::Kind::kStandstill), kind == kStops ? 1 : 0);
   }
+}
+
+TEST(ClocksTest, AWrongRateIsASkewAndNoSeriesOfJumps) {
+  for (const int64_t ppm : {80'000, -80'000}) {
+    const Scenario scenario = ShortScenario(1);
+    Ticker ticker(scenario, [&](uint32_t number, WrongClocks& clocks) {
+      clocks = {.drift_ppm = number == 2 ? ppm : 0, .uptime_micros = clocks.uptime_micros};
+    });
+    ASSERT_EQ(RunWithFault(scenario, {}, ticker), "");
+    const std::vector<ClockFinding> clocks = StoryOf(ticker.Save()).background().clocks;
+    ASSERT_EQ(clocks.size(), 1u);
+    EXPECT_TRUE(clocks[0].kind == ClockFinding::Kind::kSkew && clocks[0].member.number == 2 && clocks[0].varies);
+    EXPECT_NEAR(clocks[0].micros, 20 * ppm, 400'000);
+  }
+}
+
+TEST(ClocksTest, ASkewBeginsWhenTheClocksPart) {
+  const Scenario scenario = ShortScenario(1);
+  Ticker ticker(scenario, [](uint32_t number, WrongClocks& clocks) {
+    clocks = {.jump_at_micros = 4 * kTimeout + 2 * kTimeout * number,
+              .jump_micros = -30 * kTimeout,
+              .uptime_micros = clocks.uptime_micros};
+  });
+  ASSERT_EQ(RunWithFault(scenario, {}, ticker), "");
+  const std::vector<ClockFinding> clocks = StoryOf(ticker.Save()).background().clocks;
+  const auto jump = std::ranges::find(clocks, ClockFinding::Kind::kJump, &ClockFinding::kind);
+  ASSERT_NE(jump, clocks.end());
+  EXPECT_GT(clocks.size(), 3u);
+  EXPECT_NEAR(clocks.front().from_micros, jump->from_micros, 1.5 * kTimeout);
+}
+
+TEST(ClocksTest, ADowntimeThatNoClockMeasuredHasNoLengthAndCutsNoLink) {
+  for (uint64_t seed = 1; seed <= 16; ++seed) {
+    SCOPED_TRACE(seed);
+    const Scenario scenario = ShortScenario(seed);
+    const bool is_set_back = seed > 4;
+    Ticker ticker(scenario, [&](uint32_t number, WrongClocks& clocks) {
+      clocks.jump_at_micros = 7 * kTimeout;
+      clocks.jump_micros = is_set_back ? -100 * kTimeout * number : 0;
+    });
+    const LongFault blackout{
+        .kind = TroubleKind::kDown, .server = 1, .from = 5 * kTimeout, .until = 10 * kTimeout, .is_blackout = true};
+    ASSERT_EQ(RunWithFault(scenario, blackout, ticker), "");
+    const std::vector<std::string> all = ticker.Save();
+    EXPECT_EQ(Checked(all).totals.contradictions, 0u);
+    for (const std::vector<std::string>& paths : {all, {all.front()}}) {
+      const Story story = StoryOf(paths);
+      EXPECT_EQ(story.diagnosis().causes().size(), paths.size()) << story.headline().cause;
+      for (const Trouble& cause : story.diagnosis().causes())
+        EXPECT_TRUE(cause.kind == TroubleKind::kDown && cause.is_length_unknown == is_set_back)
+            << TroubleText(cause, {});
+      EXPECT_EQ(absl::StrContains(story.headline().impact, "no leader for an unknown time"), is_set_back);
+      // All were down together.
+      for (const Trouble& cause : story.diagnosis().causes())
+        EXPECT_GE(cause.period.until_micros, story.diagnosis().causes().back().period.from_micros);
+    }
+  }
+}
+
+TEST(ClocksTest, TheDateIsThatOfMostReadingsInAllProcesses) {
+  const Scenario scenario = QuietScenario(1);
+  // The clock is right for 10 s before the restart and for 12 s after it, and then shows a day less for 18 s.
+  Ticker ticker(scenario, [](uint32_t, WrongClocks& clocks) {
+    clocks = {
+        .jump_at_micros = 24 * kTimeout, .jump_micros = -86'400 * kTimeout, .uptime_micros = clocks.uptime_micros};
+  });
+  ASSERT_EQ(RunWithFault(scenario, {TroubleKind::kDown, 1, 0, 10 * kTimeout, 12 * kTimeout}, ticker), "");
+  EXPECT_NEAR(StoryOf({ticker.Save().front()}).diagnosis().end_micros(), RecordedRun::kEpochMicros + 42 * kTimeout,
+              kTimeout);
 }
 
 TEST(ClocksTest, SavesAreMergedInTheirTrueOrderAfterAClockWasSetBack) {
@@ -239,6 +318,45 @@ TEST(EarlyEndTest, ARecordingThatEndsWhileItsMemberRunsSaysSoAndIsNoCrash) {
         absl::StrContains(story.headline().cause, "The recording of member " + std::to_string(member) + " ends early"));
     EXPECT_TRUE(story.outages().empty() && story.diagnosis().causes().empty()) << story.headline().cause;
   }
+}
+
+TEST(EarlyEndTest, ASilentMemberThatWasSeenRunningIsNotCalledDown) {
+  const Scenario scenario = ShortScenario(1);
+  Ticker ticker(scenario);
+  ASSERT_EQ(RunWithFault(scenario, {TroubleKind::kDown, 1, 0, 8 * kTimeout, INT64_MAX}, ticker), "");
+  const std::vector<std::string> paths = ticker.Save();
+  EXPECT_EQ(StoryOf(paths).diagnosis().causes().at(0).kind, TroubleKind::kUnreachable);
+  traces::proto::Record note;
+  note.mutable_note()->set_words(std::string(runtime::kStuckNote));
+  std::string bytes;
+  ASSERT_TRUE(traces::AppendFrame(note, &bytes).ok());
+  std::ofstream(traces::RecordingFiles(paths[0])->back(), std::ios::binary | std::ios::app) << bytes;
+  const std::vector<Trouble> causes = StoryOf(paths).diagnosis().causes();
+  ASSERT_EQ(causes.size(), 1u);
+  EXPECT_EQ(causes[0].kind, TroubleKind::kDiskError);
+}
+
+TEST(GapTest, AFullDiskExplainsTheSilenceOfItsOwnMemberOnly) {
+  runtime::Episode period(kTimeout);
+  period.Add(kTimeout, 10 * kTimeout);
+  const std::vector<Trouble> causes = FindCauses({{TroubleKind::kDiskError, NodeId{1}, {}, period},
+                                                  {TroubleKind::kUnreachable, NodeId{1}, {}, period},
+                                                  {TroubleKind::kUnreachable, NodeId{2}, {}, period}},
+                                                 kTimeout);
+  ASSERT_EQ(causes.size(), 2u);
+  for (const Trouble& cause : causes) EXPECT_EQ(cause.kind == TroubleKind::kDiskError, cause.member.number == 1);
+}
+
+TEST(GapTest, AGapInTheLeadersRecordingIsNoStall) {
+  const Scenario scenario = ShortScenario(1);
+  Ticker ticker(scenario, nullptr, /*bytes_max=*/100'000);
+  ASSERT_EQ(RunWithFault(scenario, {}, ticker), "");
+  const std::vector<std::string> paths = ticker.Save();
+  const std::vector<std::string> files = traces::RecordingFiles(paths[ticker.leader - 1]).value();
+  for (size_t at = 1; at + 1 < files.size(); ++at) std::filesystem::remove(files[at]);
+  const Story story = StoryOf(paths);
+  EXPECT_GT(story.diagnosis().gap_micros(), 2 * kTimeout);
+  EXPECT_TRUE(story.diagnosis().causes().empty()) << story.headline().cause;
 }
 
 // Returns the collapse in 30 s of 1,000 requests per second, of which the middle ten have other figures.

@@ -29,7 +29,10 @@ class ClusterWithFault final : public Cluster {
     if (fault_.kind == TroubleKind::kThrottled) return Throttle(is_on);
     if (std::exchange(is_on_, is_on) == is_on) return;
     Server& server = servers()[fault_.server - 1];
-    if (fault_.kind == TroubleKind::kDown) is_on ? server.Crash() : server.Start();
+    for (uint32_t number = 1; number <= world_.scenario.servers; ++number) {
+      if (fault_.kind == TroubleKind::kDown && (fault_.is_blackout || number == fault_.server))
+        is_on ? servers()[number - 1].Crash() : servers()[number - 1].Start();
+    }
     if (fault_.kind == TroubleKind::kPaused) is_on ? server.Pause() : server.Resume();
     if (fault_.kind == TroubleKind::kLostLink)
       wires().Cut(is_on ? LinkSet::Both(Only(fault_.server), fault_.peers) : LinkSet(), 0, 0);

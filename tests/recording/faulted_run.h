@@ -22,6 +22,7 @@ struct LongFault {
   int64_t from = 0;
   int64_t until = 0;
   int64_t cycle = 0;  // A throttled server runs for one in this many fault intervals.
+  bool is_blackout = false;  // All servers are down, and not only `server`.
 };
 
 Scenario QuietScenario(uint64_t seed);
