@@ -1358,8 +1358,9 @@ lockstep_library(lockstep.spec.linearizability.format.format
     cell_texts.cc csv.cc durations.cc edn.cc etcd_report.cc event.cc event_order.cc event_time.cc field_map.cc
     field_roles.cc history_file.cc ignored_input.cc infer.cc infer_layout.cc infer_outcomes.cc infer_values.cc
     initial_value.cc interval_record.cc intervals.cc jepsen_log.cc json.cc map_formats.cc numbers.cc outcome_roles.cc
-    output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc record_list.cc record_table.cc
-    role_inference.cc settings.cc source.cc unused_fields.cc utf8.cc value_reader.cc write.cc
+    output.cc packed_text.cc protobuf.cc read.cc reading_table.cc record_conventions.cc record_list.cc
+    record_outcome.cc record_table.cc record_times.cc role_inference.cc settings.cc source.cc unused_fields.cc utf8.cc
+    value_reader.cc write.cc
   PARTS 2
   LINKS absl::cleanup absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::status absl::statusor
     absl::strings absl::time lockstep.spec.linearizability.format.history_proto
