@@ -403,7 +403,7 @@ TEST(CheckFileTest, NoNameKeepsAFieldFromBeingTheKey) {
         {records("a", "1"), 3},
         {records("b", "2"), 0},
         {records("b", "1"), 1},
-        {records("a", "2", ",'key':'k'"), 0},
+        {records("a", "2", ",'key':'k'"), name == "index" || name == "ns" ? 3 : 0},
         {events, 3, "--map key=" + name},
         {events, 3, "--map key=" + name, "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\n"},
     });
@@ -579,7 +579,7 @@ TEST(CheckFileTest, RefusalsProposeAMap) {
       {Json("{'t0':1,'t1':2,'do':{'verb':'put'}}"), 2, "--map client=FIELD,call=FIELD,return=FIELD,op=do.verb,"},
       {Flat({"'op':1,'value':1"}), 2, "--map read=0,write=1"},
       {Json("{'initial':5,'ops':[" + records + "]}"), 2, "--initial"},
-      {Json("{'a':[" + records + "],'b':[" + records + "]}"), 2, "--ignore-field=b"},
+      {Json("{'a':[" + records + "],'b':[" + records + "]}"), 2, "--join"},
   });
   for (const char* map : {"", "key", "colour=x", "key=FIELD", "key=a,key=b", "ok=1,fail=1", "read=0,write=0"})
     EXPECT_FALSE(format::FieldMap().Add(map).ok());

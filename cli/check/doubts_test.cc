@@ -200,5 +200,55 @@ TEST(DoubtsTest, ServersThatSeeOnlyTheirOwnWritesAreNoKeys) {
   EXPECT_EQ(StatusOf({InTurn(records)}), 3);
 }
 
+// Returns records that write to two tables, and then read both. The store keeps them apart unless it `is_confused`.
+std::string TwoTables(const std::string& field, const std::string& key, bool is_confused) {
+  std::vector<std::string> records;
+  for (int i = 0; i < 40; ++i) {
+    const bool writes = i % 4 < 2;
+    const int written_by = writes ? i : is_confused ? (i - 2) | 1 : i - 2;
+    records.push_back(absl::StrCat(key, "'", field, "':'t", i % 2, "','client':0,'op':'", writes ? "put" : "get",
+                                   "','value':", 1 + written_by));
+  }
+  return InTurn(records);
+}
+
+TEST(DoubtsTest, AStoreThatConfusesTablesOrKeysDoesNotPass) {
+  for (const char* field : {"table", "ns", "index", "tenant_id"}) {
+    EXPECT_EQ(StatusOf({TwoTables(field, "'key':'a',", false)}), 0) << field;
+    const std::string confused = TwoTables(field, "'key':'a',", true), option = absl::StrCat("scope=", field);
+    const Printed printed = CheckTexts({confused});
+    EXPECT_EQ(printed.status, 3) << field;
+    EXPECT_THAT(printed.text, HasSubstr("pass --map " + option));
+    EXPECT_EQ(StatusOf({confused}, {"--map=" + option}), 1) << field;
+  }
+  EXPECT_EQ(StatusOf({TwoTables("shelf", "'key':'a',", true)}), 3);
+  EXPECT_EQ(StatusOf({TwoTables("shelf", "", true)}), 3);
+  EXPECT_EQ(StatusOf({TwoTables("replica", "'key':'a',", true)}), 0);
+  EXPECT_EQ(StatusOf({TwoTables("replica", "'key':'a',", false)}), 1);
+}
+
+TEST(DoubtsTest, ARefusalIsNoSuccess) {
+  const auto run = [](const std::string& status) {
+    const std::string other = ",'status':" + status;
+    return InTurn({"'op':'put','value':4,'status':'ok'", "'op':'put','value':5" + other, "'op':'get'" + other,
+                   "'op':'get','value':4,'status':'ok'"});
+  };
+  for (const char* status : {"'refused'", "'BUSY'", "429"}) EXPECT_EQ(StatusOf({run(status)}), 0) << status;
+  EXPECT_THAT(CheckTexts({run("'shed'")}).text, HasSubstr("pass --map fail=shed"));
+}
+
+TEST(DoubtsTest, NoAdviceDropsAClient) {
+  const Printed printed = CheckTexts(
+      {absl::StrCat("{'c1':[", At(5, "'op':'get','value':4"), "],'c2':[", At(1, "'op':'put','value':4"), "]}")});
+  EXPECT_EQ(printed.status, 2);
+  EXPECT_THAT(printed.text, testing::AllOf(HasSubstr("--join"), Not(HasSubstr("--ignore-field"))));
+}
+
+TEST(CellsTest, AHeaderMayHaveUnitsInBrackets) {
+  const std::string rows = "Start (s),Duration [ms],Op,Value\n1,500,put,4\n2,@,put,5\n3,500,get,4\n";
+  EXPECT_EQ(StatusOf({absl::StrReplaceAll(rows, {{"@", "1500"}})}), 0);
+  EXPECT_EQ(StatusOf({absl::StrReplaceAll(rows, {{"@", "500"}})}), 1);
+}
+
 }  // namespace
 }  // namespace lockstep::cli

@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "spec/linearizability/format/field_roles.h"
+#include "spec/linearizability/format/reading_table.h"
 #include "spec/linearizability/one_line.h"
 #include "spec/linearizability/report/basis.h"
 
@@ -23,6 +25,14 @@ using linearizability::format::Reading;
 bool CanOverturn(Reading::Overturns overturns, Verdict verdict) {
   return overturns != Reading::Overturns::kNeither &&
          overturns != (verdict == Verdict::kLinearizable ? Reading::Overturns::kViolation : Reading::Overturns::kPass);
+}
+
+// Returns true if the reading makes a field that is named like a table a part of the key.
+bool AddsNamedScope(const Reading& reading) {
+  return std::ranges::any_of(reading.other.map.paths, [&](const auto& entry) {
+    return entry.first == "scope" && linearizability::format::IsScopeName(entry.second) &&
+           reading.other_option == linearizability::format::MapOption("scope=" + entry.second);
+  });
 }
 
 Objection FromCaveats(Verdict verdict, const Doubts& doubts) {
@@ -80,7 +90,10 @@ std::vector<std::string> OptionsFor(const std::string& option, Verdict verdict, 
     if (reading.overturns == Reading::Overturns::kNeither || ++judged > kJudgedMax) {
       ranked.emplace(Rank{true, SIZE_MAX, true, true}, std::pair(reading.other_option, false));
     } else if (const absl::StatusOr<Judgement> other = doubts.judge(reading); other.ok()) {
-      offer(reading.other_option, other->verdict, other->fit, reading.is_likely, other->readings);
+      // Results that nobody wrote in their table are what a store that confuses its tables returns.
+      const bool is_scope = AddsNamedScope(reading);
+      offer(reading.other_option, other->verdict, {other->fit.is_vacuous, is_scope ? 0 : other->fit.unwritten},
+            reading.is_likely || is_scope, other->readings);
     }
   }
   std::vector<std::string> options;

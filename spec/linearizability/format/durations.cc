@@ -96,6 +96,7 @@ std::vector<double> PlausibleScales(const std::vector<Sample>& samples) {
 }  // namespace
 
 double UnitInName(std::string_view name) {
+  if (name.ends_with(')') || name.ends_with(']')) name.remove_suffix(1);
   size_t last_word = 0;
   for (size_t i = 1; i < name.size(); ++i) {
     if (!absl::ascii_isalpha(name[i - 1]) || (absl::ascii_islower(name[i - 1]) && absl::ascii_isupper(name[i])))

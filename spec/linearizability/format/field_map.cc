@@ -11,6 +11,7 @@
 #include "spec/linearizability/format/event.h"
 #include "spec/linearizability/format/ignored_input.h"
 #include "spec/linearizability/format/numbers.h"
+#include "spec/linearizability/format/reading_table.h"
 #include "spec/linearizability/format/value_reader.h"
 #include "spec/linearizability/one_line.h"
 
@@ -38,6 +39,12 @@ bool MatchesPattern(std::string_view pattern, std::string_view text) {
 }
 
 bool IsTimeSuffix(std::string_view suffix) {
+  // A spreadsheet's header puts the unit in brackets.
+  if (suffix.ends_with(')') || suffix.ends_with(']')) {
+    const size_t open = suffix.find_first_of("([");
+    return open != std::string_view::npos && IsTimeSuffix(suffix.substr(0, open)) &&
+           IsTimeSuffix(suffix.substr(open + 1, suffix.size() - open - 2));
+  }
   for (const std::string_view word : {"timestamp", "time", "ts", "at", "unix", "mono"}) {
     if (suffix.starts_with(word)) suffix.remove_prefix(word.size());
   }
@@ -258,7 +265,7 @@ absl::Status WithMapHint(const absl::Status& error, const Data& data,
   }
   const auto append_path = [](std::string* text, const auto& path) { *text += OneLine(path.first); };
   return {error.code(), absl::StrCat(error.message(), "\n  fields seen: ", absl::StrJoin(paths, ", ", append_path),
-                                     "\n  to name them, start from --map ", absl::StrJoin(entries, ","),
+                                     "\n  to name them, start from ", MapOption(absl::StrJoin(entries, ",")),
                                      " and fill in or remove each FIELD")};
 }
 

@@ -40,7 +40,7 @@ Hint HintOf(std::string_view name) {
   if (IsOneOf(plain, {"id", "index", "opid", "operationid", "requestid", "reqid", "traceid", "seq"}))
     return Hint::kSerial;
   if (IsOneOf(plain, {"node", "nodeid", "server", "serverid", "endpoint", "host", "leader", "term", "thread", "debug",
-                      "comment"}))
+                      "comment", "replica", "replicaid", "member", "peer"}))
     return Hint::kRemark;
   const bool is_measure = IsOneOf(InSmallLetters(name.substr(last_word)), {"time", "timestamp", "ts", "at", "ns", "us",
                                                                            "ms", "latency", "duration", "elapsed"});
@@ -225,7 +225,10 @@ class Proposer {
         requests.texts.size() > 1 || field_.has_outcome_words ||
         (field_.set_on_reads.count + field_.set_on_others.count != 0 && requests.count < totals_.operations);
     if (requests.count == 0 || !is_widespread || !varies || field_.has_flags) return;
-    if (field_.hint == Hint::kClient || (field_.hint == Hint::kMeasure && !field_.has_words)) return;
+    // The values show whether a name such as "ns" or "index" means a namespace.
+    const bool has_few_values = !requests.is_full() && 4 * requests.texts.size() <= requests.count;
+    const Hint hint = IsScopeName(path_) && (field_.has_words || has_few_values) ? Hint::kNone : field_.hint;
+    if (hint == Hint::kClient || (hint == Hint::kMeasure && !field_.has_words)) return;
     // A field that differs in every record names the record.
     if (!field_.repeats && (requests.count >= totals_.operations || field_.hint == Hint::kSerial || requests.is_full()))
       return;
@@ -233,7 +236,7 @@ class Proposer {
     if (field_.repeats && totals_.with_client == 0 && !field_.has_collections &&
         (field_.hint == Hint::kNone || totals_.transactions != 0))
       Propose("the client", {{"client", path_}});
-    if (has_keys && field_.hint != Hint::kNone) return;
+    if (has_keys && hint != Hint::kNone) return;
     if (field_.has_collections || options_.independent || !IsFree(has_keys ? "scope" : "key")) {
       Withhold("may be a key, or a part of one; move it to the field \"key\" if so", Reading::Overturns::kEither);
     } else {
@@ -338,6 +341,15 @@ Proposer::Values ValuesOf(const History& history) {
 }  // namespace
 
 bool IsBookkeepingName(std::string_view name) { return HintOf(name) != Hint::kNone; }
+
+bool IsScopeName(std::string_view path) {
+  std::string name = Normalized(path.substr(path.rfind('.') + 1));
+  for (const std::string_view suffix : {"name", "id"}) {
+    if (name.ends_with(suffix)) name.resize(name.size() - suffix.size());
+  }
+  return IsOneOf(name, {"table", "namespace", "ns", "keyspace", "space", "database", "db", "schema", "bucket",
+                        "collection", "index", "tenant", "columnfamily", "cf"});
+}
 
 FieldRoles::FieldRoles(const ReadOptions& options) : options_(options) {}
 FieldRoles::~FieldRoles() = default;

@@ -21,6 +21,8 @@ namespace lockstep::linearizability::format {
 
 // Returns true if a field's name suggests a server, a client, the number of a request or a measurement.
 bool IsBookkeepingName(std::string_view name);
+// Returns true if the last name in a field's path suggests a table or a namespace.
+bool IsScopeName(std::string_view path);
 
 class FieldRoles {
  public:

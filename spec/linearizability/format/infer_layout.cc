@@ -242,7 +242,11 @@ MapEntries InferPairs(const RecordTable& table) {
 
 std::vector<MapEntries> InferTimes(const RecordTable& table) {
   constexpr size_t kChoicesMax = 4;
-  const bool has_call = !IsUnused(table.call), has_end = !IsUnused(table.end);
+  const bool has_call = !IsUnused(table.call);
+  // A field such as "ret" may be the result. It is no end if most writes lack it.
+  const bool has_end = !IsUnused(table.end) && (has_call || 2 * table.Count([&](size_t row) {
+    return table.Writes(row) && IsNumeric(table.end[row]);
+  }) >= table.Count([&](size_t row) { return table.Writes(row); }));
   if (has_call && (has_end || !IsUnused(table.duration))) return {};
   using Candidates = std::vector<std::pair<std::string, const Column*>>;
   Candidates rest;

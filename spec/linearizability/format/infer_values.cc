@@ -2,13 +2,16 @@
 // its key, and hardly does so if some other field is taken for the value, the key or the function.
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "spec/linearizability/format/field_roles.h"
 #include "spec/linearizability/format/outcome_roles.h"
 #include "spec/linearizability/format/role_inference.h"
@@ -74,23 +77,42 @@ std::vector<const Column*> PossibleKeys(const RecordTable& table, size_t writes)
   return keys;
 }
 
-// Returns true if operations overlap, but never two with the same value in `column`.
-bool IsSequentialBy(const RecordTable& table, const Column& column) {
-  Rows rows = RowsWhere(table, [&](size_t row) {
-    return table.call[row] && table.call[row]->number && table.end[row] && table.end[row]->number &&
-           *table.end[row]->number < 4e18L;
-  });
-  std::ranges::sort(rows, {}, [&](size_t row) { return *table.call[row]->number; });
+// Returns how many operations overlap the one before them, or 0 if two with the same value in `column` overlap. If
+// `scale` is not 0, an operation reaches from its one time for its duration times `scale`, which may be negative.
+size_t OverlapsAcross(const RecordTable& table, const Column& column, long double scale) {
+  std::vector<std::tuple<long double, long double, size_t>> intervals;
+  for (size_t row = 0; row < table.size(); ++row) {
+    const TableCell *call = table.call[row], *other = scale == 0 ? table.end[row] : table.duration[row];
+    if (!call || !call->number || !other) continue;
+    long double number = other->number.value_or(HUGE_VALL);
+    if (absl::Duration length; scale != 0 && !other->number && absl::ParseDuration(other->text, &length))
+      number = absl::ToDoubleSeconds(length);
+    if (number >= 4e18L) continue;
+    const long double time = *call->number, end = scale == 0 ? number : time + number * scale;
+    intervals.emplace_back(scale < 0 ? end : time, scale < 0 ? time : end, row);
+  }
+  std::ranges::sort(intervals);
   std::map<const TableCell*, long double> ends;
   size_t overlaps = 0;
-  for (size_t i = 0; i < rows.size(); ++i) {
-    const long double begin = *table.call[rows[i]]->number;
-    const auto [end, is_first] = ends.try_emplace(column[rows[i]]);
-    if (!is_first && end->second > begin) return false;
-    end->second = *table.end[rows[i]]->number;
-    overlaps += i != 0 && *table.end[rows[i - 1]]->number > begin;
+  for (size_t i = 0; i < intervals.size(); ++i) {
+    const auto [begin, end, row] = intervals[i];
+    const auto [last, is_first] = ends.try_emplace(column[row]);
+    if (!is_first && last->second > begin) return 0;
+    last->second = end;
+    overlaps += i != 0 && std::get<1>(intervals[i - 1]) > begin;
   }
-  return overlaps >= 8;
+  return overlaps;
+}
+
+// Returns true if operations overlap, but never two with the same value in `column`.
+bool IsSequentialBy(const RecordTable& table, const Column& column) {
+  if (!IsUnused(table.end)) return OverlapsAcross(table, column, 0) >= 8;
+  // The unit and the direction of a duration are open. A unit that is too small leaves only a few overlaps.
+  for (const long double scale : {1e-9L, 1e-6L, 1e-3L, 1.0L, 1e3L, 1e6L, 1e9L}) {
+    if (std::max(OverlapsAcross(table, column, scale), OverlapsAcross(table, column, -scale)) >= 8 + table.size() / 8)
+      return true;
+  }
+  return false;
 }
 
 // Returns true if the field only repeats the function in other words, as the message of a log does.
@@ -109,6 +131,16 @@ bool FollowsFunction(const RecordTable& table, const Column& column) {
 bool IsNoStatus(const Column& column, const Rows& results) {
   const size_t beside_results = ValuesIn(column, results).size();
   return beside_results > 2 || (beside_results == 2 && CountDistinct(column) == 2);
+}
+
+// Returns true if a field divides the registers: `apart` results need that, and only `mixed` ones contradict it.
+bool Separates(size_t mixed, size_t apart) { return apart >= 3 && mixed <= (apart + 12) / 20; }
+
+// Returns true if the field is named like a server, a request's number or a measurement, and not like a namespace.
+bool IsBookkeeping(const std::string& path, const Column& column) {
+  return IsBookkeepingName(path.substr(path.rfind('.') + 1)) &&
+         !(IsScopeName(path) &&
+           std::ranges::none_of(column, [](const TableCell* cell) { return cell && cell->number; }));
 }
 
 }  // namespace
@@ -164,8 +196,10 @@ MapEntries InferValues(const RecordTable& table) {
   };
   NamedColumns rest;
   for (const auto& [path, column] : table.rest) {
-    if (std::ranges::none_of(column, IsFlag) && !IsBookkeepingName(path.substr(path.rfind('.') + 1)))
-      rest.emplace_back(path, &column);
+    // The field of a read's result may also have the flag of a cas.
+    const size_t flags =
+        table.Count([&, &cells = column](size_t row) { return IsFlag(cells[row]) && !table.Exchanges(row); });
+    if (flags == 0 && !IsBookkeepingName(path.substr(path.rfind('.') + 1))) rest.emplace_back(path, &column);
   }
   Best best;
   std::vector<MapEntries> exclusive;
@@ -244,17 +278,17 @@ MapEntries InferKeys(const RecordTable& table) {
   NamedColumns candidates, keys;
   for (const auto& [path, column] : table.rest) {
     const size_t distinct = CountDistinct(column), given = std::ranges::count_if(column, IsGiven);
-    const bool is_bookkeeping = IsBookkeepingName(path.substr(path.rfind('.') + 1));
+    const bool is_bookkeeping = IsBookkeeping(path, column);
     if (distinct < 2 || distinct == given || 2 * given < table.size() || (has_key && is_bookkeeping)) continue;
     candidates.emplace_back(path, &column);
     // A store whose servers or clients see only their own writes looks as if they were keys.
     if (has_key || is_bookkeeping || given < table.size() || IsSequentialBy(table, column)) continue;
     const auto [mixed, apart] =
         compare(Recency(table, {&table.argument, &table.key}), Recency(table, {&table.argument, &column}));
-    if (apart >= 3 && mixed <= (apart + 12) / 20) keys.emplace_back(path, &column);
+    if (Separates(mixed, apart)) keys.emplace_back(path, &column);
   }
   if (keys.size() > 1) return {};
-  MapEntries entries;
+  MapEntries entries, scopes;
   if (!keys.empty()) entries.push_back("key=" + keys[0].first);
   const Column* key = keys.empty() ? &table.key : keys[0].second;
   const Recency whole(table, {&table.argument, key});
@@ -262,18 +296,27 @@ MapEntries InferKeys(const RecordTable& table) {
   for (const auto& [path, column] : candidates) {
     if (column == key) continue;
     const auto [crossing, apart] = compare(whole, Recency(table, {&table.argument, key, column}));
+    if (!IsUnused(*key) && IsScopeName(path) && !IsBookkeeping(path, *column) &&
+        std::ranges::all_of(*column, IsGiven) && Separates(crossing, apart) && !IsSequentialBy(table, *column)) {
+      scopes.push_back("scope=" + path);
+      continue;
+    }
     // Few reads can cross between the values of a field that nearly always has the same one.
     std::map<const TableCell*, size_t> counts;
     size_t usual = 0;
     for (const size_t row : results) usual = std::max(usual, ++counts[(*column)[row]]);
     if (crossing < 3 || 3 * crossing < results.size() - usual || crossing < 4 * apart) continue;
-    if (!has_client && IsSequentialBy(table, *column) && 4 * CountDistinct(*column) <= table.size()) {
+    const bool has_groups = 4 * CountDistinct(*column) <= table.size();
+    // Reads also cross between the tables or the keys of a store that confuses them, so such a field stays in doubt.
+    const bool may_divide = has_groups && !IsBookkeeping(path, *column);
+    if (!has_client && has_groups && IsSequentialBy(table, *column)) {
       entries.push_back("client=" + path);
       has_client = true;
-    } else if (IsNoStatus(*column, results) || FollowsFunction(table, *column)) {
+    } else if ((!may_divide && IsNoStatus(*column, results)) || FollowsFunction(table, *column)) {
       entries.push_back("ignore=" + path.substr(path.rfind('.') + 1));
     }
   }
+  if (scopes.size() == 1) entries.push_back(scopes[0]);
   return entries;
 }
 

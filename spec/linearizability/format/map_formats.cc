@@ -115,7 +115,12 @@ absl::Status ReadJsonRecords(const Source& source, size_t begin, const ReadOptio
         if (data[key + 1].kind == Datum::Kind::kMap && !is_ignored) objects.push_back(key + 1);
         if (key < records && records < data[key + 1].next) continue;
         const bool is_initial = Normalized(name).starts_with("init") && data[key + 1].kind != Datum::Kind::kNil;
-        if (!is_ignored && (is_initial || Normalized(name) == "key" || HoldsOperations(data, key + 1, options))) {
+        if (!is_ignored && HoldsOperations(data, key + 1, options)) {
+          return source.ErrorAt(data[key].offset, "the field " + Quoted(name) +
+                                                      " may be part of the history; put all records of the run in one "
+                                                      "list, or each list in a file and pass --join");
+        }
+        if (!is_ignored && (is_initial || Normalized(name) == "key")) {
           return source.ErrorAt(data[key].offset,
                                 "the field " + Quoted(name) + " may be part of the history; " +
                                     (is_initial ? "give its value with --initial, and" : "move it into the records, or") +

@@ -71,6 +71,11 @@ std::string LettersOf(std::string_view text) {
   return letters;
 }
 
+// Returns true if a status says that the request was turned away, which is no success and tells nothing about its key.
+bool SaysRefusal(std::string_view text) {
+  return IsOneOf(LettersOf(text), {"refused", "rejected", "denied", "busy", "throttled", "overloaded", "429"});
+}
+
 // Sets the role of an error that is a known phrase.
 void InterpretMessage(OutcomeRole* role) {
   const std::string& kind = role->kind;
@@ -229,10 +234,11 @@ void OutcomeRoles::Finish(HistoryFile* file) const {
       file->doubts.push_back(std::move(reading));
       row.others.push_back(role + "=" + text);
     };
-    if (seen.may_be_ok) doubt("ok", "success");
-    if (seen.may_be_absent && !seen.ends_write) doubt("absent", "that nothing was found");
+    if (seen.may_be_ok && !SaysRefusal(kind)) doubt("ok", "success");
+    if (seen.may_be_absent && !seen.ends_write && !SaysRefusal(kind)) doubt("absent", "that nothing was found");
     if (seen.may_fail) doubt("fail", "a refusal");
-    if (seen.may_fail) file->doubts.back().is_likely = !seen.ends_write;
+    // Only an outcome that ends writes and no reads is as likely to be their way of saying "ok".
+    if (seen.may_fail) file->doubts.back().is_likely = !seen.ends_write || seen.may_be_absent;
     if (seen.may_fail && seen.may_refuse_cas && !options_.failed_cas && options_.functions == nullptr)
       file->doubts.back().other.failed_cas = Semantics::FailedCompareAndSet::kDropped;
     // A flag cannot tell a timeout from a refusal, and a program that never reports an unknown outcome may not either.
