@@ -35,6 +35,7 @@ usage: ./run prove                      check the proofs about the protocol and 
        ./run prove --break-proof[=ID,...]
                                         check that the bugs in tests/proof/proof_breakers.txt break the core's proof
        ./run prove --refute[=ID,...]    check that the bugs in tests/proof/refutations.txt falsify the core's theorems
+       ./run prove --renamed            check the core's proof after renaming all local variables
 
 Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
 EOF
@@ -212,7 +213,7 @@ main() {
       --planted) mapfile -t planted < <(safety_bugs) ;;
       --planted=?*) IFS=, read -ra planted <<<"${argument#*=}" ;;
       --branches) core_command=branches ;;
-      --translator-bugs | --break-proof | --refute) core_command="${argument#--}" ;;
+      --translator-bugs | --break-proof | --refute | --renamed) core_command="${argument#--}" ;;
       --translator-bugs=?* | --break-proof=?* | --refute=?*)
         IFS='=,' read -ra names <<<"${argument#--}"
         core_command="${names[0]}" names=("${names[@]:1}")
@@ -240,7 +241,7 @@ main() {
 
   build_proof
   if [[ -n $core_command ]]; then
-    if [[ ! $core_command =~ ^(break-proof|refute)$ ]]; then build_targets //tests/proof:core_steps; fi
+    if [[ ! $core_command =~ ^(break-proof|refute|renamed)$ ]]; then build_targets //tests/proof:core_steps; fi
     if [[ -n $seeds ]]; then
       names=("$seeds" "${first:=$SRANDOM}" "${stacks[@]}")
       echo "Again: ./run prove $* --start-seed=$first"

@@ -8,6 +8,7 @@
 #     prove_core.sh translator-bugs [NAME...]
 #     prove_core.sh break-proof [ID...]
 #     prove_core.sh refute [ID...]
+#     prove_core.sh renamed
 set -euo pipefail
 
 root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
@@ -25,7 +26,8 @@ die() {
   exit "$1"
 }
 
-coq() { coqc -q -R "$build/proof" Lockstep -R . Lockstep "$@"; }
+# Coq is faster if it collects its garbage less often.
+coq() { OCAMLRUNPARAM=s=32M,o=400 coqc -q -noglob -R "$build/proof" Lockstep -R . Lockstep "$@"; }
 
 # Copies what a translation and its proof depend on to the directory $1, where a caller may plant a bug.
 copy_sources() {
@@ -161,7 +163,7 @@ check_planted() {
     [[ $id != '#' && ($# -eq 0 || " $* " == *" $id "*) ]] || continue
     plant "$id"
     lemma=none
-    if ! rejected="$(compile CoreTheorems.v 2>errors)"; then
+    if ! rejected="$(compile Consequences.v 2>errors)"; then
       line="$(sed -En 's/^File .*, line ([0-9]+),.*/\1/p' errors | tail -n 1)"
       lemma="$(head -n "$line" "$rejected" | sed -En 's/^(#.*Instance|Lemma) (\w+).*/\2/p' | tail -n 1)"
     fi
@@ -173,6 +175,20 @@ check_planted() {
   [[ $tried -gt 0 && $unexpected -eq 0 ]]
 }
 
+# Checks the proof about a core whose local variables and parameters all have other names.
+check_renamed() {
+  local rejected
+  enter "$work"
+  copy_sources "$build/core-bug"
+  cd "$build/core-bug"
+  cp "$work/tree.json" .
+  sed -i '/self.variables.append/s/fresh(wish)/fresh(wish + "_renamed")/' tools/coq/frame.py
+  translate
+  grep -q '^Definition Step (state_renamed ' Core.v || die 2 'the translator has renamed nothing'
+  rejected="$(compile CoreTheorems.v)" || die 1 "$rejected depends on the name of a local variable"
+  echo 'The proof does not depend on the names of local variables.'
+}
+
 case "$1" in
   theorems) check_theorems ;;
   compare) enter "$work" && compare --host "${@:2}" ;;
@@ -180,5 +196,6 @@ case "$1" in
   translator-bugs) check_translator_bugs "${@:2}" ;;
   break-proof) check_planted "${@:2}" ;;
   refute) check_refutations "${@:2}" ;;
+  renamed) check_renamed ;;
   *) die 2 "unknown command $1" ;;
 esac

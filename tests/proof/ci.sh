@@ -67,7 +67,7 @@ check_case() {
 }
 
 check 'the proof' expect 0 '^15 theorems proved' ./run prove
-check 'the proof about the source' expect 0 '^8 theorems proved about the translation' ./run prove
+check 'the proof about the source' expect 0 '^13 theorems proved about the translation' ./run prove
 check 'a skipped proof fails' expect 1 'must not assume' prove_text 'Lemma unused : False. Admitted.'
 check 'a wrong proof fails' expect 1 'Coq rejects' prove_text 'Theorem wrong : 1 = 2. Proof. reflexivity. Qed.'
 check "an axiom of Coq's library fails" expect 1 'depends on the assumptions' prove_text \

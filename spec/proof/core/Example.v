@@ -1,6 +1,7 @@
 (* Runs of Host.v, which Coq computes. The first shows that the host allows what a cluster is for, and that the
-   translated core does it: two leaders in turn, a crash, an installed snapshot, and a joint change of the voters. *)
-From Lockstep Require Import Schedules Hazards.
+   translated core does it: two leaders in turn, a crash, an installed snapshot, a joint change of the voters, and a
+   read at a follower. *)
+From Lockstep Require Import CoreTheorems Schedules Hazards.
 Local Open Scope N_scope.
 
 Definition first_leader :=
@@ -27,10 +28,34 @@ Definition has_been_joint (n : N) := expect n (fun x =>
 
 Definition story :=
   first_leader ;; leads 1 1 ;; second_leader ;; leads 2 2 ;; catching_up ;; has_installed 1 4 ;;
-  change ;; has_been_joint 2 ;; has_applied 5 6.
+  change ;; has_been_joint 2 ;; has_applied 5 6 ;; read 5 10 ;; settle [1; 2; 4; 5].
 
 Example a_cluster_works : has_value (story (founded_by [1; 2; 3])) = true.
 Proof. vm_compute. reflexivity. Qed.
+
+(* That run meets the premises of the theorems, so they are about something. *)
+Example the_theorems_apply : exists founding c, run founding c /\ proposal_done c 2 1 /\ read_done c 10 6.
+Proof.
+  set (first := founded_by [1; 2; 3]).
+  set (is_current a := match a with Boot o _ _ _ => negb (Options_rules_revision o =? 0) | _ => true end).
+  set (result := replay is_current (scene first) (actions (content first (story first)))).
+  set (is_done i t id o := match effect_Outcome_kind o with effect_OutcomeKind_kDone => true | _ => false end &&
+    (effect_Outcome_index o =? i) && (effect_Outcome_term o =? t) && (effect_Outcome_request_id o =? id)).
+  set (reports c n i t id := existsb (is_done i t id) (outcomes (host_of (server_of c (node n))))).
+  assert (H : option_map (fun c => reports c 1 2 1 1 && reports c 5 6 0 10) result = Some true)
+    by (vm_compute; reflexivity).
+  assert (Hrun := replay_is_run current_rules is_current (scene first)). unfold result in H.
+  destruct (replay _ _ _) as [c|] eqn:Hc; [|discriminate H].
+  apply Hrun in Hc; [|now intros ? [] ?; try apply N.eqb_neq, negb_true_iff]. injection H as H.
+  assert (Hreports : forall n i t id, reports c n i t id = true -> exists m o,
+    In o (outcomes (host_of (server_of c m))) /\
+    effect_Outcome_kind o = effect_OutcomeKind_kDone /\ effect_Outcome_request_id o = id /\
+    effect_Outcome_index o = i /\ effect_Outcome_term o = t).
+  { intros n i t id (o & Hin & Ho)%existsb_exists. exists (node n), o. unfold is_done in Ho.
+    rewrite !andb_true_iff, !N.eqb_eq in Ho. now destruct (effect_Outcome_kind o). }
+  apply andb_prop in H as [(n & o & ? & ? & _ & ? & ?)%Hreports Hread%Hreports]. eexists _, c.
+  split; [split; [|eexists; exact Hc]; now repeat constructor|]. split; [now exists n, o | exact Hread].
+Qed.
 
 (* In the second run, node 3 learns of a commit while the term of that commit is not on its disk. If it applies the
    entry, and a snapshot gets to the disk first, a crash takes it back to an earlier term. It then takes a late message

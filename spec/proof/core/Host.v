@@ -134,7 +134,8 @@ Definition report (h : host) (e : Event) : option host :=
 (** * The cluster. A node that loses its disk comes back under a new NodeId. *)
 
 Record server := { running : option State; host_of : host }.
-Record cluster := { servers : list (NodeId * server); sent : list Message; snapshots : list full_log }.
+Record cluster :=
+  { servers : list (NodeId * server); sent : list Message; snapshots : list full_log; starts : list (NodeId * N) }.
 
 Definition new_server (c : Configuration) :=
   let l := Build_full_log c [] in
@@ -142,7 +143,7 @@ Definition new_server (c : Configuration) :=
 
 (* The [founders] start from the disk that Founding makes for [founding]. All other nodes start from an empty one. *)
 Definition new_cluster (founding : Configuration) (founders : list NodeId) :=
-  Build_cluster (map (fun n => (n, new_server founding)) founders) [] [].
+  Build_cluster (map (fun n => (n, new_server founding)) founders) [] [] [].
 
 Definition server_of (c : cluster) (n : NodeId) :=
   match find (fun s => NodeId_eqb (fst s) n) (servers c) with
@@ -155,7 +156,7 @@ Definition put_server (c : cluster) (n : NodeId) (x : option State) (h : host) :
   let waits m := is_queued (queue h) (fst m) in
   let s := Build_server x (with_writes h (disk h) (queue h) (filter waits (held h))) in
   Build_cluster ((n, s) :: filter (fun s => negb (NodeId_eqb (fst s) n)) (servers c))
-    (map snd (filter (fun m => negb (waits m)) (held h)) ++ sent c) (snapshots c).
+    (map snd (filter (fun m => negb (waits m)) (held h)) ++ sent c) (snapshots c) (starts c).
 
 Inductive host_action :=
 | Boot (options : Options) (start base bytes : N)
@@ -179,6 +180,8 @@ Definition act (c : cluster) (n : NodeId) (a : host_action) : option cluster :=
   let d := disk h in
   match running (server_of c n), a with
   | None, Boot options start base bytes =>
+      if existsb (fun s => NodeId_eqb (fst s) n && (snd s =? start)) (starts c) then None else
+      let c := Build_cluster (servers c) (sent c) (snapshots c) ((n, start) :: starts c) in
       match Start n options start (durable_state d base bytes) (mk_EffectSink []) with
       | Done (Some x, sink) => Some (put_server c n (Some x) (fold_left perform (EffectSink_effects_ sink) h))
       | _ => None
@@ -202,7 +205,7 @@ Definition act (c : cluster) (n : NodeId) (a : host_action) : option cluster :=
       | Some l =>
           let s := Build_full_log (origin old) l in
           let z := put_server c n (Some x) (with_disk h (with_snapshot d s)) in
-          Some (Build_cluster (servers z) (sent z) (s :: snapshots z))
+          Some (Build_cluster (servers z) (sent z) (s :: snapshots z) (starts z))
       | None => None
       end
   | Some x, StoreInstallation position empties_log =>  (* It may fail after the snapshot is stored. *)
@@ -231,3 +234,8 @@ Definition applied (c : cluster) (n : NodeId) (i : N) (e : option full_entry) :=
 Definition proposal_done (c : cluster) (i t : N) := exists n o,
   In o (outcomes (host_of (server_of c n))) /\ effect_Outcome_kind o = effect_OutcomeKind_kDone /\
   effect_Outcome_index o = i /\ effect_Outcome_term o = t /\ t <> 0.
+
+(* Some node has reported that the read with this id is done, and that its state is fresh if it includes index i. *)
+Definition read_done (c : cluster) (id i : N) := exists n o,
+  In o (outcomes (host_of (server_of c n))) /\ effect_Outcome_kind o = effect_OutcomeKind_kDone /\
+  effect_Outcome_request_id o = id /\ effect_Outcome_index o = i /\ effect_Outcome_term o = 0.

@@ -115,7 +115,8 @@ Proof.
   assert (Hbelow : p << k \/ k << p -> p << tl k).
   { intros [Hpk|]; [|exfalso; chain]. destruct k; [assumption|]. destruct (prefix_of_cons _ _ _ Hpk) as [->|]; tauto. }
   destruct (le_lt_dec u t).
-  { left. apply Hbelow, (offered_comparable H N t); auto. exists u. repeat split; auto. intros w ? ? ?. apply Hlater. lia. }
+  { left. apply Hbelow, (offered_comparable H N t); auto. exists u. repeat split; auto. intros w ? ? ?.
+    apply Hlater. lia. }
   destruct (prefix_decidable p (leader_log H u)); [eauto using prefix_comparable | right].
   destruct (elected H u) as [[n start]|] eqn:Helected.
   - pose proof (start_kept _ _ _ _ _ _ (all_elections _ _ _ I _ _ _ Helected)).

@@ -156,7 +156,8 @@ Proof.
   exists ak', vs'. split; [replicas; apply Stay|]. destruct Hsound' as [Hok _]. changed_clauses Hok.
   - apply prefix_with_max; [easy|]. exists k. tauto.
   - apply prefix_with_max; [easy|]. destruct (has_had_leader _ _) eqn:Hled; [|now apply prefix_with_zero].
-    apply existsb_exists in Hled as (e & [He _]%(proj1 (Forall_forall _ _) (all_decisions _ _ _ _ R)) & Hterm%Nat.eqb_eq).
+    apply existsb_exists in Hled
+      as (e & [He _]%(proj1 (Forall_forall _ _) (all_decisions _ _ _ _ R)) & Hterm%Nat.eqb_eq).
     rewrite Hterm in He. exists k. intuition eauto.
   - now destruct (installing x).
 Qed.

@@ -4,28 +4,55 @@ From Lockstep Require Export Specs.
 Section Code.
 Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 
-#[export] Instance finish_spec : Spec Finish (forall c id kind reason, wp (Finish c id kind reason) (is_inert c)).
-Proof. start. run. Qed.
+#[export] Instance finish_spec : Spec Finish
+  (forall c id kind reason, kind <> effect_OutcomeKind_kDone -> wp (Finish c id kind reason) (is_inert c)).
+Proof. start. run. apply after_finish. unfold is_done. cbn. now destruct kind. Qed.
 
 #[export] Instance set_timer_spec : Spec SetTimer (forall c timer, wp (SetTimer c timer) (is_inert c)).
 Proof. start. run. Qed.
 
-#[export] Instance finish_transfer_spec : Spec FinishTransfer (forall c n, post (FinishTransfer c n) (is_inert c)).
-Proof. start. run. Qed.
+Lemma report_done_answer v effects id reason leader (i : N) lease : Inv v -> v_host v = host_after effects ->
+  may_answer id i ->
+  Inv v.[v_host := host_after
+    (effects ++ [Effect_Outcome (mk_effect_Outcome id effect_OutcomeKind_kDone reason leader i 0 lease)])].
+Proof. intros H Hhost ?. rewrite after_outcome, <- Hhost. now apply report_answer. Qed.
 
-#[export] Instance age_transfer_spec : Spec AgeTransfer (forall c, post (AgeTransfer c) (is_inert c)).
-Proof. start. run. Qed.
+(* BecomeLeader calls this function at a point where only the earlier view v has the invariant. *)
+#[export] Instance finish_transfer_spec : Spec FinishTransfer (forall c n v, Inv v ->
+  v_transfer v = v_transfer (view_of c) -> v_host v = v_host (view_of c) ->
+  post (FinishTransfer c n) (fun z => let h := v_host (view_of z) in
+    inert (view_of c).[v_transfer := None].[v_host := h] (view_of z) /\ Inv v.[v_transfer := None].[v_host := h])).
+Proof.
+  intros c n []. revert c. start. know Inv_answers as Hall. destruct Hall as (_ & _ & Htransfer).
+  cbv beta delta [EndTransfer Finish]. run.
+  eapply report_done_answer in Hinv; [normalize Hinv; restore | reflexivity | now apply Htransfer].
+Qed.
+
+#[export] Instance age_transfer_spec : Spec AgeTransfer (forall c, Inv (view_of c) ->
+  post (AgeTransfer c) (stays quiet c)).
+Proof. start. run. now destruct (PendingTransfer_timeout_now_sent _). Qed.
 
 #[export] Instance reject_confirmed_spec : Spec RejectConfirmedIf
-  (forall c reason test, post (RejectConfirmedIf c reason test) (is_inert c)).
+  (forall c reason test, Inv (view_of c) -> post (RejectConfirmedIf c reason test) (stays quiet c)).
 Proof. start. run. inert_loop. Qed.
 
 #[export] Instance reject_forwarded_spec : Spec RejectForwardedReads
-  (forall c reason, wp (RejectForwardedReads c reason) (is_inert c)).
+  (forall c reason, wp (RejectForwardedReads c reason) (fun z => inert (view_of c).[v_forwarded := []] (view_of z))).
 Proof. start. run. inert_loop. Qed.
 
-#[export] Instance finish_reads_spec : Spec FinishReads (forall c, post (FinishReads c) (is_inert c)).
-Proof. start. run. inert_loop. Qed.
+#[export] Instance finish_reads_spec : Spec FinishReads (forall c, Inv (view_of c) ->
+  post (FinishReads c) (stays quiet c)).
+Proof.
+  start. run. lazymatch goal with |- wp (repeat_until_exit (?c, _, _) _) _ =>
+    loop (fun s : Context * N * N => let w := view_of (fst (fst s)) in
+      quiet (view_of c) w /\ (snd (fst s) <= snd s <= size (v_confirmed w))%N /\ Inv w) end.
+  all: rewrite ?size_replace by assumption; try lia; know Inv_answers as Hall; destruct Hall as [Hall _].
+  - lazymatch goal with |- Inv ?w => let l := normal (v_confirmed w) in assert (Forall confirmed_ok l) end; [|restore].
+    apply Forall_insert, Forall_element; auto.
+  - eapply report_done_answer in Hinv; [exact Hinv | reflexivity | apply (Forall_element _ _ _ _ Hall); auto].
+  - unfold resize. replace (N.to_nat (_ - _)) with 0 by lia. rewrite app_nil_r.
+    lazymatch goal with |- context [take ?k ?l] => apply (Forall_firstn _ k) in Hall end. restore.
+Qed.
 
 #[export] Instance take_snapshot_spec : Spec MaybeTakeSnapshot (forall c, post (MaybeTakeSnapshot c) (is_inert c)).
 Proof. start. run. Qed.
@@ -52,12 +79,24 @@ Proof.
 Qed.
 
 #[export] Instance reject_reads_spec : Spec RejectReads
-  (forall c reason, Inv (view_of c) -> post (RejectReads c reason) (stays quiet c)).
+  (forall c reason, Inv (view_of c) -> post (RejectReads c reason) (stays steady c)).
 Proof. start. run. quiet_loop. Qed.
 
 #[export] Instance resend_reads_spec : Spec ResendForwardedReads
-  (forall c, Inv (view_of c) -> post (ResendForwardedReads c) (stays quiet c)).
-Proof. start. run. quiet_loop. Qed.
+  (forall c, Inv (view_of c) -> post (ResendForwardedReads c) (stays steady c)).
+Proof.
+  start. run. lazymatch goal with |- wp (for_each _ ?c _ _) _ => loop (fun z =>
+    steady (view_of c) (view_of z) /\ size (v_forwarded (view_of z)) = size (v_forwarded (view_of c)) /\
+      Inv (view_of z)) end.
+  all: match goal with H : indexes _ = _, E : size _ = size _ |- _ => apply indexes_middle in H as [_ Hi];
+    rewrite <- E in Hi end.
+  all: try (now rewrite size_replace); know Inv_answers as Hall; destruct Hall as (_ & Hall & _).
+  all: pose proof (Forall_element _ ForwardedRead_default _ _ Hall (or_intror Hi)) as Hread.
+  all: try now apply request_sendable.
+  all: lazymatch goal with |- Inv ?w => let l := normal (v_forwarded w) in
+    lazymatch type of Hall with Forall ?P _ => assert (Forall P l) by (apply Forall_insert; assumption) end end;
+      restore.
+Qed.
 
 #[export] Instance timeout_now_spec : Spec SendTimeoutNow
   (forall c target, Inv (view_of c) -> post (SendTimeoutNow c target) (stays quiet c)).
@@ -75,6 +114,22 @@ Proof. start. run. inert_loop. Qed.
 #[export] Instance halt_spec : Spec Halt
   (forall c reason peer here there, False -> post (Halt c reason peer here there) (fun _ => False)).
 Proof. easy. Qed.
+
+Lemma erased_incl {A} (l : list A) i j : incl (take i l ++ drop j l) l.
+Proof. apply incl_Forall_in_iff, Forall_erase, incl_Forall_in_iff, incl_refl. Qed.
+
+Notation takes_from l := (fun r => incl (snd r) l).
+
+#[export] Instance take_own_spec : Spec TakeOwnRead (forall x l id, post (TakeOwnRead x l id) (takes_from l)).
+Proof. start. run; auto using incl_refl, erased_incl. Qed.
+
+#[export] Instance take_confirmed_spec : Spec Take_list_ConfirmedRead
+  (forall l id, post (Take_list_ConfirmedRead l id) (takes_from l)).
+Proof. start. run; auto using incl_refl, erased_incl. Qed.
+
+#[export] Instance take_forwarded_spec : Spec Take_list_ForwardedRead
+  (forall l id, post (Take_list_ForwardedRead l id) (takes_from l)).
+Proof. start. run; auto using incl_refl, erased_incl. Qed.
 
 #[export] Instance cancel_spec : Spec Cancel (forall c id, Inv (view_of c) -> post (Cancel c id) sound).
 Proof. start. run. Qed.

@@ -1,5 +1,5 @@
-(* Every configuration that the core derives from another may follow it in the model. *)
-From Lockstep Require Export Members.
+(* Every configuration that the core comes_after from another may follow it in the model. *)
+From Lockstep Require Export Sets.
 
 Definition succeeds (old new : Configuration) := well_formed new /\ may_follow (model_config old) (model_config new) =
   true.
@@ -100,10 +100,11 @@ Proof.
   unfold may_follow. cbn [model_config voters outgoing]. rewrite !orb_true_iff, !equal_true. intros [-> | ->]; auto.
 Qed.
 
-Definition derives (old : Configuration) (r : option Configuration) := forall new, r = Some new -> well_formed old ->
+Definition comes_after (old : Configuration) (r : option Configuration) := forall new, r = Some new ->
+  well_formed old ->
   succeeds old new.
 
-#[export] Instance leave_joint_spec : Spec LeaveJoint (forall c, post (LeaveJoint c) (derives c)).
+#[export] Instance leave_joint_spec : Spec LeaveJoint (forall c, post (LeaveJoint c) (comes_after c)).
 Proof.
   intros c. start. run; [easy|]. loop (fun to => Configuration_voters to = Configuration_voters c); try easy.
   intros new [= <-] Hold. unfold same_voters in *. cbn in *. split; [unfold well_formed in * | apply same_follows];
@@ -111,13 +112,13 @@ Proof.
 Qed.
 
 #[export] Instance enter_joint_spec :
-  Spec EnterJoint (forall c wishes auto, post (EnterJoint c wishes auto) (derives c)).
+  Spec EnterJoint (forall c wishes auto, post (EnterJoint c wishes auto) (comes_after c)).
 Proof.
   start. run; try easy. intros new [= <-] []. unfold edited in *. cbn in *.
   split; [split | apply same_follows]; cbn; tauto.
 Qed.
 
-#[export] Instance apply_simple_spec : Spec ApplySimple (forall c wishes, post (ApplySimple c wishes) (derives c)).
+#[export] Instance apply_simple_spec : Spec ApplySimple (forall c wishes, post (ApplySimple c wishes) (comes_after c)).
 Proof.
   intros c wishes. start. run; try easy. intros new [= ->] [Hsorted _]. unfold edited in *. split; [split; tauto|].
   unfold may_follow. cbn [model_config voters outgoing]. rewrite !orb_true_iff, !equal_true. unfold numbers.
@@ -125,19 +126,36 @@ Proof.
     unfold is_sorted in *; try tauto. lia.
 Qed.
 
-#[export] Instance next_members_spec : Spec NextMembers (forall c wish, post (NextMembers c wish) (derives c)).
+#[export] Instance next_members_spec : Spec NextMembers (forall c wish, post (NextMembers c wish) (comes_after c)).
 Proof. start. run. Qed.
 
-Lemma derives_same old a b : derives old (Some a) -> same_voters a b -> derives old (Some b).
+Lemma comes_after_same old a b : comes_after old (Some a) -> same_voters a b -> comes_after old (Some b).
 Proof.
   intros Ha [Hin Hout] new [= <-] Hold. specialize (Ha a eq_refl Hold). unfold succeeds, well_formed, model_config in *.
   now rewrite Hin, Hout.
 Qed.
 
 #[export] Instance next_configuration_spec :
-  Spec NextConfiguration (forall c wish, post (NextConfiguration c wish) (derives c)).
+  Spec NextConfiguration (forall c wish, post (NextConfiguration c wish) (comes_after c)).
 Proof.
-  intros c wish. start. run. loop (derives c).
-  all: match goal with H : same_voters (content _ ?o) _ |- _ => destruct o; [eapply derives_same;
+  intros c wish. start. run. loop (comes_after c).
+  all: match goal with H : same_voters (content _ ?o) _ |- _ => destruct o; [eapply comes_after_same;
     eassumption | easy] end.
+Qed.
+
+(** * The sets stay sorted, too *)
+
+Definition derives (old : Configuration) (r : option Configuration) := forall new, r = Some new -> well_formed old ->
+  tidy old -> succeeds old new /\ tidy new.
+
+Lemma derives_tidily c m (P : Prop) : post m (comes_after c) ->
+  (tidy c -> safe m (fun r => match r with Some next => tidy next | None => P end)) -> post m (derives c).
+Proof. destruct m; try easy. intros Hfollows Htidy new -> ? ?. split; [now apply Hfollows | now apply Htidy]. Qed.
+
+#[export] Instance left_joint_spec : Spec LeaveJoint (forall c, post (LeaveJoint c) (derives c)).
+Proof. intros c. exact (derives_tidily _ _ _ (leave_joint_spec c) (leave_joint_total c)). Qed.
+
+#[export] Instance changed_spec : Spec NextConfiguration (forall c wish, post (NextConfiguration c wish) (derives c)).
+Proof.
+  intros c wish. exact (derives_tidily _ _ _ (next_configuration_spec c wish) (next_configuration_total c wish)).
 Qed.

@@ -22,7 +22,7 @@ Lemma report_done v L id reason leader (i t : N) lease h : Inv v -> shows (v_log
   Inv v.[v_host := host_after
     (h ++ [Effect_Outcome (mk_effect_Outcome id effect_OutcomeKind_kDone reason leader i t lease)])].
 Proof.
-  intros H ? ? ? ? Hhost. rewrite after_outcome, <- Hhost. destruct (reports_commit _); [|now destruct v].
+  intros H ? ? ? ? Hhost. rewrite after_outcome, <- Hhost.
   now apply (report_commit v L).
 Qed.
 
@@ -30,7 +30,8 @@ Qed.
   (forall c from, Inv (view_of c) -> leads c -> post (EndCommitted c from) (stays steady c)).
 Proof.
   start. run. inert_loop. quiet_loop. know Inv_requests as Hown. destruct Hown as [Hown _].
-  eapply report_done in Hinv; [exact Hinv | normalize_goal; try show_log; auto using term_is_content ..]. split; [|easy].
+  eapply report_done in Hinv; [exact Hinv | normalize_goal; try show_log; auto using term_is_content ..].
+  split; [|easy].
   apply (Forall_element _ _ _ _ Hown). auto.
 Qed.
 
@@ -66,7 +67,8 @@ Proof.
     try next_change.
   all: match goal with H : has_value ?c = true |- _ => is_var c; destruct c as [p|];
     [specialize (Hown p eq_refl) | easy] end.
-  all: eapply report_done in Hinv; [normalize Hinv; restore | normalize_goal; try show_log; auto using term_is_content ..].
+  all: eapply report_done in Hinv; [normalize Hinv; restore | normalize_goal; try show_log;
+    auto using term_is_content ..].
 Qed.
 
 #[export] Instance advance_commit_spec : Spec AdvanceCommitIndex
@@ -133,13 +135,16 @@ Proof. unfold answers. start. run; subst; merge_writes; peer_fields. right. intu
 
 #[export] Instance heartbeat_reply_spec : Spec ReceiveHeartbeatReply
   (forall c m reply, Inv (view_of c) -> heard before (v_term (view_of c)) (Message_source m) ->
-   post (ReceiveHeartbeatReply c m reply) sound).
+   has_replied Net (v_term (view_of c)) (Message_source m) (HeartbeatReply_round reply) ->
+     post (ReceiveHeartbeatReply c m reply) sound).
 Proof. start. run; subst; merge_writes; reflexivity. Qed.
 
 #[export] Instance snapshot_reply_spec : Spec ReceiveInstallSnapshotReply (forall c m reply, Inv (view_of c) ->
-  answers (v_term (view_of c)) m (InstallSnapshotReply_installed reply) (LogPosition_index (InstallSnapshotReply_last_included reply)) ->
+  answers (v_term (view_of c)) m (InstallSnapshotReply_installed reply)
+    (LogPosition_index (InstallSnapshotReply_last_included reply)) ->
   post (ReceiveInstallSnapshotReply c m reply) sound).
-Proof. unfold answers. start. run; subst; merge_writes; peer_fields; [right; intuition congruence|].
+Proof.
+  unfold answers. start. run; subst; merge_writes; peer_fields; [right; intuition congruence|].
   match goal with H : Progress_recently_active _ = _ |- _ => rewrite H end. now merge_writes.
 Qed.
 

@@ -18,7 +18,8 @@ Record grows s z := {
   decisions_grow : incl (decisions s) (decisions z);
   disk_terms_grow : forall n, disk_term s n <= disk_term z n }.
 
-Lemma decided_later s z t u i j : decided s t i -> incl (decisions s) (decisions z) -> t <= u -> j <= i -> decided z u j.
+Lemma decided_later s z t u i j : decided s t i -> incl (decisions s) (decisions z) -> t <= u -> j <= i ->
+  decided z u j.
 Proof. intros [|(d & ? & ? & ?)] ? ? ?; [left; lia | right]. exists d. split; [auto | lia]. Qed.
 
 Lemma settled_later s z t u k : settled s t k -> grows s z -> t <= u -> settled z u k.
@@ -39,7 +40,8 @@ Proof. constructor; auto using incl_refl. Qed.
 (** * The invariant *)
 
 Definition commit_in (b : body) :=
-  match b with AppendEntries _ _ _ c | Heartbeat _ c _ => Some c | InstallSnapshot k => Some (last_index k) | _ => None end.
+  match b with AppendEntries _ _ _ c | Heartbeat _ c _ => Some c | InstallSnapshot k => Some (last_index k) | _ =>
+    None end.
 
 Definition message_timely s m := forall c, commit_in (content m) = Some c ->
   decided s (message_term m) c /\ led s (message_term m) (sender m).
@@ -87,13 +89,15 @@ Proof.
   intros Hstep Ha Hsettled Hnetwork Hx Hnew. pose proof Hx as [Hcommit Hinstall Hleader Houtbox].
   pose proof (fun t u i j H => decided_later z z t u i j H (incl_refl _)) as Hlater.
   each_action a Hstep; to_props; try assumption; node_fields; subst.
-  all: try match goal with H : In _ (network _) |- _ => apply Hnetwork in H; try destruct (H _ eq_refl); node_fields end.
+  all: try match goal with H : In _ (network _) |- _ => apply Hnetwork in H; try destruct (H _ eq_refl);
+    node_fields end.
   all: try (eapply follow_timely; eassumption).
   all: constructor; node_fields; try assumption; try discriminate; try (apply Nat.max_case; [assumption|]).
   all: try (intros ? ? [= <- <-]); try solve [auto | eapply Hlater; [eassumption | lia..]].
   - intros u k ?%Hinstall. eapply Hlater; [eassumption | lia..].
   - intros _. eexists. now split; [exact Hnew|].
-  - destruct (le_lt_dec i (commit x)) as [|Hi]; [eapply Hlater; [eassumption | lia..]|]. right. eexists. split; [exact Hnew|].
+  - destruct (le_lt_dec i (commit x)) as [|Hi]; [eapply Hlater; [eassumption | lia..]|]. right. eexists.
+    split; [exact Hnew|].
     unfold decision_of, committed_in_own_term, committed_log, holds in *. node_fields. rewrite Nat.max_r by lia.
     match goal with H : _ && _ = true |- _ => apply andb_prop in H as [?%Nat.eqb_eq ->] end. cbn. lia.
   - intros m [<-|]; [|auto]. match goal with H : may_send _ _ _ = _ |- _ => rename H into Hsend end.
@@ -122,7 +126,8 @@ Proof.
   constructor; eauto using incl_tran, Nat.le_trans.
 Qed.
 
-Lemma step_timely s n a z : reachable s -> timely s -> step all_guards founders s n a = Ok z -> forgets_commit a -> timely z.
+Lemma step_timely s n a z : reachable s -> timely s -> step all_guards founders s n a = Ok z -> forgets_commit a ->
+  timely z.
 Proof.
   intros Hs [Hnodes Hnetwork] Hstep Ha. destruct (step_grows _ _ _ _ Hs Hstep) as [_ Hz _].
   destruct (step_inversion _ _ _ _ _ Hstep) as (y & Hy & Hget & _ & Hnew & _). split.
@@ -183,10 +188,12 @@ Qed.
 
 Lemma settled_held t k n : settled s t k -> holds (log (get s n)) (length k) (last_term k) = true -> k << log (get s n).
 Proof using Hregular.
-  relate. intros (_ & _ & Hk)%(settled_offered _ _ _ R). apply (holds_iff_prefix _ _ _ _ Hk (related_valid _ _ _ _ n R)).
+  relate. intros (_ & _ & Hk)%(settled_offered _ _ _ R).
+  apply (holds_iff_prefix _ _ _ _ Hk (related_valid _ _ _ _ n R)).
 Qed.
 
-Lemma commit_settled n : let x := get s n in settled s (term x) (committed_log x) /\ length (committed_log x) = commit x.
+Lemma commit_settled n : let x := get s n in settled s (term x) (committed_log x) /\
+  length (committed_log x) = commit x.
 Proof using Hregular.
   relate. destruct (committed_log_prefix _ _ _ _ n R) as (_ & Hlength & ?). split; [|easy].
   apply (decided_settled _ _ _ R); [easy|]. rewrite Hlength. apply Hnodes.
@@ -195,7 +202,8 @@ Qed.
 Lemma sender_has_term j t b : In (Build_message j t b) (network s) -> t <= disk_term s j.
 Proof using Hregular.
   relate. intros Hm. destruct (sent_sound _ _ _ _ _ _ (all_nodes _ _ _ _ R j) _ Hm eq_refl) as [Hstamp _].
-  unfold awaits, stamp, disk_term in *. pose proof (has_voted_bound (ballot_vote (disk_ballot (get s j)))). node_fields. lia.
+  unfold awaits, stamp, disk_term in *. pose proof (has_voted_bound (ballot_vote (disk_ballot (get s j)))).
+  node_fields. lia.
 Qed.
 
 Lemma sender_led j t b : In (Build_message j t b) (network s) -> commit_in b <> None -> led s t j.
@@ -224,6 +232,17 @@ Qed.
 Lemma heartbeat_within j n c r : In (Build_message j (term (get s n)) (Heartbeat n c r)) (network s) ->
   c <= length (log (get s n)).
 Proof using Hregular. relate. now intros (p & ?%prefix_length & <- & _)%(heartbeat_commit_in_log _ _ _ _ _ R). Qed.
+
+Lemma terms_rise n p q : p << q -> q << log (get s n) -> last_term p <= last_term q <= term (get s n).
+Proof using Hregular.
+  relate. intros Hp Hq. destruct (related_sound _ _ _ _ n R) as [_ [_ [Hvalid Hterm _] _ _ _ _]]. cbn in Hvalid, Hterm.
+  pose proof (prefix_term _ _ _ _ Hvalid Hq). split; [eauto using prefix_term, valid_prefix | lia].
+Qed.
+
+Lemma settled_term t k : settled s t k -> last_term k <= t.
+Proof using Hregular.
+  relate. intros (_ & (u & ? & [_ ?]%(in_leader_log _ _ _ _ _ I) & _) & _)%(settled_offered _ _ _ R). lia.
+Qed.
 
 Lemma node_facts n : let x := get s n in disk_term s n <= term x /\
   (forall t k, installing x = Some (t, k) -> verified x <= length k) /\

@@ -14,7 +14,8 @@ Qed.
     Forall (fun b => In b (CandidateState_votes candidacy) \/ b = mk_Vote voter granted) (CandidateState_votes z))).
 Proof. start. run; try apply Forall_insert; auto; apply Forall_forall; auto. Qed.
 
-#[export] Instance tally_spec {ghost : Ghost} : Spec Tally (forall x L, shows (State_log x) L -> post (Tally x) (fun r =>
+#[export] Instance tally_spec {ghost : Ghost} : Spec Tally (forall x L, shows (State_log x) L ->
+  post (Tally x) (fun r =>
   r = VoteResult_kWon ->
   forms_quorum (ConfigurationEntry_configuration (newest_change L))
     (has_granted (CandidateState_votes (State_candidacy x))))).
@@ -47,8 +48,9 @@ Proof. start. run. ignore. run. Qed.
   post (Core.UpdateTerm c t) (fun z => v_term (view_of z) = t /\ v_id (view_of z) = v_id (view_of c) /\
     Inv (view_of z))).
 Proof.
-  start. run; try lia; lazymatch goal with |- Inv ?w => let inc := normal (v_incoming w) in move (raise_term _ _ inc) end.
-  all: first [exact Hinv | eassumption | match goal with H : is_installing _ = _ |- _ => now rewrite H end].
+  start. run; try lia; lazymatch goal with |- Inv ?w => let inc := normal (v_incoming w) in
+    move (raise_term _ _ inc) end.
+  all: first [restore | eassumption | match goal with H : is_installing _ = _ |- _ => now rewrite H end].
 Qed.
 
 Definition is_request L (t : N) (r : RequestVote) :=
@@ -58,7 +60,8 @@ Definition is_request L (t : N) (r : RequestVote) :=
   post (RequestOf x) (is_request L (State_current_term x))).
 Proof.
   intros x L. revert x. start. cbv delta [State_last_log]. cbv beta. run.
-  intros v dest Hlog Hterm K <-%(shows_once _ _ _ Hlog) _. exists []. cbn. destruct (Role_eqb _ _); [easy|].
+  intros v dest Hlog Hterm K <-%(shows_once _ _ _ Hlog) _. exists []. cbn.
+  destruct (Role_eqb _ _); [now repeat split; try left|].
   repeat split; [lia | apply size_length | easy].
 Qed.
 
@@ -90,14 +93,15 @@ Qed.
 #[export] Instance start_pre_election_spec : Spec StartPreElection
   (forall c, Inv (view_of c) -> is_ready c -> post (StartPreElection c) sound).
 Proof.
-  start. know Inv_idle as Hidle. absorb Hidle. run; [|auto]. move (step_down _ Role_kPreCandidate); [exact Hinv | right; easy].
+  start. know Inv_idle as Hidle. absorb Hidle. run; [|auto].
+  move (step_down _ Role_kPreCandidate); [exact Hinv | right; easy].
 Qed.
 
 #[export] Instance stop_following_spec : Spec StopFollowing (forall c, Inv (view_of c) ->
   is_installing (v_incoming (view_of c)) = false -> wp (StopFollowing c) (fun z =>
   v_role (view_of z) = v_role (view_of c) /\ v_log (view_of z) = v_log (view_of c) /\ v_verified (view_of z) = 0%N /\
   v_incoming (view_of z) = None /\ Inv (view_of z))).
-Proof. start. run. move forget_verified. move (set_incoming _ None); [exact Hinv | auto]. Qed.
+Proof. start. run. move forget_verified. move (set_incoming _ None); [restore | auto]. Qed.
 
 #[export] Instance campaign_if_blocking_spec : Spec CampaignIfBlocking
   (forall c request, Inv (view_of c) -> post (CampaignIfBlocking c request) sound).
@@ -131,7 +135,10 @@ Proof. start. run; move write_ballot; exact Hinv. Qed.
 Proof. start. run. steady_loop. Qed.
 
 #[export] Instance ask_again_spec : Spec AskAgain (forall c voter, Inv (view_of c) -> post (AskAgain c voter) sound).
-Proof. start. run; auto; try (match goal with H : is_request _ _ _ |- _ => now apply H end); (move set_votes; [exact Hinv | easy]). Qed.
+Proof.
+  start. run; auto; try (match goal with H : is_request _ _ _ |- _ => now apply H end);
+    (move set_votes; [exact Hinv | easy]).
+Qed.
 
 #[export] Instance rivalry_spec : Spec SettleRivalry (forall c m request, Inv (view_of c) ->
   post (SettleRivalry c m request) sound).
@@ -144,7 +151,7 @@ Definition asks_for_vote (t : N) (m : Message) (r : RequestVote) := Message_sour
 Lemma reply_sendable v dest t pre granted : (granted = true -> pre = false -> v_vote v = dest /\ dest <> kNoNode) ->
   sendable v dest (MessageBody_RequestVoteReply (mk_RequestVoteReply t pre granted)).
 Proof.
-  intros H L _ _. exists []. do 2 (split; [easy|]). destruct granted, pre; try easy. destruct H as [<- ?]; try easy.
+  intros H L _ _. exists []. do 2 (split; [easy|]). destruct granted, pre; try now left. destruct H as [<- ?]; try easy.
   now apply model_vote_some.
 Qed.
 
@@ -159,7 +166,8 @@ Proof.
   all: try solve [intuition congruence].
   all: try match goal with H : _ && NodeId_eqb _ _ = false |- _ =>
          now rewrite N.eqb_refl, (proj2 (NodeId_eqb_eq _ _)) in H end.
-  all: eapply (grant _ _ (Message_source m) p) in Hinv; [normalize Hinv; exact Hinv | normalize_goal; try show_log; eauto;
+  all: eapply (grant _ _ (Message_source m) p) in Hinv; [normalize Hinv; exact Hinv | normalize_goal;
+    try show_log; eauto;
     try easy ..].
   all: intros ->; discriminate.
 Qed.

@@ -1,5 +1,5 @@
 (* A log of the core as the list of all its entries, even the compacted ones, and as a log of the model. *)
-From Lockstep Require Export Members.
+From Lockstep Require Export Sets.
 
 Definition model_entry (i : nat) (e : full_entry) :=
   Build_entry i (EntryMeta_term (meta e)) (entry_code e) (option_map model_config (members e)).
@@ -13,7 +13,7 @@ Definition slice (i n : nat) (L : list full_entry) := firstn n (skipn i L).
 
 Definition good_entry (e : full_entry) :=
   match members e with
-  | Some c => EntryMeta_kind (meta e) = EntryKind_kConfiguration /\ well_formed c
+  | Some c => EntryMeta_kind (meta e) = EntryKind_kConfiguration /\ well_formed c /\ tidy c
   | None => EntryMeta_kind (meta e) <> EntryKind_kConfiguration
   end.
 
@@ -131,24 +131,31 @@ Definition position (K : list full_entry) := mk_LogPosition (size K) (term_of K)
 Definition change_of o K := last (changes_after 0 K) (mk_ConfigurationEntry 0 o).
 
 Lemma term_of_lift K : N.to_nat (term_of K) = last_term (lift K).
-Proof. destruct K using rev_ind; [easy|]. unfold term_of. rewrite map_app, lift_snoc. cbn [map]. now rewrite last_last. Qed.
+Proof.
+  destruct K using rev_ind; [easy|]. unfold term_of. rewrite map_app, lift_snoc. cbn [map]. now rewrite last_last.
+Qed.
 
 Lemma change_of_app o a b : change_of o (a ++ b) = last (changes_after (size a) b) (change_of o a).
 Proof. unfold change_of. now rewrite changes_app, last_app. Qed.
 
 Lemma change_of_bound o K : (ConfigurationEntry_index (change_of o K) <= size K)%N.
 Proof.
-  unfold change_of. pose proof (changes_bounds K 0) as H. destruct (changes_after 0 K) as [|c l _] using rev_ind; [cbn; lia|].
+  unfold change_of. pose proof (changes_bounds K 0) as H. destruct (changes_after 0 K) as [|c l _] using rev_ind;
+    [cbn; lia|].
   rewrite last_last. now apply Forall_app in H as [_ []%Forall_inv].
 Qed.
 
 Lemma lift_prefix K L : lift K << lift L -> K = firstn (length K) L.
-Proof. intros H. apply lift_injective. now rewrite <- up_to_lift, <- (lift_length K 0), up_to_length by auto using lift_indexed. Qed.
+Proof.
+  intros H. apply lift_injective. now rewrite <- up_to_lift, <- (lift_length K 0), up_to_length
+    by auto using lift_indexed.
+Qed.
 
 Lemma holds_position K L : lift K << lift L -> holds (lift L) (size K) (term_of K) = true.
 Proof. rewrite size_length, term_of_lift, <- (lift_length K 0). apply prefix_holds, lift_indexed. Qed.
 
-Class Founded := { founding : Configuration; founding_well_formed : well_formed founding }.
+Class Founded := { founding : Configuration; founding_well_formed : well_formed founding; founding_tidy :
+  tidy founding }.
 
 (* A log begins with the founders' configuration, or with none if its node has joined later. *)
 Definition is_origin {founded : Founded} o := o = founding \/ o = Configuration_default.
@@ -164,6 +171,20 @@ Proof.
   rewrite changes_app, lift_snoc. unfold good_entry in He. cbn [changes_after last_config model_entry change index].
   destruct (members e); cbn [app option_map]; [|rewrite app_nil_r; auto]. rewrite last_last. intros _. split; [easy|].
   f_equal. unfold size. cbn [ConfigurationEntry_index]. lia.
+Qed.
+
+Lemma changes_tidy L : Forall good_entry L -> forall i, tidy_entries (changes_after i L).
+Proof.
+  unfold good_entry. induction 1 as [|e L He]; intros i; cbn; [easy|].
+  destruct (members e); cbn; [constructor; [apply He|]|]; auto.
+Qed.
+
+Lemma change_tidy {founded : Founded} o L : is_origin o -> Forall good_entry L ->
+  tidy (ConfigurationEntry_configuration (change_of o L)).
+Proof.
+  intros Ho H%(fun H => changes_tidy L H 0). unfold change_of. destruct (changes_after 0 L) as [|c l _] using rev_ind.
+  - destruct Ho as [-> | ->]; [exact founding_tidy | repeat constructor].
+  - rewrite last_last. now apply Forall_app in H as [_ ?%Forall_inv].
 Qed.
 
 (** * The core's log *)
@@ -231,8 +252,16 @@ Qed.
 Lemma first_configuration : (ConfigurationEntry_index (change_of first_members (firstn base covered)) <= base)%N.
 Proof. rewrite <- (size_base covered) at 2; [apply change_of_bound | exists []; now rewrite app_nil_r]. Qed.
 
+Lemma log_tidy {founded : Founded} L : is_origin first_members -> fits L -> Forall good_entry L ->
+  tidy_entries (Log_configurations_ (core_log L)).
+Proof.
+  intros ? HL ?. constructor; [|now apply changes_tidy, Forall_skipn]. rewrite (fits_first L _ HL base_covered).
+  now apply change_tidy, Forall_firstn.
+Qed.
+
 (* The configurations up to index k come first. *)
-Lemma split_configurations L (k : N) : base <= k <= length L -> let kept := Log_configurations_ (core_log (firstn k L)) in
+Lemma split_configurations L (k : N) : base <= k <= length L -> let kept :=
+  Log_configurations_ (core_log (firstn k L)) in
   Log_configurations_ (core_log L) = kept ++ changes_after k (skipn k L) /\
   Forall (fun c => ConfigurationEntry_index c <= k)%N kept /\
   Forall (fun c => k < ConfigurationEntry_index c)%N (changes_after k (skipn k L)).
@@ -266,15 +295,18 @@ Definition is_configured (l : Log) := Log_configurations_ l <> [mk_Configuration
 Lemma configured_iff L : fits L ->
   is_configured (core_log L) <-> newest_change L <> mk_ConfigurationEntry 0 Configuration_default.
 Proof.
-  intros H. rewrite <- (last_configuration L ConfigurationEntry_default H). apply not_iff_compat. split; [now intros ->|].
+  intros H. rewrite <- (last_configuration L ConfigurationEntry_default H). apply not_iff_compat.
+  split; [now intros ->|].
   cbn [core_log Log_configurations_]. pose proof (changes_bounds (skipn base L) base) as Hbounds.
-  destruct (changes_after _ _) as [|c l _] using rev_ind; [cbn; congruence|]. rewrite app_comm_cons, last_last. intros ->.
+  destruct (changes_after _ _) as [|c l _] using rev_ind; [cbn; congruence|]. rewrite app_comm_cons, last_last.
+  intros ->.
   apply Forall_app in Hbounds as [_ Hlast%Forall_inv]. cbn in Hlast. lia.
 Qed.
 
 Lemma configured_app L more : fits L -> is_configured (core_log L) -> is_configured (core_log (L ++ more)).
 Proof.
-  intros ?%fits_bounds. unfold is_configured. rewrite core_log_app by lia. cbn. intros Hold [= Hfirst [Hnone _]%app_eq_nil].
+  intros ?%fits_bounds. unfold is_configured. rewrite core_log_app by lia. cbn.
+  intros Hold [= Hfirst [Hnone _]%app_eq_nil].
   now rewrite Hfirst, Hnone in Hold.
 Qed.
 

@@ -61,9 +61,12 @@ Qed.
 
 #[export] Instance heartbeat_spec : Spec ReceiveHeartbeat (forall c m r, Inv (view_of c) -> from_leader c m ->
   In (Build_message (number (Message_source m)) (v_term (view_of c))
-        (Model.Heartbeat (number (v_id (view_of c))) (Heartbeat_commit_index r) 0)) Net ->
+        (Model.Heartbeat (number (v_id (view_of c))) (Heartbeat_commit_index r) (Heartbeat_round r))) Net ->
           post (ReceiveHeartbeat c m r) sound).
-Proof. start. run; [know heartbeat_in_log as Hwithin; lia | move commit_by_heartbeat; [restore | eassumption]]. Qed.
+Proof.
+  start. run; [know heartbeat_in_log as Hwithin; lia | move commit_by_heartbeat; [restore | eassumption] |].
+  intros ? _ _. exists []. do 2 (split; [easy|]). right. split; [easy|]. do 2 eexists. split; [|eassumption]. cbn. lia.
+Qed.
 
 Definition offers (t : N) (m : Message) (r : AppendEntries) := Forall good_entry (carried r) /\
   let p := AppendEntries_previous r in
@@ -157,8 +160,10 @@ Proof.
   intros c m r first L. revert c. cbv zeta. start. set (i := LogPosition_index (AppendEntries_previous r)) in *.
   match goal with H : offers _ _ _ |- _ => rename H into Hoffers end.
   match goal with H : holds _ _ _ = true |- _ => pose proof H as [Hwithin _]%holds_lift; rename H into Hprevious end.
-  pose proof (proj2 (request_agrees _ L _ _ _ _ _ Hinv ltac:(show_log) (proj2 Hoffers))) as Hagrees. cbn [v_commit] in Hagrees.
-  know Inv_applied as Hbase. destruct Hbase as [_ Hbase]. pose proof (fits_bounds L ltac:(eassumption)) as Hfits. fold i in Hagrees.
+  pose proof (proj2 (request_agrees _ L _ _ _ _ _ Hinv ltac:(show_log) (proj2 Hoffers))) as Hagrees.
+  cbn [v_commit] in Hagrees.
+  know Inv_applied as Hbase. destruct Hbase as [_ Hbase]. pose proof (fits_bounds L ltac:(eassumption)) as Hfits.
+  fold i in Hagrees.
   run.
   apply post_weaken with (P := fun next : N => (N.max i base < next)%N /\ (next <= size L + 1)%N /\
     (forall j e, (i + N.of_nat j + 1 < next)%N -> nth_error (carried r) j = Some e ->
@@ -167,7 +172,7 @@ Proof.
   { loop (fun next : N => (N.max i base < next)%N /\ (next <= size L + 1)%N /\
       forall j e, (i + N.of_nat j + 1 < next)%N -> nth_error (carried r) j = Some e ->
         holds (lift L) (S (i + j)) (EntryMeta_term (meta e)) = true).
-    all: fold i; try match goal with H : term_is _ _ _ |- _ => 
+    all: fold i; try match goal with H : term_is _ _ _ |- _ =>
       erewrite holds_value_iff, (proj2 (N.leb_le base _)) in * by (exact H || lia); cbn [andb] in * end.
     all: try (unfold size; lia).
     - intros j e ? ?. apply Hagrees; [easy | lia].
@@ -194,8 +199,10 @@ Proof.
   assert (Hsize : size (skipn n (carried r)) = (size (carried r) - n)%N) by (unfold size; rewrite skipn_length; lia).
   assert (Hkept : size (firstn (next - 1)%N L) = (next - 1)%N) by (unfold size in *; rewrite firstn_length; lia).
   destruct (nth_error (carried r) n) as [e|] eqn:He.
-  2: { apply nth_error_None in He. run; try (unfold size in *; lia); [log_fields; rewrite log_size by easy; unfold size in *; lia|].
-       know cut_nothing_of as Hcut. eapply Hfollows in Hinv; [|show_log | reflexivity | assumption | assumption | reflexivity].
+  2: { apply nth_error_None in He. run; try (unfold size in *; lia); [log_fields; rewrite log_size by easy;
+    unfold size in *; lia|].
+       know cut_nothing_of as Hcut.
+       eapply Hfollows in Hinv; [|show_log | reflexivity | assumption | assumption | reflexivity].
        unfold follows_to in Hinv. normalize Hinv.
        destruct Hcut as (Hdurable & Hissued & Hwrites).
        now rewrite Hdurable, Hissued, Hwrites, skipn_all2, size_length, firstn_all, app_nil_r in Hinv. }
@@ -212,11 +219,13 @@ Proof.
        exact (N.max c (i + size (carried r))) end))) : Spec TruncateLog _).
   run; try (unfold size in *; rewrite ?app_length; lia).
   1: { intros []. normalize_goal. assume. assume.
-       pose proof (Hfollows _ (next - 1)%N Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers) as Hnew. unfold follows_to in *.
+       pose proof (Hfollows _ (next - 1)%N Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers) as Hnew.
+       unfold follows_to in *.
        normalize Hnew. normalize_goal.
        apply Hnew. repeat split; auto; lia. }
   2: know cut_nothing_of as Hcut; destruct Hcut as (Hdurable & Hissued & Hwrites).
-  2: pose proof (Hfollows _ (size L) Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers ltac:(repeat split; auto; lia)) as Hnew.
+  2: pose proof (Hfollows _ (size L) Hinv ltac:(show_log) eq_refl ltac:(assumption) Hoffers ltac:(repeat split; auto;
+    lia)) as Hnew.
   2: clear Hinv; rename Hnew into Hinv; unfold follows_to in Hinv; normalize Hinv; rewrite Hdurable, Hissued, Hwrites,
     size_length, firstn_all in Hinv.
   all: lazymatch type of Hinv with context [core_log (?K ++ _)] => append_loop r K next end; fold i; try lia.

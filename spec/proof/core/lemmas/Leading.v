@@ -53,7 +53,8 @@ Definition has_granted (votes : list Vote) id := exists b, In b votes /\ Vote_vo
 
 Lemma win v L peers : Inv v -> shows (v_log v) L -> v_role v = Role_kCandidate ->
   forms_quorum (newest L) (has_granted (v_votes v)) -> Forall (peer_ok before (v_term v)) peers ->
-  Inv v.[v_role := Role_kLeader].[v_leader := v_id v].[v_votes := []].[v_incoming := None].[v_first_own := (size L + 1)%N].[v_peers := peers]
+  Inv v.[v_role := Role_kLeader].[v_leader := v_id v].[v_votes := []].[v_incoming := None].[v_first_own :=
+    (size L + 1)%N].[v_peers := peers]
        .[v_log := core_log (L ++ [Build_full_entry (mk_EntryMeta (v_term v) 0 EntryKind_kNoOp) None])].[v_failing :=
          true].
 Proof.
@@ -65,6 +66,8 @@ Proof.
   destruct (campaigner_ok _ _ _ _ C) as (? & Hverified & Hnone); [congruence|].
   destruct (not_installing _ _ _ M); [now rewrite Hnone|]. pose proof (proj2 Hlog).
   destruct (idle_ok _ _ _ _ C) as (_ & Hproposals & Hchange); [congruence|].
+  pose proof (reads_pend _ _ _ _ C) as Hreads. pose proof same_round as Hround. rewrite Hrole in Hreads, Hround.
+  destruct Hreads as [_ Hreads]. specialize (Hround ltac:(easy)).
   name y (x.[role := Leader].[config := last_config founders (log x)]).
   apply (becomes_after _ _ Model.BecomeLeader _ _ y) in X.
   2: { intros. allow; [now apply equal_true|]. rewrite Hentries, Hconfig. apply Hquorum; [|easy].
@@ -74,7 +77,9 @@ Proof.
   apply (becomes_after _ _ (Append (entry_code e) None) _ _ z) in X.
   2: { intros. allow. unfold z, y, add_entry. node_fields. rewrite Hentries, Hterm, lift_last_index, Nat.add_1_r.
        change (Build_entry _ _ _ _) with (model_entry (S (length L)) e). now rewrite put_lift, firstn_all. }
-  relink (L ++ [e]) z C M; unfold z; fields; rewrite ?Hproposals, ?Hchange, ?app_length; try easy; try (cbn; lia).
+  relink (L ++ [e]) z C M; unfold z; fields; rewrite ?Hproposals, ?Hchange, ?Hreads, ?app_length; try easy;
+    try (cbn; lia);
+    try apply Forall_nil.
   - now apply Forall_snoc.
     - auto using configured_app.
   - intros _. split; [|easy]. replace (size L + 1)%N with (N.of_nat (S (length L))) by (unfold size; lia).
@@ -113,12 +118,14 @@ Proof.
   destruct (not_installing _ _ _ M); [now rewrite Hnone|]. pose proof (proj2 Hlog).
   destruct (becomes_facts _ _ _ _ X) as [_ [Hcached _]]; [easy|]. rewrite Hentries, Hconfig in Hcached.
   destruct (leading_ok _ _ _ _ C Hrole) as [[? Hown] ?].
+  assert (Htidy : tidy (newest L)) by (apply change_tidy; apply C).
   name z (x.[log := lift (L ++ [e])].[log_queue :=
     log_queue x ++ [(N.to_nat (v_term v), model_entry (S (length L)) e)]].[verified := S (length L)]
              .[config := match members e with Some c => (S (length L), model_config c) | None => config x end]).
   apply (becomes_after _ _ (Append (entry_code e) (option_map model_config (members e))) _ _ z) in X.
   - relink (L ++ [e]) z C M; unfold z; fields; rewrite ?app_length; try easy; try (cbn; lia).
-    + apply Forall_snoc; [easy|]. unfold good_entry. destruct (members e); [|easy]. split; [easy|]. now apply Hchange.
+    + apply Forall_snoc; [easy|]. unfold good_entry. destruct (members e); [|easy]. split; [easy|].
+      destruct Hchange as (_ & Hderives & _). now destruct (Hderives _ eq_refl Hformed Htidy) as [[]].
     + auto using configured_app.
     + intros _. split; [|easy]. rewrite <- (N2Nat.id (v_first_own v)). apply own_from_app; auto.
     + apply installs_nothing; [now rewrite Hnone | easy].
@@ -187,7 +194,9 @@ Proof.
   relink L x C M.
   apply becomes_reporting; [easy|]. destruct M as [Hterm _ Hleader Hentries Hcommit]. rewrite Hrole in Hleader.
   destruct (leading_ok _ _ _ _ C Hrole) as [[_ Hown] _]. pose proof Hholds as [? ?]%holds_lift.
-  specialize (Hown (effect_Outcome_index r) ltac:(lia)). apply holds_lift in Hown. repeat split; [easy | lia | |].
+  specialize (Hown (effect_Outcome_index r) ltac:(lia)). apply holds_lift in Hown.
+  pose proof (proj2 (becomes_facts _ _ _ _ X) Hleader) as (_ & _ & ?). rewrite (proj2 (N.eqb_neq _ _)) by lia.
+  repeat split; [easy | lia | |].
   - eapply own_commit; eauto. left. lia.
   - unfold holds, committed_log. rewrite up_to_twice, Hentries by lia. exact Hholds.
 Qed.
@@ -198,7 +207,8 @@ Lemma apply_entries v (first final : N) : Inv v -> (0 < first)%N -> (v_apply v <
   Inv v.[v_apply := final].[v_host := perform (v_host v) (Effect_Apply (mk_effect_Apply first final))].
 Proof.
   intros (L & y & Hlog & H) Hfirst Hcommit Hdurable Hidle Hterm. pose proof H as [[_ [_ ?%Hterm] Hgood] _ _ W0].
-  destruct (ballots_catch_up _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ (lags_now _ _ _ _ H) (saved_is_sure _ _ _ _ _ _ _ _ _ _ W0))
+  destruct (ballots_catch_up _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ _ (lags_now _ _ _ _ H)
+    (saved_is_sure _ _ _ _ _ _ _ _ _ _ W0))
     as (c & cq & Hlags & Hc%stamp_term).
   apply (linked_lags _ _ _ _ _ _ _ _ H) in Hlags as [C X M W]. set (x := with_disks _ _ _ _ _) in *.
   destruct (not_installing _ _ _ M Hidle) as [_ Hhost]. relink L x C M. destruct M as [Hsame_term _ _ Hentries].
@@ -217,15 +227,15 @@ Qed.
 
 (** * A follower's entries and commits *)
 
-Lemma commit_by_heartbeat v from (c : N) : Inv v -> v_role v = Role_kFollower ->
-  In (Build_message from (v_term v) (Model.Heartbeat (number (v_id v)) c 0)) Net -> Inv v.[v_commit :=
+Lemma commit_by_heartbeat v from (c : N) r : Inv v -> v_role v = Role_kFollower ->
+  In (Build_message from (v_term v) (Model.Heartbeat (number (v_id v)) c r)) Net -> Inv v.[v_commit :=
     N.max (v_commit v) c].
 Proof.
   intros (L & x & Hlog & [C X M W]) Hrole Hm. rewrite <- (same_term _ _ _ _ _ M), (proj1 (id_is_self _ _ _ _ C)) in
     Hm.
-  name y (x.[role := Follower].[commit := max (commit x) c].[round := max (round x) 0]).
+  name y (x.[role := Follower].[commit := max (commit x) c].[round := max (round x) r]).
   apply (becomes_receiving _ _ _ _ [] _ y) with (2 := Hm) in X; [|allow; apply Nat.eqb_refl].
-  relink L y C M; unfold y; fields; [now rewrite Hrole | lia].
+  relink L y C M; unfold y; fields; rewrite ?Hrole; easy || lia.
 Qed.
 
 Lemma add_known x i old : (forall j e, nth_error old j = Some e ->
@@ -271,7 +281,8 @@ Lemma follow_leader v L from (i t c k : N) old new : Inv v -> shows (v_log v) L 
          map (lowered k) (v_writes v)].
 Proof.
   intros H Hlog Hrole Hm Hgood Hidle Hholds Hold Hnew agreed.
-  pose proof (sender_led _ _ before_regular _ _ _ Hm ltac:(easy)) as Hled. destruct (Inv_at _ _ H Hlog) as [x [C X M W]].
+  pose proof (sender_led _ _ before_regular _ _ _ Hm ltac:(easy)) as Hled.
+  destruct (Inv_at _ _ H Hlog) as [x [C X M W]].
   pose proof M as [Hterm _ _ Hentries Hcommit]. destruct (not_installing _ _ _ M Hidle) as [Hinstalling ?].
   rewrite <- Hterm in Hm.
   destruct (becomes_facts _ _ _ _ X) as [Hwithin _]. rewrite Hentries, lift_length in Hwithin.
@@ -310,7 +321,8 @@ Lemma sole_leader v id : Inv v -> led before (v_term v) (number id) -> id <> v_i
 Proof.
   intros (L & x & _ & [C [s H] [Hterm _ Hrole] _]) Hled Hother. rewrite (proj1 (id_is_self _ _ _ _ C)) in Hother.
   assert (v_role v <> Role_kLeader).
-  { intros Hleads. rewrite Hleads in Hrole. pose proof H as [_ Hs <- _ _ _ _]. apply Hs in Hrole. rewrite Hterm in Hrole.
+  { intros Hleads. rewrite Hleads in Hrole. pose proof H as [_ Hs <- _ _ _ _]. apply Hs in Hrole.
+    rewrite Hterm in Hrole.
     apply Hother, number_injective, (led_once _ _ Hs (v_term v)); [|easy].
     apply (led_later _ _ _ _ Hled), (reached_grows _ _ _ _ _ H). }
   split; [easy|]. intros ?. apply number_injective, (led_once _ _ before_regular (v_term v)); [now apply C | easy].
@@ -335,7 +347,8 @@ Proof.
   apply (reached_grows _ _ _ _ _ X) in Hm. destruct X as [_ Hs <- _ _ _ _]. rewrite <- Hterm in Hm.
   destruct (commit_settled _ _ Hs me) as [Hsettled Hlength].
   destruct (entries_agree _ _ Hs _ _ _ _ _ _ _ Hm Hsettled) as (p & Hi & Ht & _ & Hcomparable).
-  assert (Hall : forall q, q << lift_after i new ++ p -> length q <= v_commit v -> holds (lift L) (length q) (last_term q) = true).
+  assert (Hall : forall q, q << lift_after i new ++ p -> length q <= v_commit v ->
+    holds (lift L) (length q) (last_term q) = true).
   { intros q Hq ?. apply prefix_holds; [apply lift_indexed|]. rewrite <- Hentries.
     apply (prefix_trans _ (committed_log (get s me))); [|apply up_to_prefix].
     destruct Hcomparable as [|Hk]; [chain | apply (prefix_by_length _ _ _ Hq Hk); lia]. }

@@ -32,7 +32,8 @@ Proof. intros ?%fits_bounds. unfold size. rewrite map_length, skipn_length. lia.
   (forall L, fits L -> post (Log_last_index (core_log L)) (fun i => i = size L)).
 Proof. start. run. now apply log_size. Qed.
 
-Definition entry_is (L : list full_entry) (i : N) m := exists e, (base < i)%N /\ nth_error L (i - 1) = Some e /\ m = meta e.
+Definition entry_is (L : list full_entry) (i : N) m := exists e, (base < i)%N /\ nth_error L (i - 1) = Some e /\
+  m = meta e.
 
 #[export] Instance at_spec : Spec Log_At (forall L i, post (Log_At (core_log L) i) (entry_is L i)).
 Proof.
@@ -53,9 +54,11 @@ Proof.
   split; [intros [= ->] | intros []; f_equal]; lia.
 Qed.
 
-#[export] Instance term_at_spec : Spec Log_TermAt (forall L i, fits L -> post (Log_TermAt (core_log L) i) (term_is L i)).
+#[export] Instance term_at_spec : Spec Log_TermAt (forall L i, fits L ->
+  post (Log_TermAt (core_log L) i) (term_is L i)).
 Proof.
-  intros L i HL. pose proof (fits_bounds L HL). start. run; log_fields; auto using entry_term_is; intros t; rewrite holds_lift.
+  intros L i HL. pose proof (fits_bounds L HL). start. run; log_fields; auto using entry_term_is; intros t;
+    rewrite holds_lift.
   - subst. rewrite <- (fits_first L), <- term_of_lift by easy. split; [intros [= <-] | intros []; f_equal]; lia.
   - split; [easy | lia].
   - unfold size in *. split; [easy | lia].
@@ -91,7 +94,8 @@ Proof.
 Qed.
 
 #[export] Instance up_to_date_spec : Spec Log_IsUpToDate (forall L p, fits L ->
-  post (Log_IsUpToDate (core_log L) p) (fun b => b = true -> not_ahead (lift L) (LogPosition_term p) (LogPosition_index p))).
+  post (Log_IsUpToDate (core_log L) p) (fun b => b = true ->
+    not_ahead (lift L) (LogPosition_term p) (LogPosition_index p))).
 Proof. start. run; try easy; intros Hb; absorb Hb; unfold not_ahead, size in *; rewrite lift_length; lia. Qed.
 
 #[export] Instance configuration_spec : Spec Log_configuration
@@ -104,7 +108,9 @@ Proof. unfold shows. intros x L. revert x. start. run. Qed.
 
 #[export] Instance append_spec : Spec Log_Append (forall L m, fits L ->
   wp (Log_Append (core_log L) m) (fun l => l = core_log (L ++ [Build_full_entry m None]))).
-Proof. intros L m ?%fits_bounds. unfold wp. rewrite core_log_app by lia. cbn [changes_after members]. now rewrite app_nil_r. Qed.
+Proof.
+  intros L m ?%fits_bounds. unfold wp. rewrite core_log_app by lia. cbn [changes_after members]. now rewrite app_nil_r.
+Qed.
 
 #[export] Instance append_configuration_spec : Spec Log_Append_Configuration (forall L m c, fits L ->
   post (Log_Append_Configuration (core_log L) m c) (fun l => l = core_log (L ++ [Build_full_entry m (Some c)]))).
@@ -122,7 +128,8 @@ Proof.
   set (kept := Log_configurations_ (core_log (firstn k L))) in *.
   loop (fun l => exists cut, l = set_Log_configurations_ (kept ++ cut) (core_log (firstn k L)) /\
                              Forall (fun c => k < ConfigurationEntry_index c)%N cut).
-  { eexists. split; [|exact Hrest]. cbv [set_Log_entries_ set_Log_configurations_ resize take]. rewrite Hsplit. log_fields.
+  { eexists. split; [|exact Hrest]. cbv [set_Log_entries_ set_Log_configurations_ resize take]. rewrite Hsplit.
+    log_fields.
     f_equal. replace (N.to_nat (k - base - _)) with 0 by (pose proof (log_size L HL); unfold size in *; lia).
     now rewrite app_nil_r, firstn_map, skipn_firstn_comm, N2Nat.inj_sub. }
   all: match goal with H : exists _, _ |- _ => destruct H as (cut & -> & Hcut) end.
@@ -137,14 +144,16 @@ Proof.
 Qed.
 
 #[export] Instance configuration_at_spec : Spec Log_ConfigurationAt (forall L (k : N), fits L ->
-  post (Log_ConfigurationAt (core_log L) k) (fun c => length covered <= k <= length L -> c = newest_change (firstn k L))).
+  post (Log_ConfigurationAt (core_log L) k) (fun c => length covered <= k <= length L ->
+    c = newest_change (firstn k L))).
 Proof.
   intros L k HL. pose proof base_covered.
   destruct (le_dec (length covered) k), (le_dec k (length L)); [|apply post_any; lia..].
   destruct (split_configurations L k) as (Hsplit & Hkept & Hrest); [lia|].
   rewrite <- (last_configuration _ ConfigurationEntry_default), <- (element_last ConfigurationEntry_default)
     by (easy || now apply fits_firstn).
-  unfold Log_ConfigurationAt. rewrite Hsplit. set (kept := Log_configurations_ (core_log (firstn k L))) in *. set (cut := changes_after _ _) in *.
+  unfold Log_ConfigurationAt. rewrite Hsplit. set (kept := Log_configurations_ (core_log (firstn k L))) in *.
+  set (cut := changes_after _ _) in *.
   assert (0 < size kept)%N by easy. pose proof (size_app kept cut). clearbody kept cut. run.
   apply post_weaken with (P := fun j => (j = size kept - 1)%N).
   - loop (fun j => size kept - 1 <= j < size kept + size cut)%N; try lia.
@@ -158,9 +167,11 @@ Proof.
   intros L k HL. start. run; [subst; now apply core_log_compacted|].
   match goal with H : entry_is _ _ _ |- _ => destruct H as (e & Hk & He & ->) end. unfold size in * |-.
   destruct (split_configurations L k) as (Hsplit & Hkept & Hrest); [lia|]. set (cut := changes_after _ _) in *.
-  assert (Hlast : last (Log_configurations_ (core_log (firstn k L))) ConfigurationEntry_default = newest_change (firstn k L)).
+  assert (Hlast : last (Log_configurations_ (core_log (firstn k L))) ConfigurationEntry_default = newest_change
+    (firstn k L)).
   { unfold newest_change. rewrite <- (firstn_skipn base (firstn k L)) at 2.
-    rewrite change_of_app, firstn_firstn, Nat.min_l, size_base, <- (fits_first L base) by (auto using base_covered; lia).
+    rewrite change_of_app, firstn_firstn, Nat.min_l, size_base, <- (fits_first L base)
+      by (auto using base_covered; lia).
     apply (last_app [_]). }
   destruct (@exists_last _ (Log_configurations_ (core_log (firstn k L)))) as (front & c & Hfront); [easy|].
   rewrite Hfront, last_last in *. rewrite <- app_assoc in Hsplit. apply Forall_app in Hkept as [Hkept Hc%Forall_inv].
@@ -170,13 +181,15 @@ Proof.
   { exists front. split; [|easy]. cbv [set_Log_base_ set_Log_entries_ set_Log_configurations_]. rewrite Hsplit.
     cbn [goal compacted Log_base_ Log_entries_ Log_configurations_ core_log LogPosition_index items]. f_equal.
     - unfold end_of, Host.cut, take. cbn [items]. f_equal; [unfold size; rewrite firstn_length; lia|].
-      replace (N.to_nat k) with (S (k - 1)) by lia. rewrite (firstn_next _ _ _ He), map_app. cbn [map]. now rewrite last_last.
+      replace (N.to_nat k) with (S (k - 1)) by lia. rewrite (firstn_next _ _ _ He), map_app. cbn [map].
+      now rewrite last_last.
     - unfold drop. cbn [take N.to_nat firstn app]. rewrite skipn_map, skipn_add. do 2 f_equal. lia. }
   all: match goal with H : exists _, _ |- _ => destruct H as ([|a older] & -> & Holder) end.
   all: cbn [set_Log_configurations_ Log_configurations_ app] in *; try (now subst c).
   - destruct Hrest; [easy|]. change (element _ (c :: ?a :: _) 1) with a in *. lia.
   - exists older. now apply Forall_inv_tail in Holder.
-  - apply Forall_inv_tail in Holder. destruct Holder; cbn [app] in *; change (element _ (_ :: ?a :: _) 1) with a in *; lia.
+  - apply Forall_inv_tail in Holder. destruct Holder; cbn [app] in *; change (element _ (_ :: ?a :: _) 1) with
+      a in *; lia.
   - unfold size in *. cbn [length] in *. rewrite app_length in *. cbn [length] in *. lia.
 Qed.
 

@@ -20,7 +20,8 @@ Definition model_body K (dest : NodeId) (b : MessageBody) : body :=
         (AppendEntries_commit_index r)
   | MessageBody_AppendEntriesReply r =>
       if AppendEntriesReply_accepted r then Ack (AppendEntriesReply_match_index r) else other
-  | MessageBody_Heartbeat r => Model.Heartbeat (number dest) (Heartbeat_commit_index r) 0
+  | MessageBody_Heartbeat r => Model.Heartbeat (number dest) (Heartbeat_commit_index r) (Heartbeat_round r)
+  | MessageBody_HeartbeatReply r => HeartbeatAck (HeartbeatReply_round r)
   | MessageBody_InstallSnapshot _ => Model.InstallSnapshot (lift K)
   | MessageBody_InstallSnapshotReply r =>
       if InstallSnapshotReply_installed r then Ack (LogPosition_index (InstallSnapshotReply_last_included r)) else other
@@ -55,6 +56,12 @@ Lemma heard_later s z t id : heard s t id -> grows s z -> heard z t id.
 Proof. intros H [_ _ Hz]. exact (Nat.le_trans _ _ _ H (Hz _)). Qed.
 
 (* A leader sends a snapshot only to a peer that has answered it. So no disk gets a snapshot before its term. *)
-Definition informed (s : state) (t : N) (dest : NodeId) (b : MessageBody) :=
-  match b with MessageBody_InstallSnapshot _ => heard s t dest | _ => True end.
-Definition is_informed s m := informed s (Message_term m) (Message_dest m) (Message_body m).
+Definition is_informed {founded : Founded} {requests : Requests} (s : state) (m : Message) :=
+  match Message_body m with
+  | MessageBody_InstallSnapshot _ => heard s (Message_term m) (Message_dest m)
+  | MessageBody_AppendEntries r => tidy_entries (AppendEntries_configurations r)
+  | MessageBody_ReadRequest r => is_due s (may_reply (Message_source m) r) (fun _ => True)
+  | MessageBody_ReadReply r => ReadReply_accepted r = true ->
+      may_reply (Message_dest m) (mk_ReadRequest (ReadReply_start r) (ReadReply_position r)) (ReadReply_read_index r)
+  | _ => True
+  end.

@@ -1,9 +1,10 @@
 (* Steps of one node of the model, which explain one action of its host, and how the model's disk catches up. *)
-From Lockstep Require Export Futures.
+From Lockstep Require Export Freshness.
 
 (* The action is node [self]'s, and begins in the state [before] of the model. *)
 Class Setting {founded : Founded} := {
-  self : NodeId; before : state; host_before : host; before_regular : regular (model_config founding) before }.
+  self : NodeId; before : state; host_before : host; known_requests :> Requests;
+  before_regular : regular (model_config founding) before }.
 
 (* Each of the entries A that node n has applied is in a log that is committed for good. *)
 Definition applied_from s n (A : list (N * option full_entry)) := Forall (fun a : N * _ =>
@@ -25,11 +26,17 @@ Proof. intros (y & j & ? & ? & ?) ?. exists y, j. eauto using leads_to_trans. Qe
 Definition has_committed (i t : nat) (x : node) :=
   role x = Leader /\ term x = t /\ committed_in_own_term x = true /\ holds (committed_log x) i t = true.
 
-Definition outcomes_true s (O : list effect_Outcome) :=
-  Forall (fun o => was s (has_committed (effect_Outcome_index o) (effect_Outcome_term o))) O.
+Context {requests : Requests}.
+
+Definition outcome_true s (o : effect_Outcome) :=
+  if (effect_Outcome_term o =? 0)%N then may_answer (effect_Outcome_request_id o) (effect_Outcome_index o)
+  else was s (has_committed (effect_Outcome_index o) (effect_Outcome_term o)).
+Definition outcomes_true s := Forall (outcome_true s).
 
 Lemma outcomes_true_later s z O : outcomes_true s O -> leads_to all_guards founders s z -> outcomes_true z O.
-Proof. intros H Hz. revert H. apply Forall_impl. eauto using was_later. Qed.
+Proof.
+  intros H Hz. revert H. apply Forall_impl. unfold outcome_true. intros o. destruct (_ =? _)%N; eauto using was_later.
+Qed.
 
 End History.
 
@@ -114,7 +121,8 @@ Notation becomes' := (becomes A O).
 Lemma reached_grows s net x : arrives s A O net x -> grows before s.
 Proof. intros H. apply (run_grows founders); [apply before_regular | apply H]. Qed.
 
-Lemma arrives_by s a net x y : arrives s A O net x -> forgets_commit a -> node_step all_guards founders s me x a = Ok y ->
+Lemma arrives_by s a net x y : arrives s A O net x -> forgets_commit a ->
+  node_step all_guards founders s me x a = Ok y ->
   becomes' (match a with Transmit m => m :: net | _ => net end) y.
 Proof.
   intros [Hs [Hreachable Htimely] Hx Hothers Hnet HA HO] Ha Hstep.
@@ -133,14 +141,16 @@ Lemma becomes_by a net x y : becomes' net x ->
   (forall s, incl (net ++ network before) (network s) -> node_step all_guards founders s me x a = Ok y) ->
   forgets_commit a -> becomes' (match a with Transmit m => m :: net | _ => net end) y.
 Proof.
-  intros [s Hs] Hstep Ha. apply (arrives_by s a net x y Hs Ha), Hstep, incl_app; [apply Hs | apply (reached_grows _ _ _ Hs)].
+  intros [s Hs] Hstep Ha. apply (arrives_by s a net x y Hs Ha), Hstep, incl_app;
+    [apply Hs | apply (reached_grows _ _ _ Hs)].
 Qed.
 
 Lemma becomes_fewer net more x : becomes' more x -> incl net more -> becomes' net x.
 Proof. intros [s []] ?. exists s. constructor; eauto using incl_tran. Qed.
 
 Lemma becomes_after a net x y : becomes' net x ->
-  match a with Crash (S _) => False | _ => forall s, node_step all_guards founders s me x a = Ok y end -> becomes' net y.
+  match a with Crash (S _) => False | _ => forall s, node_step all_guards founders s me x a = Ok y end ->
+    becomes' net y.
 Proof.
   intros H Hstep. eapply becomes_fewer; [apply (becomes_by a net x y H)|];
     destruct a as [| | | | | | | | | | | | | | | | |[]|]; cbn [forgets_commit]; auto using incl_refl, incl_tl; easy.
@@ -181,17 +191,22 @@ Lemma becomes_settled net x t k : becomes' net x -> settled before t k ->
   (holds (log x) (length k) (last_term k) = true -> k << log x).
 Proof.
   intros [s H] Hk. pose proof H as [_ Hs <- _ _ _ _]. destruct (commit_settled _ _ Hs me) as [Hcommit <-].
-  apply (settled_later _ s _ t) in Hk; eauto using reached_grows. repeat split; eauto using settled_held, settled_by_length.
+  apply (settled_later _ s _ t) in Hk; eauto using reached_grows.
+  repeat split; eauto using settled_held, settled_by_length.
   intros ?. apply (prefix_trans _ (committed_log (get s me))); [eauto using settled_by_length | apply up_to_prefix].
 Qed.
 
 Lemma becomes_terms net x : becomes' net x -> disk_term before me <= ballot_term (disk_ballot x) <= term x.
-Proof. intros [s H]. pose proof H as [_ Hs <- _ _ _ _]. split; [apply (reached_grows _ _ _ H) | apply (node_facts _ _ Hs me)]. Qed.
+Proof.
+  intros [s H]. pose proof H as [_ Hs <- _ _ _ _].
+  split; [apply (reached_grows _ _ _ H) | apply (node_facts _ _ Hs me)].
+Qed.
 
 Lemma is_settled_true s t k : regular founders s -> settled s t k -> k <> [] -> is_settled s t k = true.
 Proof.
   intros Hs Hk Hsome. pose proof (settled_indexed _ _ Hs _ _ Hk). destruct Hk as [|(d & Hd & Ht & Hk)]; [easy|].
-  apply existsb_exists. exists d. split; [easy|]. apply andb_true_intro. split; [now apply Nat.leb_le | apply equal_true].
+  apply existsb_exists. exists d. split; [easy|]. apply andb_true_intro.
+  split; [now apply Nat.leb_le | apply equal_true].
   rewrite indexed_last by easy. apply up_to_length; [|easy]. apply (settled_indexed _ _ Hs t). right. eauto.
 Qed.
 
@@ -205,19 +220,23 @@ Proof.
   exists (if has_had_leader s (term x) then last_index (e :: k) else 0). split.
   - apply (arrives_by s (Restore (e :: k)) _ _ _ H I). allow; [|now rewrite Hidle | now rewrite Hholds].
     apply is_settled_true; [apply H | eauto using settled_later | easy].
-  - intros j (d & ?%Hgrows & ?%Nat.eqb_eq & _). now rewrite (proj2 (existsb_exists _ _) : _ -> has_had_leader _ _ = true) by eauto.
+  - intros j (d & ?%Hgrows & ?%Nat.eqb_eq & _).
+    now rewrite (proj2 (existsb_exists _ _) : _ -> has_had_leader _ _ = true) by eauto.
 Qed.
 
 Lemma becomes_installing net x k : becomes' net x -> settled before (term x) k -> installing x = None -> k <> [] ->
-  holds (log x) (last_index k) (last_term k) = false -> becomes' net x.[role := Follower].[installing := Some (term x, k)].
+  holds (log x) (last_index k) (last_term k) = false -> becomes' net x.[role := Follower].[installing :=
+    Some (term x, k)].
 Proof.
-  intros [s H] Hk Hidle ? Hholds. apply (arrives_by s (Restore k) _ _ _ H I). allow; [|now rewrite Hidle | now rewrite Hholds].
+  intros [s H] Hk Hidle ? Hholds. apply (arrives_by s (Restore k) _ _ _ H I).
+  allow; [|now rewrite Hidle | now rewrite Hholds].
   apply is_settled_true; [apply H | eauto using settled_later, reached_grows | easy].
 Qed.
 
 Lemma becomes_installed net x t k : becomes' net x -> installing x = Some (t, k) -> t <= disk_term before me ->
   verified x <= length k /\
-  becomes' net x.[installing := None].[log := k].[disk_log := k].[log_queue := []].[commit := last_index k].[verified := 0].
+  becomes' net x.[installing := None].[log := k].[disk_log := k].[log_queue := []].[commit :=
+    last_index k].[verified := 0].
 Proof.
   intros H Hk Ht. pose proof (becomes_terms _ _ H). split.
   - destruct H as [s [_ Hs <- _ _ _ _]]. eapply node_facts; eassumption.
@@ -225,7 +244,8 @@ Proof.
 Qed.
 
 Lemma becomes_applying net x new : becomes' net x -> term x <= ballot_term (disk_ballot x) ->
-  Forall (fun a : N * _ => exists e, snd a = Some e /\ good_entry e /\ In (model_entry (fst a) e) (committed_log x)) new ->
+  Forall (fun a : N * _ => exists e, snd a = Some e /\ good_entry e /\
+    In (model_entry (fst a) e) (committed_log x)) new ->
   becomes (new ++ A) O net x.
 Proof.
   intros [s [? Hs <- ? ? ? ?]] Hterm Hnew. exists s. constructor; auto. apply Forall_app. split; [|easy]. revert Hnew.
@@ -233,11 +253,12 @@ Proof.
   eapply settled_later; [eapply commit_settled, Hs | apply grows_refl | exact Hterm].
 Qed.
 
-Lemma becomes_reporting net x o : becomes' net x -> has_committed (effect_Outcome_index o) (effect_Outcome_term o) x ->
-  becomes A (o :: O) net x.
+Lemma becomes_reporting net x o : becomes' net x ->
+  (if (effect_Outcome_term o =? 0)%N then may_answer (effect_Outcome_request_id o) (effect_Outcome_index o)
+   else has_committed (effect_Outcome_index o) (effect_Outcome_term o) x) -> becomes A (o :: O) net x.
 Proof.
-  intros [s [? Hs <- ? ? ? ?]] Ho. exists s. constructor; auto. constructor; [|easy].
-  exists s, me. split; [apply Hs | auto using no_step].
+  intros [s [? Hs <- ? ? ? ?]] Ho. exists s. constructor; auto. constructor; [|easy]. unfold outcome_true.
+  destruct (_ =? _)%N; [easy|]. exists s, me. split; [apply Hs | auto using no_step].
 Qed.
 
 (* The model writes ballots until one with the property P is on its disk. *)

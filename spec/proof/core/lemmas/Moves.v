@@ -13,7 +13,7 @@ Ltac flat t :=
                 disk_ballot ballot_queue disk_log log_queue v_id v_options v_term v_vote v_role v_leader v_log
                 v_snapshot v_commit v_apply v_applied v_verified v_votes v_peers v_first_own v_proposals v_change
                 v_incoming v_halted v_failing v_next_id v_vote_write v_saved_term v_saved_vote v_durable v_issued
-                v_writes v_host] in t
+                v_writes v_round v_reads v_start v_position v_confirmed v_forwarded v_transfer v_host] in t
   | enter_term _ _ _ => let t := eval cbv beta delta [enter_term set_ballot] in t in flat t
   | _ => t
   end.
@@ -23,7 +23,7 @@ Tactic Notation "name" ident(y) constr(t) := let t := flat t in pose (y := t).
 Ltac relink L y C M :=
   lazymatch goal with |- Inv ?v => let v := flat v in change_no_check (Inv v) end;
   exists L, y; split; [first [assumption | split; [reflexivity | try solve [auto]]]|]; [..|constructor;
-  [ destruct C; constructor; try assumption; view_fields; 
+  [ destruct C; constructor; try assumption; view_fields;
     try lazymatch goal with |- (size covered <= _ <= _ /\ _)%N => try lia end
   | try assumption
   | destruct M; constructor; try assumption; fields
@@ -67,7 +67,8 @@ Proof.
 Qed.
 
 Lemma set_leading v peers proposals change : Inv v ->
-  (v_role v = Role_kLeader -> Forall (peer_ok before (v_term v)) (v_peers v) -> Forall (peer_ok before (v_term v)) peers) ->
+  (v_role v = Role_kLeader -> Forall (peer_ok before (v_term v)) (v_peers v) ->
+    Forall (peer_ok before (v_term v)) peers) ->
   (v_role v = Role_kLeader -> Forall (is_own (v_first_own v)) (v_proposals v) ->
     Forall (is_own (v_first_own v)) proposals) ->
   (v_role v = Role_kLeader -> change_is_own (v_first_own v) (v_change v) -> change_is_own (v_first_own v) change) ->
@@ -76,7 +77,8 @@ Lemma set_leading v peers proposals change : Inv v ->
   Inv v.[v_peers := peers].[v_proposals := proposals].[v_change := change].
 Proof. intros (L & x & Hlog & [C X M W]) ? ? ? ?. relink L x C M; tauto. Qed.
 
-Lemma set_leader v leader : Inv v -> (leader <> kNoNode -> led before (v_term v) (number leader)) -> Inv v.[v_leader := leader].
+Lemma set_leader v leader : Inv v -> (leader <> kNoNode -> led before (v_term v) (number leader)) ->
+  Inv v.[v_leader := leader].
 Proof. intros (L & x & Hlog & [C X M W]) ?. relink L x C M. auto. Qed.
 
 Lemma forget_verified v : Inv v -> Inv v.[v_verified := 0%N].
@@ -84,7 +86,7 @@ Proof. intros (L & x & Hlog & [C X M W]). relink L x C M; try easy; [|lia]. intr
 
 Lemma not_installing L x v : mirrors self before L x v -> is_installing (v_incoming v) = false ->
   installing x = None /\ install (v_host v) = NoInstallation.
-Proof. intros [_ _ _ _ _ _ _ H] Hidle. unfold installs in H. now rewrite Hidle in H. Qed.
+Proof. intros [_ _ _ _ _ _ _ H _] Hidle. unfold installs in H. now rewrite Hidle in H. Qed.
 
 Lemma installs_nothing L inc model i l q : is_installing inc = false -> model = None /\ i = NoInstallation ->
   installs self before L inc model i l q.
@@ -115,7 +117,8 @@ Lemma installs_later L inc model i l q r : installs self before L inc model i l 
   installs self before L inc model i k r.
 Proof.
   unfold installs. destruct (is_installing inc); [|easy]. intros (? & t & K & ? & ? & ? & Hhost) Hr k Hk.
-  split; [easy|]. exists t, K. do 3 (split; [easy|]). destruct i; cbn in *; rewrite ?Forall_forall, ?forallb_forall in *.
+  split; [easy|]. exists t, K. do 3 (split; [easy|]). destruct i; cbn in *; rewrite ?Forall_forall,
+    ?forallb_forall in *.
   - easy.
   - split; [easy|]. intros w [|]%Hr; [now apply Hhost | auto].
   - rewrite (Hk _ eq_refl). do 3 (split; [easy|]). intros w [|]%Hr; [now apply Hhost | auto].
@@ -124,7 +127,7 @@ Qed.
 Lemma installed_queue L x v p : mirrors self before L x v -> install (v_host v) = Installed p ->
   forallb is_ballot (queue (v_host v)) = true.
 Proof.
-  intros [_ _ _ _ _ _ _ H] Hp. unfold installs in H. rewrite Hp in H.
+  intros [_ _ _ _ _ _ _ H _] Hp. unfold installs in H. rewrite Hp in H.
   destruct (is_installing _); [now destruct H as (_ & ? & ? & _ & _ & _ & _ & _ & _ & ?) | easy].
 Qed.
 
@@ -134,7 +137,8 @@ Lemma known_write L x v id w rest parts : mirrors self before L x v -> queue (v_
   known_drive (install h) (write_partly parts w (disk h)) = write_partly parts w (known_disk h) /\
   forall p, install h = Installed p -> saved_log (write_partly parts w (disk h)) = saved_log (disk h).
 Proof.
-  intros M Hq h. pose proof (fun p => installed_queue _ _ _ p M) as Hballots. rewrite Hq in Hballots. fold h in Hballots.
+  intros M Hq h. pose proof (fun p => installed_queue _ _ _ p M) as Hballots. rewrite Hq in Hballots.
+  fold h in Hballots.
   destruct parts, w, (install h); try easy; discriminate (Hballots _ eq_refl).
 Qed.
 
@@ -195,9 +199,11 @@ Proof.
   intros (L & x & Hlog & [C X M W]) ? Hdropped ? ? Hvote issued.
   destruct (known_abandon _ _ _ kept parts M) as [Hknown Hkept]. relink L x C M; [easy | | |].
   { eapply incl_Forall; [apply incl_filter | eassumption]. }
-  { eapply installs_later; [eassumption | | exact Hkept]. intros w Hw. left. rewrite <- (firstn_skipn kept). auto using in_or_app. }
+  { eapply installs_later; [eassumption | | exact Hkept]. intros w Hw. left. rewrite <- (firstn_skipn kept).
+    auto using in_or_app. }
   view_fields. change (install (abandon _ _ _)) with (install (v_host v)). rewrite Hknown.
-  apply (fail_ok _ _ _ _ _ _ _ _ _ _ W (with_disk (v_host v) (known_disk (v_host v))) kept parts failed past future); auto.
+  apply (fail_ok _ _ _ _ _ _ _ _ _ _ W (with_disk (v_host v) (known_disk (v_host v))) kept parts failed past future);
+    auto.
   destruct Hvote as [|[]]; [now left | right]. split; [easy|]. apply not_queued. each Hdropped. cbn. lia.
 Qed.
 
@@ -215,12 +221,14 @@ Qed.
 (** * The model's disk and network catch up *)
 
 Lemma linked_lags L net x v c cq D Q : linked L net x v ->
-  lags (applied_entries (v_host v)) (outcomes (v_host v)) x L (ballot_now v) (outbox x) (book_of v) (known_disk (v_host v))
+  lags (applied_entries (v_host v)) (outcomes (v_host v)) x L (ballot_now v) (outbox x) (book_of v)
+    (known_disk (v_host v))
     (queue (v_host v)) (held (v_host v)) net c cq D Q -> linked L net (with_disks x c cq D Q) v.
 Proof. intros [C _ [] _] []. now constructor. Qed.
 
 Lemma lags_now L net x v : linked L net x v ->
-  lags (applied_entries (v_host v)) (outcomes (v_host v)) x L (ballot_now v) (outbox x) (book_of v) (known_disk (v_host v))
+  lags (applied_entries (v_host v)) (outcomes (v_host v)) x L (ballot_now v) (outbox x) (book_of v)
+    (known_disk (v_host v))
     (queue (v_host v)) (held (v_host v)) net (disk_ballot x) (ballot_queue x) (disk_log x) (log_queue x).
 Proof. intros [_ X _ W]. split; [now rewrite <- with_own_disks | exact W]. Qed.
 
@@ -282,10 +290,13 @@ Qed.
 Lemma trust L x v K : linked L [] x v -> is_offered v K -> holds (lift L) (size K) (term_of K) = true ->
   exists y, linked L [] y v.[v_commit := N.max (v_commit v) (size K)] /\ length K <= verified y.
 Proof.
-  intros [C X M W] (Hrole & [Hidle _]%(not_installing _ _ _ M) & HK & j & Hled) Hholds. pose proof M as [Hterm _ _ Hlog].
+  intros [C X M W] (Hrole & [Hidle _]%(not_installing _ _ _ M) & HK & j & Hled) Hholds.
+  pose proof M as [Hterm _ _ Hlog].
   rewrite <- Hterm in HK, Hled. rewrite size_length, term_of_lift, <- Hlog, <- lift_last_index in Hholds.
-  destruct (becomes_trusting _ _ _ _ _ X HK Hidle Hholds) as (i & Y & ->%(fun H => H j Hled)). rewrite lift_last_index in Y.
-  eexists. split; [constructor; [destruct C; constructor; try assumption | exact Y | destruct M; constructor | exact W]|].
+  destruct (becomes_trusting _ _ _ _ _ X HK Hidle Hholds) as (i & Y & ->%(fun H => H j Hled)).
+  rewrite lift_last_index in Y.
+  eexists. split; [constructor; [destruct C; constructor; try assumption | exact Y | destruct M; constructor
+    | exact W]|].
   all: fields; try assumption; rewrite ?Hrole; try easy; unfold size in *; lia.
 Qed.
 
@@ -298,14 +309,16 @@ Definition may_say L (v : view) (b : body) :=
       exists n, i + n <= length L /\ new = lift_after i (slice i n L)
   | Model.InstallSnapshot k => v_role v = Role_kLeader /\ exists n, n <= length covered /\ k = lift (firstn n L)
   | Ack i => i <= v_durable v /\ (i <= v_verified v \/ i <= v_commit v /\ exists K, length K = i /\ is_offered v K)
-  | HeartbeatAck r => r = 0
-  | Model.Heartbeat j c r => v_role v = Role_kLeader /\ c <= v_commit v /\ r = 0 /\
+  | HeartbeatAck r => r = 0 \/ v_role v = Role_kFollower /\
+      exists from c, c <= v_commit v /\ In (Build_message from (v_term v) (Model.Heartbeat (number (v_id v)) c r)) Net
+  | Model.Heartbeat j c r => v_role v = Role_kLeader /\ c <= v_commit v /\ r <= v_round v /\
       exists i, c <= i /\ (i = 0 \/ In (Build_message j (v_term v) (Ack i)) Net)
   | _ => False
   end.
 
 Definition sendable (v : view) dest (body : MessageBody) := forall L, shows (v_log v) L -> Forall good_entry L ->
-  exists K, well_made K (v_term v) body /\ informed before (v_term v) dest body /\ may_say L v (model_body K dest body).
+  exists K, well_made K (v_term v) body /\ is_informed before (mk_Message (v_id v) dest (v_term v) body) /\
+    may_say L v (model_body K dest body).
 
 Lemma model_may_say L x v b : linked L [] x v -> fits L -> may_say L v b -> exists y, linked L [] y v /\
   may_send all_guards y b = Ok tt.
@@ -333,10 +346,15 @@ Proof.
       exists y. rewrite N.max_l in Hy by (unfold size; lia). now destruct v. }
     destruct (durable_in_model _ _ _ _ Hy) as (z & Hz & Hdurable & Hsame). exists z. split; [easy|].
     allow; [apply Nat.leb_le; lia | now apply (above_lower i (v_durable v))].
-  - destruct Hb as (Hleader & Hc & -> & i & Hi & Hack). destruct (count_ack _ _ _ _ j i H Hack) as (y & Hy & ? & _).
-    exists y. split; [easy|]. destruct Hy as [_ _ [_ _ Hrole] _]. allow; [now rewrite Hrole, Hleader | apply Nat.leb_le;
-      lia..].
-  - exists x. now subst.
+  - destruct Hb as (Hleader & Hc & ? & i & Hi & Hack). destruct (count_ack _ _ _ _ j i H Hack) as (y & Hy & ? & _).
+    exists y. split; [easy|]. destruct Hy as [_ _ [_ _ Hrole _ ? _ _ _ Hround] _]. rewrite Hleader in Hrole, Hround.
+    specialize (Hround ltac:(easy)). allow; [now rewrite Hrole | apply Nat.leb_le; lia..].
+  - destruct Hb as [->|(Hrole & from & c & Hc & Hm)]; [now exists x|]. destruct H as [C X M W].
+    rewrite <- (same_term _ _ _ _ _ M), (proj1 (id_is_self _ _ _ _ C)) in Hm.
+    name y (x.[role := Follower].[commit := max (commit x) c].[round := max (round x) r]).
+    apply (becomes_receiving _ _ _ _ [] _ y) with (2 := Hm) in X; [|allow; apply Nat.eqb_refl].
+    exists y. split; [|allow; apply Nat.leb_le; cbn; lia]. constructor; [easy | easy | | exact W].
+    destruct M. constructor; try assumption; rewrite ?Hrole; try easy. cbn. lia.
 Qed.
 
 Lemma send v dest body after : Inv v -> sendable v dest body ->
@@ -365,10 +383,12 @@ Lemma step_down v role leader votes first : Inv v ->
   role = Role_kFollower /\ leader = kNoNode \/ role = Role_kPreCandidate /\ leader = v_leader v /\
     v_role v <> Role_kLeader /\ is_configured (v_log v) /\ v_verified v = 0%N /\ v_incoming v = None ->
   Inv v.[v_role := role].[v_leader := leader].[v_votes := votes].[v_peers := []].[v_first_own := first]
-       .[v_proposals := []].[v_change := None].
+       .[v_proposals := []].[v_change := None].[v_round := 0%N].[v_reads := []].
 Proof.
-  intros (L & x & Hlog & [C X M W]) Hrole. apply (becomes_after _ _ StepDown _ _ x.[Model.role := Follower]) in X; [|easy].
-  rewrite (proj1 Hlog) in Hrole. relink L x.[Model.role := Follower] C M; destruct Hrole as [[-> ->]|(-> & -> & ?)]; try easy.
+  intros (L & x & Hlog & [C X M W]) Hrole. apply (becomes_after _ _ StepDown _ _ x.[Model.role := Follower]) in X;
+    [|easy].
+  rewrite (proj1 Hlog) in Hrole. relink L x.[Model.role := Follower] C M; destruct Hrole as [[-> ->]|(-> & -> & ?)];
+    try easy.
   intros _. now apply leader_known.
 Qed.
 
@@ -378,7 +398,8 @@ Lemma raise_term v t inc : Inv v -> v_role v = Role_kFollower -> v_leader v = kN
 Proof.
   intros (L & x & Hlog & [C X M W]) Hrole Hleader Ht ->. name y (enter_term x t None).
   apply (becomes_after _ _ (Model.UpdateTerm t) _ _ y) in X.
-  - pose proof (not_installing _ _ _ M). relink L y C M; rewrite ?Hrole; try easy.
+  - pose proof (not_installing _ _ _ M). pose proof (reads_pend _ _ _ _ C) as Hreads. rewrite Hrole in Hreads.
+    relink L y C M; rewrite ?Hrole; try easy.
     + destruct (is_installing (v_incoming v)) eqn:?; intros ? ?; easy || congruence.
     + destruct (is_installing (v_incoming v)); auto using installs_nothing.
     + apply (new_ballot_ok _ _ _ _ _ _ _ _ _ _ W). now apply stamp_later.
@@ -387,16 +408,19 @@ Qed.
 
 Lemma campaign v : Inv v -> v_role v <> Role_kLeader -> is_configured (v_log v) -> v_verified v = 0%N ->
   v_incoming v = None ->
-  Inv v.[v_leader := kNoNode].[v_term := (v_term v + 1)%N].[v_vote := v_id v].[v_vote_write := 0%N].[v_role := Role_kCandidate].[v_votes :=
+  Inv v.[v_leader := kNoNode].[v_term := (v_term v + 1)%N].[v_vote := v_id v].[v_vote_write := 0%N].[v_role :=
+    Role_kCandidate].[v_votes :=
     []].
 Proof.
   intros (L & x & Hlog & [C X M W]) Hrole Hconfigured Hverified Hnone. destruct (id_is_self _ _ _ _ C) as [-> Hself].
   name y ((enter_term x (v_term v + 1)%N (model_vote self)).[role := Candidate].[installing := None]).
   apply (becomes_after _ _ Campaign _ _ y) in X.
   - rewrite (proj1 Hlog) in Hconfigured. destruct (not_installing _ _ _ M); [now rewrite Hnone|].
+    assert (v_round v = 0%N /\ v_reads v = []) as [] by (pose proof (reads_pend _ _ _ _ C); now destruct (v_role v)).
     relink L y C M; unfold y; fields; rewrite ?Hnone; try easy; try lia; auto.
     apply (new_ballot_ok _ _ _ _ _ _ _ _ _ _ W). apply stamp_later. cbn. lia.
-  - intros. unfold y. cbn [node_step]. rewrite model_vote_some, (same_term _ _ _ _ _ M) by easy. now rewrite N2Nat.inj_add.
+  - intros. unfold y. cbn [node_step]. rewrite model_vote_some, (same_term _ _ _ _ _ M) by easy.
+    now rewrite N2Nat.inj_add.
 Qed.
 
 Lemma grant v L source (p : LogPosition) : Inv v -> shows (v_log v) L -> v_vote v = kNoNode ->

@@ -28,7 +28,8 @@ Section Code.
 Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
 
-Ltac still_good := intros ? ? ? (? & ? & ?); unfold peer_ok in *; peer_fields; repeat split; auto; exact no_snapshot_ok.
+Ltac still_good := intros ? ? ? (? & ? & ? & ?); unfold peer_ok in *; peer_fields; repeat split; auto;
+  exact no_snapshot_ok.
 
 #[export] Instance become_probe_spec : Spec BecomeProbe (forall p next, post (BecomeProbe p next) (as_good p)).
 Proof. start. run. still_good. Qed.
@@ -40,20 +41,21 @@ Proof. start. run. still_good. Qed.
 Proof. start. run; still_good. Qed.
 
 #[export] Instance record_offset_spec : Spec RecordSnapshotOffset (forall p options offset,
-  wp (RecordSnapshotOffset p options offset) (fun q => as_good p q /\ Progress_recently_active q = Progress_recently_active p)).
+  wp (RecordSnapshotOffset p options offset) (fun q => as_good p q /\
+    Progress_recently_active q = Progress_recently_active p)).
 Proof. start. run; still_good. Qed.
 
 #[export] Instance record_match_spec : Spec RecordMatch (forall p i, post (RecordMatch p i) (fun r =>
   as_good (set_Progress_match_index (N.max (Progress_match_index p) i) p) (snd r))).
 Proof.
   intros p i. start. run; [rewrite N.max_l by easy; still_good|]. rewrite (N.max_r (Progress_match_index p) i) by lia.
- 
+
   loop (fun s : Progress * N => as_good (set_Progress_match_index i p) (fst s)); first [assumption | still_good].
 Qed.
 
-
 #[export] Instance write_log_spec : Spec WriteLog (forall c k j f, Inv (ahead k j f c) ->
-  is_installing (v_incoming (view_of c)) = false -> post (WriteLog c) (fun z => steady (view_of c) (view_of z) /\ Inv (ahead k j false z))).
+  is_installing (v_incoming (view_of c)) = false -> post (WriteLog c) (fun z => steady (view_of c) (view_of z) /\
+    Inv (ahead k j false z))).
 Proof.
   start. know Inv_bounds as Hbounds. know Inv_applied as Hbase.
   run; change (Log_base_index (core_log L)) with base in *; rewrite N.max_l in * by lia.
@@ -70,17 +72,19 @@ Proof.
     set (test := fun c => (issued + 1 <=? ConfigurationEntry_index c)%N). set (page := map meta _).
     loop_over (fun past w => w = mk_effect_AppendLog write (issued + 1) page (filter test past)).
     1, 2: rewrite filter_snoc; destruct (test a) eqn:Htest; unfold test in Htest; absorb Htest; easy || lia.
-    cbn [effect_AppendLog_write_id]. unfold page. rewrite N.add_sub, attach_slice by first [lia | intros; apply N.leb_le; lia].
+    cbn [effect_AppendLog_write_id]. unfold page.
+    rewrite N.add_sub, attach_slice by first [lia | intros; apply N.leb_le; lia].
     eapply write_entries with (n := (size L - issued)%N) (f := false) in Hinv;
       [|show_log | assumption | assumption | normalize_goal; lia ..].
     normalize Hinv. replace (issued + (size L - issued))%N with (size L) in Hinv by lia. exact Hinv.
 Qed.
 
 #[export] Instance retry_spec : Spec RetryWrites (forall c, Inv (view_of c) ->
-  post (RetryWrites c) (fun z => steady (view_of c) (view_of z) /\ 
+  post (RetryWrites c) (fun z => steady (view_of c) (view_of z) /\
     Inv (view_of z).[v_failing := v_failing (view_of z) && is_installing (v_incoming (view_of z))])).
 Proof.
-  start. run; try match goal with H : is_installing _ = _ |- _ => rewrite H end; cbn [content IncomingSnapshot_installing IncomingSnapshot_default];
+  start. run; try match goal with H : is_installing _ = _ |- _ => rewrite H end;
+    cbn [content IncomingSnapshot_installing IncomingSnapshot_default];
     rewrite ?andb_true_r, ?andb_false_r; restore.
 Qed.
 
@@ -91,8 +95,9 @@ Notation serves c z q := (quiet (view_of c) (view_of z) /\ is_peer c q /\ Inv (v
 #[export] Instance send_chunk_spec : Spec SendChunk (forall c p, Inv (view_of c) -> leads c -> is_peer c p ->
   Progress_recently_active (Peer_progress p) = true -> post (SendChunk c p) (fun r => serves c (fst r) (snd r))).
 Proof.
-  start. run. match goal with H : peer_ok _ _ _ |- _ => destruct H as (_ & [k Hk] & Hheard) end.
-  intros K [_ HK] Hgood. exists (firstn k covered). pose proof (fits_first K (min k (length covered)) HK ltac:(lia)) as Hsame.
+  start. run. match goal with H : peer_ok _ _ _ |- _ => destruct H as (_ & [k Hk] & Hheard & _) end.
+  intros K [_ HK] Hgood. exists (firstn k covered). pose proof (fits_first K (min k (length covered)) HK ltac:(lia))
+    as Hsame.
   rewrite <- firstn_firstn, firstn_all in Hsame. split; [|split; [now apply Hheard|]].
   - split; [exact Hk|]. rewrite Hsame. now apply Forall_firstn.
   - split; [easy|]. exists (min k (length covered)). split; [lia | now rewrite Hsame].
@@ -124,12 +129,17 @@ Proof.
     + unfold sendable. normalize_goal. same_log. intros Hgood. exists []. unfold well_made, model_body, carried, page.
       cbn [AppendEntries_previous AppendEntries_entries AppendEntries_configurations AppendEntries_commit_index
         LogPosition_index LogPosition_term].
-      rewrite attach_slice by first [easy | intros; apply andb_true_intro; split; [apply N.ltb_lt | apply N.leb_le]; lia].
-      split; [now apply Forall_firstn, Forall_skipn|]. repeat split; auto. exists (final - i)%N.
+      rewrite attach_slice by first [easy | intros; apply andb_true_intro; split;
+        [apply N.ltb_lt | apply N.leb_le]; lia].
+      split; [now apply Forall_firstn, Forall_skipn|]. split; [|repeat split; auto].
+      { eapply incl_Forall, log_tidy; [apply incl_filter | | easy..]. destruct (Inv_facts _ Hinv) as (? & _ & C).
+        apply C. }
+      exists (final - i)%N.
       split; [unfold size in *; lia | easy].
 Qed.
 
-#[export] Instance send_append_spec : Spec SendAppend (forall c p even_empty, Inv (view_of c) -> leads c -> is_peer c p ->
+#[export] Instance send_append_spec : Spec SendAppend (forall c p even_empty, Inv (view_of c) -> leads c ->
+  is_peer c p ->
   post (SendAppend c p even_empty) (fun r => serves c (snd (fst r)) (snd r))).
 Proof. start. run; eauto using term_is_content, term_is_kept. Qed.
 
@@ -173,34 +183,85 @@ Proof.
   start. run.
 Qed.
 
-Lemma heartbeat_sendable v id (i : N) round : v_role v = Role_kLeader -> acknowledged Net (v_term v) id i ->
-  sendable v id (MessageBody_Heartbeat (mk_Heartbeat (N.min (v_commit v) i) round)).
+Lemma heartbeat_sendable v id (i : N) : v_role v = Role_kLeader -> acknowledged Net (v_term v) id i ->
+  sendable v id (MessageBody_Heartbeat (mk_Heartbeat (N.min (v_commit v) i) (v_round v))).
 Proof.
-  intros Hrole Hi L _ _. exists []. repeat split; [easy | cbn; lia |]. exists i. split; [cbn; lia|].
+  intros Hrole Hi L _ _. exists []. repeat split; [easy | cbn; lia | easy |]. exists i. split; [cbn; lia|].
   destruct Hi as [->|]; auto.
 Qed.
 
-Lemma rounds_spec fuel :
-  (forall c, Inv (view_of c) -> leads c -> post (BeginRound_within fuel c) (stays steady c)) /\
-  (forall c, Inv (view_of c) -> post (BeginRoundIfWaiting_within fuel c) (stays steady c)) /\
-  (forall c, Inv (view_of c) -> post (ConfirmRounds_within fuel c) (stays steady c)).
+#[export] Instance confirm_spec : Spec Confirm (forall c r, Inv (view_of c) ->
+  may_get (v_id (view_of c)) r (PendingRead_read_index r) -> post (Confirm c r) (stays quiet c)).
 Proof.
-  induction fuel as [|fuel (Hbegin & Hwaiting & Hconfirm)]; [easy|].
-  change (Spec BeginRound_within (forall c, Inv (view_of c) -> leads c ->
-    post (BeginRound_within fuel c) (stays steady c))) in Hbegin.
-  change (Spec BeginRoundIfWaiting_within (forall c, Inv (view_of c) ->
-    post (BeginRoundIfWaiting_within fuel c) (stays steady c))) in Hwaiting.
-  change (Spec ConfirmRounds_within (forall c, Inv (view_of c) ->
-    post (ConfirmRounds_within fuel c) (stays steady c))) in Hconfirm.
-  (split; [|split]); intros c; cbv beta iota delta [BeginRound_within BeginRoundIfWaiting_within ConfirmRounds_within];
-    fold BeginRound_within BeginRoundIfWaiting_within ConfirmRounds_within; revert c; open; repeat assume; run.
-  all: repeat first [lazymatch goal with |- wp (for_each _ _ _ _) _ => lazymatch goal with |- wp _ (if_done _) =>
-    steady_loop | _ => inert_loop end end | quiet_loop].
-  all: apply heartbeat_sendable; [reflexivity|]; normalize_goal; know Inv_peers as Hpeers.
+  unfold may_get. start. run.
+  - rewrite (proj2 (NodeId_eqb_eq _ _)) in * by easy.
+    lazymatch goal with |- context [_ ++ [?r]] => assert (confirmed_ok r) by assumption end. restore.
+  - rewrite (proj2 (NodeId_eqb_neq _ _)) in * by easy. intros ? _ _. exists []. split; [easy|]. split; [|now left].
+    now intros _.
+Qed.
+
+Lemma confirmed_part {A} (test : A -> bool) d l i : (i < size (filter test l))%N ->
+  let a := element d (filter test l ++ filter (fun a => negb (test a)) l) i in In a l /\ test a = true.
+Proof. unfold element, size. intros. rewrite app_nth1 by lia. apply filter_In, nth_In. lia. Qed.
+
+Notation keeps_leading f := (forall c, Inv (view_of c) -> leads c -> post (f c) (stays steady c)).
+
+Lemma begin_round_step fuel : Spec ConfirmRounds_within (keeps_leading (ConfirmRounds_within fuel)) ->
+  keeps_leading (BeginRound_within (S fuel)).
+Proof.
+  intros Hconfirm c. cbv beta iota delta [BeginRound_within]. fold ConfirmRounds_within. revert c. open. do 2 assume.
+  pose proof (begin_read _ Hinv eq_refl) as Hbegin. normalize Hbegin. know Inv_reads as Hreads. move next_round. run.
+  all: try lazymatch goal with |- wp (for_each (indexes ?l) ?c _ (fun z => z)) _ =>
+    lazymatch type of Hreads with pending_ok ?id _ _ ?t _ ?old =>
+      loop (fun z => let reads := v_reads (view_of z) in
+        inert (view_of c).[v_reads := reads] (view_of z) /\ size reads = size old /\ Forall (read_ok id before t) reads)
+          end end.
+  all: try match goal with H : indexes _ = _, E : size _ = size _ |- _ =>
+    apply indexes_middle in H as [_ Hi]; rewrite <- E in Hi; merge_writes;
+    first [now rewrite size_replace | apply Forall_insert, Hbegin, Forall_element; auto] end.
+  all: steady_loop; apply heartbeat_sendable; [reflexivity|]; normalize_goal; know Inv_peers as Hpeers.
   all: match goal with H : ?peers = replace _ _ _ |- _ => subst peers | _ => idtac end.
   all: lazymatch goal with |- context [replace ?l ?i _] =>
-    apply (Forall_element _ Peer_default _ i) in Hpeers; [|left; apply default_peer_ok]; destruct (N.lt_ge_cases i (size l)) end.
-  all: first [revert Hpeers; merge_writes; intros [Hi _]; exact Hi | left; unfold element, size in *; now rewrite nth_overflow by lia].
+    apply (Forall_element _ Peer_default _ i) in Hpeers; [|left; apply default_peer_ok];
+      destruct (N.lt_ge_cases i (size l)) end.
+  all: first [revert Hpeers; merge_writes; intros [Hi _]; exact Hi | left; unfold element, size in *;
+    now rewrite nth_overflow by lia].
+Qed.
+
+Lemma confirm_rounds_step fuel :
+  Spec BeginRoundIfWaiting_within (forall c, Inv (view_of c) ->
+    post (BeginRoundIfWaiting_within fuel c) (stays steady c)) ->
+  keeps_leading (ConfirmRounds_within (S fuel)).
+Proof.
+  intros Hwaiting c. cbv beta iota delta [ConfirmRounds_within stable_partition]. fold BeginRoundIfWaiting_within.
+  revert c. open.
+  do 2 assume. pose proof (fun n => confirm_reads _ L n Hinv ltac:(show_log) eq_refl) as Hconfirm.
+  lazymatch type of Hinv with Inv ?v =>
+    pose proof ((fun c value => quorum_value c value (has_round v)) : Spec Configuration_QuorumValue _) end.
+  run.
+  { intros id. run; unfold has_round; normalize_goal; auto. do 2 right. eexists.
+    split; [|split; [eassumption | reflexivity]].
+    eapply nth_error_In, element_exists. assumption. }
+  all: match goal with H : forms_quorum _ _ |- _ => specialize (Hconfirm _ H); normalize Hconfirm end.
+  all: lazymatch goal with |- wp (repeat_until_exit (?c, _) ?body) _ =>
+    lazymatch body with context [size (filter ?test ?l)] =>
+      let k := normal (size (filter test l)) in let reads := normal (v_reads (view_of c)) in let old := normal l in
+      assert (incl reads old) by (apply incl_app; apply incl_filter);
+      loop (fun s : Context * N => quiet (view_of c) (view_of (fst s)) /\ (snd s <= k)%N /\ Inv (view_of (fst s)))
+        end end.
+  all: try lia.
+  all: lazymatch goal with |- context [element ?d (filter ?test ?l ++ _) ?i] =>
+    destruct (confirmed_part test d l i) as [Hin Htest]; [lia|]; absorb Htest; now apply Hconfirm end.
+Qed.
+
+Lemma rounds_spec fuel : keeps_leading (BeginRound_within fuel) /\
+  (forall c, Inv (view_of c) -> post (BeginRoundIfWaiting_within fuel c) (stays steady c)) /\
+  keeps_leading (ConfirmRounds_within fuel).
+Proof.
+  induction fuel as [|fuel (Hbegin & Hwaiting & Hconfirm)]; [easy|].
+  split; [now apply begin_round_step|]. split; [|now apply confirm_rounds_step].
+  change (Spec BeginRound_within (keeps_leading (BeginRound_within fuel))) in Hbegin.
+  intros c. cbv beta iota delta [BeginRoundIfWaiting_within]. fold BeginRound_within. revert c. open. assume. run.
 Qed.
 
 #[export] Instance begin_round_spec : Spec Core.BeginRound
@@ -212,7 +273,7 @@ Proof. exact (proj1 (rounds_spec _)). Qed.
 Proof. exact (proj1 (proj2 (rounds_spec _))). Qed.
 
 #[export] Instance confirm_rounds_spec : Spec ConfirmRounds
-  (forall c, Inv (view_of c) -> post (ConfirmRounds c) (stays steady c)).
+  (keeps_leading ConfirmRounds).
 Proof. exact (proj2 (proj2 (rounds_spec _))). Qed.
 
 End Code.

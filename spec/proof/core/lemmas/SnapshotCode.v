@@ -55,8 +55,9 @@ Qed.
   post (SnapshotChunkStored c stored) sound).
 Proof.
   start.
-  assert (Hidle : IncomingSnapshot_store_write_id (incoming_of State_incoming) <> 0%N -> is_installing State_incoming = false).
-  { destruct Hinv as (? & ? & _ & [_ _ [_ _ _ _ _ _ _ Hi] _]). unfold installs in Hi. cbn [v_incoming] in Hi.
+  assert (Hidle : IncomingSnapshot_store_write_id (incoming_of State_incoming) <> 0%N ->
+    is_installing State_incoming = false).
+  { destruct Hinv as (? & ? & _ & [_ _ [_ _ _ _ _ _ _ Hi _] _]). unfold installs in Hi. cbn [v_incoming] in Hi.
     now destruct (is_installing State_incoming). }
   pose proof (receiving _ Hinv) as Hold. normalize Hold. pose proof (not_installed _ Hinv) as Hhost. normalize Hhost.
   know Inv_applied as Hbase.
@@ -110,7 +111,8 @@ Proof.
   revert c. start. know Inv_applied as Hbounds. destruct Hbounds as [Hindex Hbounds]. know Inv_bounds as Hsize.
   pose proof (set_snapshot_size old _ (input_SnapshotTaken_bytes r) Hinv) as Hresized. normalize Hresized.
   change (Inv ?v) with (id (Inv v)) in Hresized.
-  run; try (exists old; first [exact Hinv | exact Hresized]); cbn [set_Snapshot_bytes Snapshot_last_included] in *; try lia.
+  run; try (exists old; first [exact Hinv | exact Hresized]); cbn [set_Snapshot_bytes Snapshot_last_included] in *;
+    try lia.
   all: match goal with H : _ -> ?c = newest_change _ |- context [?c] => rewrite H by (unfold size in *; lia) end.
   all: match goal with H : term_is _ _ _ |- _ => apply term_is_content in H; [rename H into Hholds | assumption] end.
   all: log_fields.
@@ -121,7 +123,8 @@ Proof.
         [apply (take_snapshot old _ L _ k _ _ Hinv); normalize_goal; try show_log; try easy; lia|];
       pose proof (applied_on_disk _ L k Hinv ltac:(show_log)) as Hsame; normalize Hsame;
       assert (Hk : size (firstn k L) = k) by (unfold size in *; rewrite firstn_length; lia) end.
-    unfold compacted, end_of, cut, take. cbn [Log_base Log_base_ LogPosition_index items]. now rewrite Hk, Hsame, Hk by lia.
+    unfold compacted, end_of, cut, take. cbn [Log_base Log_base_ LogPosition_index items].
+    now rewrite Hk, Hsame, Hk by lia.
 Qed.
 
 End Replacing.

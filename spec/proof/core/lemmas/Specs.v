@@ -1,5 +1,5 @@
 (* Teaches [run] the invariant. The hypothesis Hinv is always the latest view for which the invariant is known. *)
-From Lockstep Require Export Snapshots.
+From Lockstep Require Export Answers.
 
 Section Facts.
 Context {founded : Founded} {setting : Setting}.
@@ -14,20 +14,21 @@ Proof.
 Qed.
 
 Lemma after_outcome effects o : host_after (effects ++ [Effect_Outcome o]) =
-  if reports_commit o then perform (host_after effects) (Effect_Outcome o) else host_after effects.
+  if is_done o then perform (host_after effects) (Effect_Outcome o) else host_after effects.
 Proof.
   rewrite host_after_snoc. pose proof (essence_after effects) as H. destruct (host_after effects). injection H as H.
-  unfold essence. cbn. rewrite H. now destruct (reports_commit o).
+  unfold essence. cbn. rewrite H. now destruct (is_done o).
 Qed.
 
-Lemma after_finish effects id kind reason leader i lease :
-  host_after (effects ++ [Effect_Outcome (mk_effect_Outcome id kind reason leader i 0 lease)]) = host_after effects.
-Proof. rewrite after_outcome. now destruct kind. Qed.
+Lemma after_finish effects o : is_done o = false -> host_after (effects ++ [Effect_Outcome o]) = host_after effects.
+Proof. intros H. now rewrite after_outcome, H. Qed.
 
 Lemma after_compaction effects p :
   end_of (cut (LogPosition_index p) (saved_log (disk (host_after effects)))) = p ->
   host_after (effects ++ [Effect_CompactLog (mk_effect_CompactLog p)]) = host_after effects.
-Proof. intros H. rewrite host_after_snoc. cbn [perform]. rewrite (proj2 (LogPosition_eqb_eq _ _) H). apply essence_after. Qed.
+Proof.
+  intros H. rewrite host_after_snoc. cbn [perform]. rewrite (proj2 (LogPosition_eqb_eq _ _) H). apply essence_after.
+Qed.
 
 (* Some functions run while the model is ahead of the core in these three members. *)
 Definition ahead (commit verified : N) (failing : bool) (c : Context) :=
@@ -46,10 +47,18 @@ Proof. intros (? & _ & C)%Inv_facts. exists (length covered). rewrite firstn_all
 
 Lemma Inv_applied v : Inv v -> LogPosition_index (Snapshot_last_included (v_snapshot v)) = size covered /\
   (base <= size covered <= v_applied v /\ v_applied v <= v_apply v <= v_commit v /\ v_apply v <= v_durable v)%N.
-Proof. intros (? & _ & [_ _ _ _ _ _ _ _ _ _ _ _ [-> _] ? _])%Inv_facts. pose proof base_covered. unfold size in *. split; [easy | lia]. Qed.
+Proof.
+  intros (? & _ & [_ _ _ _ _ _ _ _ _ _ _ _ [-> _] ? _ _ _ _])%Inv_facts. pose proof base_covered. unfold size in *.
+  split; [easy | lia].
+Qed.
 
-Lemma Inv_idle v : Inv v -> v_role v <> Role_kLeader -> v_peers v = [] /\ v_proposals v = [] /\ v_change v = None.
-Proof. now intros (? & _ & [])%Inv_facts. Qed.
+Lemma Inv_idle v : Inv v -> v_role v <> Role_kLeader ->
+  v_peers v = [] /\ v_proposals v = [] /\ v_change v = None /\ v_round v = 0%N /\ v_reads v = [].
+Proof.
+  intros (? & _ & C)%Inv_facts Hrole. destruct (idle_ok _ _ _ _ C Hrole) as (? & ? & ?).
+  pose proof (reads_pend _ _ _ _ C).
+  now destruct (v_role v).
+Qed.
 
 Lemma Inv_peers v : Inv v -> Forall (peer_ok before (v_term v)) (v_peers v).
 Proof.
@@ -87,7 +96,8 @@ Ltac normalize H := let T := type of H in let N := normal T in change_no_check N
 (* Expresses the host in terms of the oldest list of effects that leads to the same one. *)
 Ltac same_host :=
   repeat lazymatch goal with
-  | |- context [host_after (_ ++ [Effect_Outcome _])] => rewrite after_finish
+  | |- context [host_after (?effects ++ [Effect_Outcome ?o])] => rewrite (after_finish effects o)
+    by (reflexivity || assumption)
   | |- context [host_after (?effects ++ [?e])] => rewrite (after_routine effects e eq_refl); cbn [perform]
   | H : host_after ?new = _ |- context [host_after ?new] => rewrite H
   end.
@@ -110,7 +120,8 @@ Ltac with_Inv tactic := lazymatch goal with H : Inv _ |- _ => tactic H end.
 
 (* Applies a lemma of Moves.v or Leading.v to Hinv. Its premises that are not at hand become further goals. *)
 Tactic Notation "move" uconstr(lemma) :=
-  with_Inv ltac:(fun H => eapply lemma in H; [normalize H | normalize_goal; try solve [reflexivity | assumption | show_log] ..]).
+  with_Inv ltac:(fun H => eapply lemma in H; [normalize H | normalize_goal;
+    try solve [reflexivity | assumption | show_log] ..]).
 
 (* Adds what a lemma of the form [Inv v -> ...] says about Hinv. *)
 Tactic Notation "know" uconstr(lemma) "as" ident(name) :=
@@ -133,7 +144,7 @@ Lemma no_snapshot_ok : snapshot_ok Snapshot_default.
 Proof. exists 0. split; [easy|]. exists Configuration_default. split; [now right | easy]. Qed.
 
 Lemma default_peer_ok s t id : peer_ok s t (mk_Peer id Progress_default).
-Proof. split; [now left|]. split; [exact no_snapshot_ok | easy]. Qed.
+Proof. split; [now left|]. split; [exact no_snapshot_ok|]. split; [easy | now left]. Qed.
 
 (* The progress q differs from p in nothing that needs a message as its evidence. *)
 Definition as_good (p q : Progress) := forall s t id, peer_ok s t (mk_Peer id p) -> peer_ok s t (mk_Peer id q).
@@ -163,14 +174,20 @@ Ltac peers_ok :=
   end
 with peer_parts s t :=
   merge_writes; unfold peer_ok; peer_fields;
-  let known p := (let H := fresh in assert (H : peer_ok s t p) by peers_ok; destruct H as (? & ? & ?)) in
+  let known p := (let H := fresh in assert (H : peer_ok s t p) by peers_ok; destruct H as (? & ? & ? & ?)) in
   lazymatch goal with |- acknowledged _ _ (Peer_id ?p) ?i /\ _ =>
-    lazymatch i with context [Progress_match_index ?q] => tryif is_var q then known (set_Peer_progress q p) else known p end
+    lazymatch i with context [Progress_match_index ?q] =>
+      tryif is_var q then known (set_Peer_progress q p) else known p end
   end;
   repeat split; try apply N.max_case; solve [auto | discriminate | congruence].
 
 Ltac leading_ok :=
   intros; first [assumption | solve [peers_ok] | congruence | subst; easy | solve [auto using Forall_erase]].
+
+Ltac requests_ok :=
+  intros; first [ assumption | discriminate | apply Forall_nil | congruence | eapply incl_Forall; eassumption
+                | apply Forall_erase; assumption | apply Forall_snoc; assumption | subst; now apply incl_l_nil
+                | match goal with H : transfer_ok _ |- _ => intros _; now apply H end ].
 
 (* Introduces premises up to one of the form [shows l L], and identifies L with the entries that are known. *)
 Ltac same_log :=
@@ -186,7 +203,13 @@ Ltac restore :=
       tryif (same v_peers; same v_proposals; same v_change) then idtac else
         (let p := normal (v_peers w) in let r := normal (v_proposals w) in let c := normal (v_change w) in
          apply (set_leading v p r c) in H; [normalize H | normalize_goal; solve [leading_ok] ..]);
-      tryif same v_leader then idtac else 
+      tryif (same v_confirmed; same v_forwarded; same v_transfer) then idtac else
+        (let c := normal (v_confirmed w) in let f := normal (v_forwarded w) in let t := normal (v_transfer w) in
+         apply (set_answers _ c f t) in H; [normalize H | normalize_goal; solve [requests_ok] ..]);
+      tryif same v_reads then idtac else
+        (let r := normal (v_reads w) in apply (set_reads _ r) in H; [normalize H | normalize_goal;
+          solve [requests_ok] ..]);
+      tryif same v_leader then idtac else
         (let l := normal (v_leader w) in apply (set_leader _ l) in H; [normalize H | easy]);
       tryif same v_failing then idtac else
         (let f := normal (v_failing w) in
@@ -195,17 +218,19 @@ Ltac restore :=
       exact H
   end.
 
-Ltac nothing_to_say := intros ? _ _; exists []; split; [first [exact I | discriminate] | exact (conj I eq_refl)].
+Ltac nothing_to_say := intros ? _ _; exists []; split; [first [exact I | discriminate] |
+  split; [first [exact I | discriminate] | exact (or_introl eq_refl)]].
 
 Ltac at_hand ::=
   same_host;
   try lazymatch goal with
-  | |- Inv _ => restore
+  | |- Inv ?v => tryif is_evar v then eassumption else restore
   | |- sendable _ _ _ => nothing_to_say
   | |- shows _ _ => show_log
   | |- fits _ => solve [auto]
   | |- peer_ok _ _ _ => first [assumption | let H := fresh in know Inv_peers as H; peers_ok | peers_ok]
-  | |- is_installing _ = false => first [reflexivity | assumption | let H := fresh in know Inv_incoming as H; now rewrite H]
+  | |- is_installing _ = false => first [reflexivity | assumption | let H := fresh in know Inv_incoming as H;
+    now rewrite H]
   | |- _ = _ => first [reflexivity | assumption]
   | |- _ <> _ => first [assumption | discriminate]
   | _ => assumption
@@ -218,7 +243,12 @@ Ltac name_parts c ::=
       let v := normal (view_of c) in
       let peers := normal (v_peers v) in
       lazymatch peers with
-      | replace _ _ _ => let H := fresh in assert (H : Inv v) by (same_host; restore); absorb H; remember peers
+      | replace ?old ?i ?p =>
+          let H := fresh in assert (H : Inv v) by (same_host; restore); absorb H;
+          try match goal with Hi : (i < size old)%N, Hid : Peer_id (element ?d old i) = ?id |- _ =>
+            assert ((i < size peers)%N /\ Peer_id (element d peers i) = id) as []
+              by (rewrite (size_replace old i p Hi), (element_replace d old i p Hi); exact (conj Hi Hid)) end;
+          remember peers
       end
   end.
 

@@ -1,6 +1,27 @@
 (* The specifications of Step and Start, and of the functions that hear from the disk. *)
 From Lockstep Require Export SnapshotCode.
 
+(* A follower that knows its leader forwards a read, and uses up a position. *)
+Definition forwards (x : State) (e : Event) :=
+  match e with
+  | Event_Read _ => negb (Role_eqb (State_role x) Role_kLeader) && negb (NodeId_eqb (State_leader x) kNoNode)
+  | _ => false
+  end.
+Definition advanced (x : State) (e : Event) :=
+  set_State_next_read_position (if forwards x e then State_next_read_position x + 1 else State_next_read_position x) x.
+
+(* The answers that the request can get are allowed. Nothing is claimed about a read by lease. *)
+Definition may_ask {founded : Founded} (may_answer : N -> nat -> Prop) (s : state) (e : Event) :=
+  match e with
+  | Event_Read r => is_due s (may_answer (input_Read_request_id r)) (fun _ => True) /\
+      (input_Read_mode r = input_ReadMode_kLease -> forall i, may_answer (input_Read_request_id r) i)
+  | Event_TransferLeadership r => may_answer (input_TransferLeadership_request_id r) 0
+  | _ => True
+  end.
+Definition is_noted {requests : Requests} (x : State) (e : Event) := forall r, e = Event_Read r ->
+  forwards x e = true ->
+  forwarded_as (State_id x) (State_start x) (State_next_read_position x) (input_Read_request_id r).
+
 Section Code.
 Context {founded : Founded} {setting : Setting} {ghost : Ghost}.
 Notation Net := (network before).
@@ -13,10 +34,13 @@ Proof.
   all: rewrite ?andb_false_r, ?log_size in * by auto; try restore.
   all: try (rewrite (N.min_l (N.min _ _)) in * by lia; first [restore | lia]).
   all: know Inv_applied as Hbase;
-    match goal with H : offers _ _ _ |- _ => destruct (request_agrees _ _ _ _ _ _ _ Hinv ltac:(show_log) (proj2 H)) as [Hfirst Hlater] end.
+    match goal with H : offers _ _ _ |- _ => destruct (request_agrees _ _ _ _ _ _ _ Hinv ltac:(show_log) (proj2 H))
+      as [Hfirst Hlater] end.
   all: cbn [v_commit] in Hfirst, Hlater; try (apply Hfirst; lia).
-  all: try match goal with H : _ && _ = false |- _ => rewrite Hfirst, (proj2 (N.leb_le _ _)) in H by lia; discriminate H end.
-  all: match goal with H : (base - _ - 1 < _)%N |- _ => apply carried_at, Hlater in H; [rename H into Hterm | lia..] end.
+  all: try match goal with H : _ && _ = false |- _ => rewrite Hfirst, (proj2 (N.leb_le _ _)) in H by lia;
+    discriminate H end.
+  all: match goal with H : (base - _ - 1 < _)%N |- _ => apply carried_at, Hlater in H;
+    [rename H into Hterm | lia..] end.
   all: replace (S _) with (N.to_nat base) in Hterm by lia; apply holds_lift in Hterm as [_ Hterm]; cbn [meta] in Hterm.
   all: rewrite <- fits_first, <- term_of_lift in Hterm by auto using base_covered; lia.
 Qed.
@@ -84,14 +108,34 @@ Ltac message_fields :=
     get_MessageBody_ReadRequest].
 
 #[export] Instance read_request_spec : Spec ReceiveReadRequest (forall c m r, Inv (view_of c) ->
+  Message_source m <> v_id (view_of c) -> is_due before (may_reply (Message_source m) r) (fun _ => True) ->
   post (ReceiveReadRequest c m r) sound).
-Proof. start. run. loop (fun _ : unit => True). Qed.
+Proof.
+  start. run. loop (fun _ : unit => True).
+  lazymatch goal with |- Inv ?w => let id := normal (v_id w) in let t := normal (v_term w) in
+    lazymatch w with context [_ ++ [?r]] => assert (read_ok id before t r) end end; [|restore].
+  apply new_read_ok. unfold may_get. cbn. now rewrite (proj2 (NodeId_eqb_neq _ _)).
+Qed.
+
+#[export] Instance read_reply_spec : Spec ReceiveReadReply (forall c r, Inv (view_of c) ->
+  (ReadReply_accepted r = true ->
+   may_reply (v_id (view_of c)) (mk_ReadRequest (ReadReply_start r) (ReadReply_position r)) (ReadReply_read_index r)) ->
+  post (ReceiveReadReply c r) sound).
+Proof.
+  start. know Inv_answers as Hall. destruct Hall as (_ & Hall & _). run.
+  lazymatch goal with |- context [_ ++ [?r]] => assert (confirmed_ok r); [|restore] end.
+  match goal with H : (find_if _ _ < _)%N |- _ =>
+    apply (find_if_finds ForwardedRead_default), find_some in
+      H as [[Hread _]%(proj1 (Forall_forall _ _) Hall) Hsame%N.eqb_eq] end.
+  match goal with H : _ -> may_reply _ _ _ |- _ => destruct H as (id & Hid & ?); [easy|] end. cbn in Hid.
+  rewrite Hsame in Hread. subst. unfold confirmed_ok. cbn. now rewrite (forwarded_once _ _ _ _ _ Hread Hid).
+Qed.
 
 #[export] Instance receive_spec : Spec Core.Receive (forall c m, Inv (view_of c) ->
   explained m (fun a => In a Net) -> is_informed before m -> post (Core.Receive c m) sound).
 Proof.
   intros c [source dest t body] H (Hsource & K & Hmade & Hsent) Hinformed.
-  cbn [Message_source Message_dest Message_term Message_body] in *.
+  unfold is_informed in Hinformed. cbn [Message_source Message_dest Message_term Message_body] in *.
   pose proof (sender_has_term _ _ before_regular _ _ _ Hsent : heard before t source) as Hheard.
   pose proof (sender_led _ _ before_regular _ _ _ Hsent) as Hled.
   assert (Hself : v_id (view_of c) = self) by (destruct (Inv_facts _ H) as (? & _ & C); apply C).
@@ -99,11 +143,11 @@ Proof.
   7: pose proof ((fun c m r => install_snapshot_spec c m r K) : Spec ReceiveInstallSnapshot _).
   7: pose proof (snapshot_settled _ _ before_regular _ _ _ Hsent); destruct Hmade.
   all: start; cbv beta delta [ReceiveStale]; message_fields; run.
-  all: unfold asks_for_vote, answers, offers, is_from_leader, brings; cbn [content Message_source] in *.
+  all: unfold asks_for_vote, answers, offers, is_from_leader, brings, has_replied; cbn [content Message_source] in *.
   all: try match goal with H : (?t <= ?u)%N, H' : (?u <= ?t)%N |- _ => assert (u = t) by lia; subst u end.
   all: repeat lazymatch goal with |- _ /\ _ => split end; try assumption; try (now apply Hled); intros.
   all: repeat match goal with H : _ = true |- _ => rewrite H in Hsent | H : _ = false |- _ => rewrite H in Hsent end.
-  all: try specialize (Hmade ltac:(assumption)); cbn [andb negb] in *; subst; try assumption; try congruence; try lia.
+  all: try specialize (Hmade ltac:(assumption)); cbn [andb negb] in *; subst; auto; try congruence; try lia.
 Qed.
 
 (* The host that was h before the input may give this input. *)
@@ -124,26 +168,53 @@ Definition may_come (h : host) (e : Event) :=
   post (HeartbeatTimeout c) sound).
 Proof. start. run. Qed.
 
-#[export] Instance read_spec : Spec Read (forall c r, Inv (view_of c) -> post (Read c r) sound).
-Proof. start. run. Qed.
+Lemma read_spec c r : let x := Context_state c in Inv (view_with (advanced x (Event_Read r)) (v_host (view_of c))) ->
+  may_ask may_answer before (Event_Read r) -> is_noted x (Event_Read r) -> post (Read c r) sound.
+Proof.
+  cbv zeta. unfold is_noted, advanced, may_ask, forwards. revert c. start.
+  match goal with H : forall _, Event_Read _ = _ -> _ |- _ => specialize (H _ eq_refl); rename H into Hnoted end.
+  destruct (Role_eqb State_role Role_kLeader) eqn:Hrole, (NodeId_eqb State_leader kNoNode) eqn:Hleader;
+    cbn [negb andb] in Hinv, Hnoted;
+    absorb Hrole; absorb Hleader; run; try congruence.
+  all: try lazymatch goal with
+       | |- context [_ ++ [mk_ConfirmedRead ?id ?i ?t]] =>
+           assert (confirmed_ok (mk_ConfirmedRead id i t)) by (unfold confirmed_ok; destruct r as [? []]; cbn in *;
+             easy || auto)
+       | |- context [_ ++ [mk_PendingRead ?id ?n ?f _ _]] =>
+           assert (read_ok n before State_current_term (mk_PendingRead id n f 0 0))
+             by (apply new_read_ok; unfold may_get; cbn; now rewrite (proj2 (NodeId_eqb_eq _ _)))
+       | |- context [_ ++ [?r]] => assert (Hnew : forwarded_ok State_id before State_start r) by (split; auto)
+       end.
+   all: try restore.
+  lazymatch goal with |- sendable ?v _ _ => exact (request_sendable v _ _ Hnew) end.
+Qed.
 
 #[export] Instance transfer_spec : Spec TransferLeadership (forall c r, Inv (view_of c) ->
-  post (TransferLeadership c r) sound).
-Proof. start. run. Qed.
+  may_answer (input_TransferLeadership_request_id r) 0 -> post (TransferLeadership c r) sound).
+Proof.
+  start. run; try discriminate. lazymatch goal with |- context [Some ?t] => assert (transfer_ok (Some t)) by easy end.
+  restore.
+Qed.
 
 End Code.
 
-Lemma step_preserves {founded : Founded} {setting : Setting} (old : Ghost) x input h : Inv (view_with x h) ->
-  may_come h (Input_event input) -> post (Step x input (mk_EffectSink [])) (fun r =>
+Lemma step_preserves {founded : Founded} {setting : Setting} (old : Ghost) x input h :
+  let e := Input_event input in Inv (view_with (advanced x e) h) -> may_ask may_answer before e -> is_noted x e ->
+  may_come h e -> post (Step x input (mk_EffectSink [])) (fun r =>
     exists ghost : Ghost, Inv (view_with (fst r) (host_after (EffectSink_effects_ (snd r))))).
 Proof.
-  intros H. assert (Hhalted : State_halted x = false) by (destruct (Inv_facts _ H) as (? & _ & C); apply C).
+  cbv zeta. intros H Hask Hnoted. assert (Hhalted : State_halted x = false) by (destruct (Inv_facts _ H) as (? & _ & C);
+    apply C).
   pose proof ((fun c id => write_failed_spec c id h) : Spec WriteFailed _) as Hspec.
-  destruct input as [e now]. revert x H Hhalted. open. do 2 assume. cbn [Input_event]. intros Hevent.
+  destruct input as [e now]. cbn [Input_event] in *. revert x Hhalted H Hnoted. open. assume. intros H Hnoted Hevent.
   cbv beta iota delta [Step Input_event Input_now].
   repeat lazymatch goal with |- wp (match e with _ => _ end) _ => fail | _ => step end.
   apply post_weaken with (P := fun z => exists ghost : Ghost, Inv (view_of z)).
   - destruct e; cbv [may_come] in Hevent; absorb Hevent.
+    all: try lazymatch goal with |- context [Act_visit_input_Read] =>
+      apply post_weaken with (P := sound); [|eauto]; repeat apply post_bind;
+      (eapply post_weaken; [apply read_spec; assumption | easy]) end.
+    all: cbv beta iota delta [advanced forwards may_ask] in H, Hask; normalize H; absorb H.
     all: lazymatch goal with
          | |- context [Act_visit_input_SnapshotTaken] =>
              pose proof (taken_spec old : Spec SnapshotTaken _); run
@@ -151,7 +222,8 @@ Proof.
              pose proof ((fun c r => installed_spec old c r h) : Spec SnapshotInstalled _); run
          | _ => apply post_weaken with (P := sound); [run | eauto]
          end.
-  - clear. intros z [ghost H]. 
-    apply post_weaken with (P := fun r => Inv (view_with (fst r) (host_after (Core.EffectSink_effects_ (snd r))))); [|eauto].
+  - clear. intros z [ghost H].
+    apply post_weaken with (P := fun r => Inv (view_with (fst r) (host_after (Core.EffectSink_effects_ (snd r)))));
+      [|eauto].
     revert z H. open. assume. run.
 Qed.

@@ -57,14 +57,19 @@ Proof.
   generalize (fun _ : S => @Undefined R). induction n as [|n IH]; intros rest s Hs Hrest; cbn [turns]; auto.
 Qed.
 
+Lemma fuel_of_loops {S R} : exists n, (2 ^ N.of_nat n = 4 * 18446744073709551616)%N /\
+  @repeat_until_exit S R = fun s body => turns n body s (fun _ => Undefined).
+Proof. exists 66. split; [now vm_compute | unfold repeat_until_exit; reflexivity]. Qed.
+
 Lemma post_erase_if {A S} (I : S -> Prop) (l : list A) s test (Q : list A * S -> Prop) :
-  I s -> (forall a s, I s -> post (test a s) (fun r => I (snd r))) -> (forall kept s, I s -> Q (kept, s)) ->
+  I s -> (forall a s, I s -> post (test a s) (fun r => I (snd r))) ->
+  (forall kept s, incl kept l /\ I s -> Q (kept, s)) ->
   post (erase_if_changing l s test) Q.
 Proof.
-  intros Hs Htest HQ. apply post_weaken with (P := fun r => I (snd r)); [|intros []; auto]. revert s Hs.
-  induction l as [|a l IH]; intros s Hs; [exact Hs|]. cbn [erase_if_changing]. apply post_bind.
+  intros Hs Htest HQ. apply post_weaken with (P := fun r => incl (fst r) l /\ I (snd r)); [|intros []; auto].
+  clear HQ. revert s Hs. induction l as [|a l IH]; intros s Hs; [easy|]. cbn [erase_if_changing]. apply post_bind.
   eapply post_weaken; [now apply Htest|]. intros [erased z] Hz. apply post_bind.
-  eapply post_weaken; [now apply IH|]. now intros [].
+  eapply post_weaken; [now apply IH|]. intros [] []. destruct erased; cbn; auto using incl_tl, incl_cons, in_eq.
 Qed.
 
 (** * Operations that may fail *)

@@ -7,23 +7,26 @@ Record view := View {
   v_votes : list Vote; v_peers : list Peer; v_first_own : N; v_proposals : list PendingProposal;
   v_change : option PendingProposal; v_incoming : option IncomingSnapshot; v_halted : bool; v_failing : bool;
   v_next_id : N; v_vote_write : N; v_saved_term : N; v_saved_vote : NodeId; v_durable : N; v_issued : N;
-  v_writes : list PendingLogWrite; v_host : host }.
+  v_writes : list PendingLogWrite; v_round : N; v_reads : list PendingRead; v_start : N; v_position : N;
+  v_confirmed : list ConfirmedRead; v_forwarded : list ForwardedRead; v_transfer : option PendingTransfer;
+    v_host : host }.
 
 Definition copy_view := fun v =>
   View (v_id v) (v_options v) (v_term v) (v_vote v) (v_role v) (v_leader v) (v_log v) (v_snapshot v) (v_commit v)
     (v_apply v) (v_applied v) (v_verified v) (v_votes v) (v_peers v) (v_first_own v) (v_proposals v) (v_change v)
     (v_incoming v) (v_halted v) (v_failing v) (v_next_id v) (v_vote_write v) (v_saved_term v) (v_saved_vote v)
-    (v_durable v) (v_issued v) (v_writes v) (v_host v).
+    (v_durable v) (v_issued v) (v_writes v) (v_round v) (v_reads v) (v_start v) (v_position v) (v_confirmed v)
+    (v_forwarded v) (v_transfer v) (v_host v).
 #[export] Hint Extern 1 (@Setter view _ ?field) => derive_setter copy_view field : typeclass_instances.
 
 Declare Reduction view_members := cbv beta iota delta [set
   v_id v_options v_term v_vote v_role v_leader v_log v_snapshot v_commit v_apply v_applied v_verified v_votes v_peers
   v_first_own v_proposals v_change v_incoming v_halted v_failing v_next_id v_vote_write v_saved_term v_saved_vote
-  v_durable v_issued v_writes v_host].
+  v_durable v_issued v_writes v_round v_reads v_start v_position v_confirmed v_forwarded v_transfer v_host].
 Ltac view_fields := cbn [set
   v_id v_options v_term v_vote v_role v_leader v_log v_snapshot v_commit v_apply v_applied v_verified v_votes v_peers
   v_first_own v_proposals v_change v_incoming v_halted v_failing v_next_id v_vote_write v_saved_term v_saved_vote
-  v_durable v_issued v_writes v_host] in *.
+  v_durable v_issued v_writes v_round v_reads v_start v_position v_confirmed v_forwarded v_transfer v_host] in *.
 
 Definition view_with (x : State) (h : host) :=
   View (State_id x) (State_options x) (State_current_term x) (State_voted_for x) (State_role x) (State_leader x)
@@ -34,14 +37,17 @@ Definition view_with (x : State) (h : host) :=
     (Storage_failing (State_storage x)) (Storage_next_write_id (State_storage x))
     (Storage_pending_vote_write (State_storage x)) (Storage_durable_term (State_storage x))
     (Storage_durable_vote (State_storage x)) (Storage_durable_index (State_storage x))
-    (Storage_issued_index (State_storage x)) (Storage_pending_log_writes (State_storage x)) h.
+    (Storage_issued_index (State_storage x)) (Storage_pending_log_writes (State_storage x))
+    (LeaderState_round (State_leading x)) (LeaderState_reads (State_leading x)) (State_start x)
+    (State_next_read_position x) (State_confirmed_reads x) (FollowerState_reads (State_following x))
+      (State_transfer x) h.
 
-(** * The host, without the outcomes that report no commit *)
+(** * The host, without the outcomes of requests that are not done *)
 
-Definition reports_commit (o : effect_Outcome) :=
-  match effect_Outcome_kind o with effect_OutcomeKind_kDone => negb (effect_Outcome_term o =? 0)%N | _ => false end.
+Definition is_done (o : effect_Outcome) :=
+  match effect_Outcome_kind o with effect_OutcomeKind_kDone => true | _ => false end.
 Definition essence (h : host) :=
-  Build_host (disk h) (queue h) (held h) (install h) (applied_entries h) (filter reports_commit (outcomes h)).
+  Build_host (disk h) (queue h) (held h) (install h) (applied_entries h) (filter is_done (outcomes h)).
 
 (** * The invariant *)
 
@@ -52,6 +58,8 @@ Definition book_of (v : view) :=
 
 Definition acknowledged (net : list message) (t : N) (id : NodeId) (i : N) :=
   i = 0%N \/ In (Build_message (number id) t (Ack i)) net.
+Definition has_replied (net : list message) (t : N) (id : NodeId) (r : N) :=
+  r = 0%N \/ In (Build_message (number id) t (HeartbeatAck r)) net.
 Definition is_own (first : N) (p : PendingProposal) := (first <= PendingProposal_index p)%N.
 Definition change_is_own first (c : option PendingProposal) := forall p, c = Some p -> is_own first p.
 Definition vote_ok net (self : NodeId) (t : N) (is_saved : Prop) (b : Vote) := Vote_granted b = true ->
@@ -66,7 +74,7 @@ Notation is_installing inc := (IncomingSnapshot_installing (incoming_of inc)).
 Notation sent_snapshot q := (OutgoingSnapshot_snapshot (Progress_snapshot q)).
 
 Section Coherence.
-Context {founded : Founded} {ghost : Ghost}.
+Context {founded : Founded} {ghost : Ghost} {requests : Requests}.
 Variables (self : NodeId) (s : state).
 
 Definition snapshot_ok (sn : Snapshot) :=
@@ -74,7 +82,8 @@ Definition snapshot_ok (sn : Snapshot) :=
 
 Definition peer_ok (t : N) (p : Peer) := let q := Peer_progress p in
   acknowledged (network s) t (Peer_id p) (Progress_match_index q) /\ snapshot_ok (sent_snapshot q) /\
-  (Progress_recently_active q = true -> heard s t (Peer_id p)).
+  (Progress_recently_active q = true -> heard s t (Peer_id p)) /\
+    has_replied (network s) t (Peer_id p) (Progress_acked_round q).
 
 (* In term t, the source has begun to send the entries K as a snapshot with the end p and the configuration c. *)
 Definition brings (t : N) (source : NodeId) p c K :=
@@ -83,6 +92,11 @@ Definition comes (t : N) (i : IncomingSnapshot) :=
   brings t (IncomingSnapshot_source i) (IncomingSnapshot_last_included i) (IncomingSnapshot_configuration i).
 Definition receives (t : N) (inc : option IncomingSnapshot) :=
   has_value inc = true -> is_installing inc = false -> exists K, comes t (incoming_of inc) K.
+
+Definition pending_ok role (t round : N) reads :=
+  match role with Role_kLeader => Forall (read_ok self s t) reads | _ => round = 0%N /\ reads = [] end.
+Definition answers_ok confirmed start forwarded transfer :=
+  Forall confirmed_ok confirmed /\ Forall (forwarded_ok self s start) forwarded /\ transfer_ok transfer.
 
 (* These facts do not mention the model's node. They stay true in all states after s. *)
 Record coherent L (v : view) := {
@@ -103,7 +117,11 @@ Record coherent L (v : view) := {
   verified_known : v_verified v <> 0%N -> exists j, led s (v_term v) j;
   snapshot_known : describes (Snapshot_last_included (v_snapshot v)) (Snapshot_configuration (v_snapshot v)) covered;
   applied_bounds : (size covered <= v_applied v <= v_apply v /\ v_apply v <= v_commit v /\ v_apply v <= v_durable v)%N;
-  held_informed : Forall (fun w => is_informed s (snd w)) (held (v_host v)) }.
+  held_informed : Forall (fun w => is_informed s (snd w)) (held (v_host v));
+  reads_pend : pending_ok (v_role v) (v_term v) (v_round v) (v_reads v);
+  answers_wait : answers_ok (v_confirmed v) (v_start v) (v_forwarded v) (v_transfer v);
+  position_is_new : has_started self (v_start v) /\ forall i id, forwarded_as self (v_start v) i id ->
+    (i < v_position v)%N }.
 
 (* The host's part in the installation of the entries K. No entries are written after it was asked for. *)
 Definition host_installs K (i : installation) (l : full_log) (q : list (N * write)) :=
@@ -129,7 +147,8 @@ Record mirrors L (x : node) (v : view) := {
   enough_verified : v_verified v <= verified x;
   leader_verified : v_role v = Role_kLeader -> verified x = length L;
   same_installation :
-    installs L (v_incoming v) (installing x) (install (v_host v)) (saved_log (disk (v_host v))) (queue (v_host v)) }.
+    installs L (v_incoming v) (installing x) (install (v_host v)) (saved_log (disk (v_host v))) (queue (v_host v));
+  same_round : model_role (v_role v) <> Follower -> round x = v_round v }.
 
 End Coherence.
 
@@ -153,8 +172,8 @@ Lemma host_after_snoc effects e : host_after (effects ++ [e]) = essence (perform
 Proof.
   unfold host_after. rewrite fold_left_app. cbn [fold_left]. generalize (fold_left perform effects host_before).
   intros h.
-  assert (Htwice : forall l, filter reports_commit (filter reports_commit l) = filter reports_commit l).
-  { induction l as [|a l IH]; cbn; [|destruct (reports_commit a) eqn:Ha; cbn; rewrite ?Ha]; congruence. }
+  assert (Htwice : forall l, filter is_done (filter is_done l) = filter is_done l).
+  { induction l as [|a l IH]; cbn; [|destruct (is_done a) eqn:Ha; cbn; rewrite ?Ha]; congruence. }
   destruct e as [[]|[]|[]|[]| |[]| | |[]| |[]| | | |]; cbn [perform essence disk]; try destruct (LogPosition_eqb _ _);
     unfold essence; cbn; now rewrite Htwice.
 Qed.
@@ -190,8 +209,11 @@ Definition quiet (v w : view) :=
   steady v w /\ v_votes w = v_votes v /\ v_peers w = v_peers v /\ v_proposals w = v_proposals v /\
   v_change w = v_change v /\ v_halted w = v_halted v /\ v_failing w = v_failing v /\
   v_saved_term w = v_saved_term v /\ v_saved_vote w = v_saved_vote v /\ v_durable w = v_durable v /\
-  v_issued w = v_issued v /\ v_writes w = v_writes v.
+  v_issued w = v_issued v /\ v_writes w = v_writes v /\ v_round w = v_round v /\ v_reads w = v_reads v /\
+  v_forwarded w = v_forwarded v.
 
 Definition inert (v w : view) :=
   quiet v w /\ v_options w = v_options v /\ v_snapshot w = v_snapshot v /\ v_apply w = v_apply v /\
-  v_applied w = v_applied v /\ v_next_id w = v_next_id v /\ v_vote_write w = v_vote_write v /\ v_host w = v_host v.
+  v_applied w = v_applied v /\ v_next_id w = v_next_id v /\ v_vote_write w = v_vote_write v /\
+  v_start w = v_start v /\ v_position w = v_position v /\ v_confirmed w = v_confirmed v /\
+  v_transfer w = v_transfer v /\ v_host w = v_host v.

@@ -53,7 +53,8 @@ Definition stamped (s : nat) (z : drive) := s <= stamp (ballot_of z).
 Definition kept_by D Q (k : N) (z : drive) := keeps k (saved_term z) (log_of z) D Q.
 
 (* The core has the log L and the ballot [now]. B, D, Q and [out] are the model's ballots, disk, queue and outbox. *)
-Record writes_ok {founded : Founded} L (now : ballot) (B : list ballot) D Q (out : list message) (b : book) d q (waiting :
+Record writes_ok {founded : Founded} L (now : ballot) (B : list ballot) D Q (out : list message) (b :
+  book) d q (waiting :
   list (N * Message)) := {
   ids_issued : (0 < next_id b)%N /\ Forall (fun w => 0 < fst w < next_id b)%N q;
   now_queued : In now B;
@@ -310,7 +311,8 @@ Qed.
 
 (* A snapshot l has replaced the log, and the core has heard of it. *)
 Lemma replace_ok l : forallb is_ballot q = true -> good_log l -> let K := items l in
-  writes_ok K now B (lift K) [] out (Book (next_id b) (vote_write b) (saved b) (size K) (size K) []) (with_log d l) q waiting.
+  writes_ok K now B (lift K) [] out (Book (next_id b) (vote_write b) (saved b) (size K) (size K) [])
+    (with_log d l) q waiting.
 Proof.
   intros Hq Hl K. destruct W as [? ? Hdisks ? ? Hheld].
   assert (Hstamp : forall id s, sure d q id (stamped s) -> sure (with_log d l) q id (stamped s)).
@@ -336,7 +338,8 @@ Proof.
   rewrite (cut_nothing _ _ _ _ _ _ _ _ _ _ W), size_length, firstn_all; [auto|]. destruct W. unfold size. lia.
 Qed.
 
-Lemma add_entries_ok {founded : Founded} L now B D Q out b d q waiting (k : N) e more : writes_ok L now B D Q out b d q waiting ->
+Lemma add_entries_ok {founded : Founded} L now B D Q out b d q waiting (k : N) e more :
+  writes_ok L now B D Q out b d q waiting ->
   k <= length L ->
   writes_ok (firstn k L ++ e :: more) now B D (Q ++ tagged (ballot_term now) k (e :: more)) out
     (cut_book k b) d q waiting.

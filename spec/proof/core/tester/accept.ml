@@ -100,7 +100,7 @@ let search first calls =
       match call with Stepped ({ input_event = Event_Receive r; _ }, _) -> [ r.input_Receive_message ] | _ -> []
     in
     let successors (server, choices) =
-      let c = { servers = [ (n, server) ]; sent; snapshots = !snapshots } in
+      let c = { servers = [ (n, server) ]; sent; snapshots = !snapshots; starts = [] } in
       let successor i actions =
         match run_actions { c with snapshots = !snapshots } n actions with
         | None -> None
