@@ -7,10 +7,11 @@ import tempfile
 import unittest
 
 TRANSLATOR = pathlib.Path(__file__).resolve().parents[2] / "tools/core_to_coq.py"
-SOURCE = """#include <utility>
+SOURCE = """#include <algorithm>
+#include <utility>
 #include <vector>
 namespace lockstep {
-struct Item { unsigned long n = 0; };
+struct Item { unsigned long n = 0; unsigned long m = 0; };
 struct State { std::vector<Item> items; unsigned long a = 0; unsigned long b = 0; };
 unsigned long Next(State& s) { return ++s.a; }
 void Grow(State& s) { s.items.push_back({1}); }
@@ -18,6 +19,8 @@ void Set(Item& a, Item& b) { a.n = 1; b.n = 2; }
 const Item& Last(const State& s) { return s.items.back(); }
 void Elsewhere(State& s);
 unsigned long counter = 0;
+unsigned long Late(State& s, const unsigned long& x) { s.a = 9; return x; }
+void Two(Item& a, Item& b) { a.n = 1; b.m = 2; }
 void Start() {}
 void Founding() {}
 void Step(State& s) {
@@ -41,6 +44,10 @@ REFUSED = {
     "s.a = s.a ^ s.b;": "the operator ^",
     "s.items.shrink_to_fit();": "shrink_to_fit",
     "goto out; out: return;": "GotoStmt",
+    "Two(s.items[s.a], s.items[s.b]);": "two arguments",
+    "s.b = Late(s, std::max(s.a, s.b));": "the result of ?:, min or max",
+    "s.b = Late(s, s.b == 0 ? s.a : s.b);": "the result of ?:, min or max",
+    "#ifdef NDEBUG\n#endif": "conditional compilation",
 }
 
 
@@ -57,12 +64,16 @@ class TranslatorTest(unittest.TestCase):
         result = translate("Item& i = s.items[0]; if (s.a == 0) { Grow(s); return; } i.n = Next(s);")
         self.assertEqual(result.returncode, 0, result.stderr)
 
+    def test_refuses_a_move_that_the_caller_would_see(self):
+        result = translate("auto items = std::move(s.items); s.a = items.size();")
+        self.assertRegex(result.stderr, r"^core/step.cc:17: cannot translate a move from a reference parameter")
+
     def test_refuses_with_the_line(self):
         for body, reason in REFUSED.items():
             with self.subTest(body):
                 result = translate(body)
                 self.assertEqual(result.returncode, 1)
-                self.assertRegex(result.stderr, r"^core/step.cc:15: cannot translate ")
+                self.assertRegex(result.stderr, r"^core/step.cc:18: cannot translate ")
                 self.assertIn(reason, result.stderr)
 
 

@@ -15,7 +15,8 @@ from coq.declarations import UNIT, Type, has_body, is_generated
 from coq.frame import Exit, Frame
 from coq.gallina import Block, Failure, Let, Result, is_total, pack
 from coq.places import Closure, Meaning, Path, Place, Step, Value, Visitor, overlap, show
-from coq.syntax import Node, Unsupported, children, children_of_kind, is_reference, spelled_type, unwrapped
+from coq.syntax import (Node, Unsupported, children, children_of_kind, is_choice, is_reference, location, spelled_type,
+                        unwrapped)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +51,9 @@ def parameters_of(function: Node) -> list[Node]:
 def call(f: Frame, node: Node) -> Meaning:
     callee, nodes = unwrapped(children(node)[0]), children(node)[1:]
     functions = f.program.declarations.functions
+    target = callee.get("referencedMemberDecl") or callee.get("referencedDecl", {}).get("id")
+    if target in functions and any(map(is_choice, nodes)):
+        raise Unsupported("a reference to the result of ?:, min or max")
     if callee["kind"] == "MemberExpr":
         this, *arguments = f.unordered([functools.partial(expressions.object_of, f, callee)] +
                                        [functools.partial(expressions.evaluate, f, part) for part in nodes])
@@ -65,7 +69,15 @@ def call(f: Frame, node: Node) -> Meaning:
         return library.function(f, name, node, nodes)
     if name.startswith("operator"):
         raise Unsupported(f"a call of the user-defined {name}")
+    require_visible(function, node)
     return invoke(f, function, None, expressions.operands(f, nodes))
+
+
+def require_visible(function: Node, call: Node) -> None:
+    """Refuses a function that only the joining of all sources into one translation unit has made visible."""
+    home, user = location(function).split(":")[0], location(call).split(":")[0]
+    if home.endswith(".cc") and home != user and "previousDecl" not in function:
+        raise Unsupported(f"a call that finds the private {function['name']} of {home}")
 
 
 def construct(f: Frame, node: Node) -> Meaning:
@@ -79,7 +91,7 @@ def construct(f: Frame, node: Node) -> Meaning:
         constructor = f.program.constructor(made, node["ctorType"]["qualType"])
         if f.types.holds_references(made):
             raise Unsupported(f"a copy of {made}, which holds references")
-        if constructor is not None and nodes:
+        if constructor is not None and parameters_of(constructor):
             return invoke(f, constructor, None, expressions.operands(f, children(node)))
     return library.construct(f, made, node, nodes)
 
@@ -111,6 +123,8 @@ def resolve_aliases(f: Frame, function: Node, parameters: list[Parameter], place
     summary = f.program.summary(function, tuple(parameters))
     for (kind, i, tail), (_, j, other) in itertools.product(sorted(summary.accesses), repeat=2):
         a, b = places[i].path, places[j].path
+        # An argument that changes is copied back as a whole.
+        other = () if j in summary.changed and len(b) >= len(a) else other
         if kind != "write" or i == j or not a or not b or not overlap(a + tail, b + other):
             continue
         outer, inner = (i, j) if len(a) < len(b) else (j, i)
@@ -200,6 +214,8 @@ def expand(f: Frame, closure: Closure, method: Node, arguments: Sequence[Meaning
     block, f.bindings = f.enter(Block(), f.flow), dict(closure.bindings)
     for parameter, argument in zip(parameters_of(method), arguments):
         if is_reference(parameter):
+            if isinstance(argument, Value) and not argument.term.isidentifier():
+                argument = dataclasses.replace(argument, term=f.let(argument.term))
             f.bindings[parameter["id"]] = argument
         else:
             value = f.load(argument)

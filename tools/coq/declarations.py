@@ -205,7 +205,9 @@ class Types:
     def require_defaulted(self, record: Type, *operators: str) -> None:
         friends = [children(friend)[0] for friend in children_of_kind(self.nodes[record], "FriendDecl")]
         found = [friend for friend in friends if friend.get("name") in operators]
-        if not found or not all(map(is_generated, found)):
+        members = [method for method in children_of_kind(self.nodes[record], "CXXMethodDecl")
+                   if method.get("name") in operators]
+        if not found or not all(map(is_generated, found + members)):
             raise Unsupported(f"a comparison of {record} that is not defaulted")
 
     def equal(self, of: Type, a: str, b: str) -> str:

@@ -71,7 +71,8 @@ class Frame:
         self.where = ""
 
     def fresh(self, wish: str) -> str:
-        name = wish + "_" if wish in RESERVED or not re.fullmatch(r"[a-z]\w*", wish) else wish
+        # A name like kLimit would hide the constant of that name.
+        name = wish + "_" if wish in RESERVED or not re.fullmatch(r"(?!k[A-Z])[a-z]\w*", wish) else wish
         name = name if name[0].islower() else "v" + name
         candidates = (name + (str(n) if n else "") for n in range(wish == "t", len(self.names) + 2))
         name = next(candidate for candidate in candidates if candidate not in self.names)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import functools
+import re
 
 from coq import calls, expressions
 from coq.declarations import BOOL, I64, ITERATOR, RANGES, STATUS, U64, UNIT, Type
@@ -89,11 +90,20 @@ def method(f: Frame, name: str, this: Place, arguments: list[Meaning]) -> Meanin
     return NOTHING
 
 
+def may_write(node: Node) -> bool:
+    """Returns true for an assignment, and for a function or method that gets something that it may change."""
+    if node.get("kind") == "MemberExpr" and node["type"]["qualType"] == "<bound member function type>":
+        return not spelled_type(children(node)[0]).startswith("const ")
+    callee = node.get("referencedDecl", {})
+    if callee.get("kind") == "FunctionDecl":
+        return bool(re.search(r"(\(|, )(?!const )[^,()]*[&*]", callee["type"]["qualType"]))
+    return node.get("opcode") in ("++", "--", "=") or node.get("kind") == "CompoundAssignOperator"
+
+
 def function(f: Frame, name: str, node: Node, nodes: list[Node]) -> Meaning:
     if name in ERRORS:
         # Only the success of a status is translated. Its text is skipped, and so must not change anything.
-        if any(inner.get("opcode") in ("++", "--", "=") or inner.get("kind") == "CompoundAssignOperator"
-               for inner in descendants(node)):
+        if any(map(may_write, descendants(node))):
             raise Unsupported("an error message with a side effect")
         return Value("false", STATUS)
     if name == "OkStatus":

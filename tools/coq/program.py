@@ -12,7 +12,7 @@ from coq.calls import Parameter, Summary
 from coq.declarations import UNIT, Declarations, Type, Types, is_generated
 from coq.frame import Frame
 from coq.gallina import Block, Let, Printer, Result, indented, is_total, nested, pack
-from coq.places import Place, Value, Visitor
+from coq.places import Place, Value, Visitor, starts_with
 from coq.syntax import Node, Unsupported, children, children_of_kind, is_reference, location, spelled_type
 
 ENTRY_POINTS = ("Step", "Start", "Founding")
@@ -139,6 +139,7 @@ class Program:
         if this is not None:
             ways = [(way, Value(this.root, this.type), ()) for way, _, _ in ways]
         shared = {root: position for position, root in enumerate(roots) if parameters[position].is_reference}
+        require_no_lost_change(f, function, roots, set(shared))
         accesses = frozenset((a.kind, shared[a.path[0]], a.path[1:]) for a in f.accesses
                              if a.path[0] in shared and a.kind != "move")
         target = next((path for _, _, path in ways if path), None)
@@ -224,6 +225,21 @@ class Program:
                 parts.append(f"(* {definition.where} *)\n"
                              f"Definition {part} {definition.header} :={indented(definition.body)}.")
         return re.sub(r"@[\w:]+@", lambda match: names[match[0]], "\n\n".join(parts)) + "\n"
+
+
+def require_no_lost_change(f: Frame, function: Node, roots: list[str], shared: set[str]) -> None:
+    """Refuses a change that the caller would see in C++, but not in the translation."""
+    declared = calls.parameters_of(function)
+    temporaries = {root for root, p in zip(roots[len(roots) - len(declared):], declared)
+                   if spelled_type(p).endswith("&&")}
+    writes = [access for access in f.accesses if access.kind == "write"]
+    # A Context takes over its references with a write and a move, and gives them back at the end.
+    moves = [move for move in f.accesses if move.kind == "move" and move.path[0] in shared and not any(
+        write.time >= move.time - 1 and starts_with(move.path, write.path) for write in writes)]
+    if moves or any(write.path[0] in temporaries for write in writes):
+        error = Unsupported("a move from a reference parameter, or a write to an rvalue reference")
+        error.where = location(function)
+        raise error
 
 
 def translate(root: pathlib.Path, namespaces: list[Node], has_probes: bool) -> Program:

@@ -1,6 +1,7 @@
 """Reads clang's syntax tree of the core."""
 import json
 import pathlib
+import re
 import subprocess
 from typing import Any, Iterator
 
@@ -44,6 +45,15 @@ def is_reference(declaration: Node) -> bool:
     return spelled_type(declaration).endswith("&") and not spelled_type(declaration).endswith("&&")
 
 
+def is_choice(node: Node) -> bool:
+    """Returns true for `?:`, std::min or std::max, if the result is one of the operands and not its value."""
+    while node["kind"] in ("ParenExpr", "ExprWithCleanups") or node.get("castKind") == "NoOp":
+        node = children(node)[0]
+    callee = unwrapped(children(node)[0]).get("referencedDecl", {}) if node["kind"] == "CallExpr" else {}
+    return node.get("valueCategory") == "lvalue" and (
+        node["kind"] == "ConditionalOperator" or callee.get("name") in ("min", "max"))
+
+
 def location(node: Node) -> str:
     begin = node.get("range", {}).get("begin", {})
     return str(begin.get("expansionLoc", begin).get("where", ""))
@@ -52,6 +62,12 @@ def location(node: Node) -> str:
 def dump_tree(root: pathlib.Path) -> str:
     """Parses the sources in root/core as one translation unit."""
     sources = [path for path in root.glob("core/*.cc") if not path.stem.endswith(("_test", "_benchmark"))]
+    for path in [*sources, *root.glob("core/*.h")]:
+        for number, line in enumerate(path.read_text().splitlines(), 1):
+            if re.match(r"\s*#\s*if(?!ndef LOCKSTEP_CORE_\w+_H_$)", line):
+                error = Unsupported("conditional compilation")
+                error.where = f"core/{path.name}:{number}"
+                raise error
     # The file step.cc comes first, because a private function of read.cc would hide its struct Refuse.
     sources.sort(key=lambda path: (path.name != "step.cc", path.name))
     command = ["clang++", "-std=c++20", "-I.", "-fsyntax-only", "-w", "-Xclang", "-ast-dump=json", "-Xclang",
