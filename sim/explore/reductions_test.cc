@@ -86,23 +86,28 @@ TEST(ReductionsTest, SymmetryLosesNoState) {
   }
 }
 
+// Returns true if some node applies entries, or will once its term is durable.
+bool HasUnappliedEntries(const Space& space, const World& world) {
+  for (uint32_t i = 0; i < space.bounds().nodes; ++i) {
+    const State& state = space.process(world, i).state;
+    if (state.applied_index < std::min(state.commit_index, state.storage.durable_index)) return true;
+  }
+  return false;
+}
+
 // Where nothing is being applied, the nodes are the same ones as if everything were applied at once.
 TEST(ReductionsTest, AHostThatAppliesAtOnceLosesNoState) {
   for (Bounds bounds : Variety()) {
     bounds.symmetry = false;
     std::set<uint64_t> prompt, slow;
     ForEachState(bounds, [&prompt](const Space& space, const World& world, const std::vector<Choice>&) {
-      prompt.insert(NodesOf(space, world));
+      if (!HasUnappliedEntries(space, world)) prompt.insert(NodesOf(space, world));
     });
     bounds.prompt_apply = false;
     size_t applying = 0;
     ForEachState(bounds, [&](const Space& space, const World& world, const std::vector<Choice>&) {
-      for (uint32_t i = 0; i < bounds.nodes; ++i) {
-        if (space.process(world, i).applying == 0) continue;
-        ++applying;
-        return;
-      }
-      slow.insert(NodesOf(space, world));
+      for (uint32_t i = 0; i < bounds.nodes; ++i) applying += space.process(world, i).applying != 0 ? 1 : 0;
+      if (!HasUnappliedEntries(space, world)) slow.insert(NodesOf(space, world));
     });
     EXPECT_EQ(prompt, slow);
     EXPECT_GT(applying, 0u);

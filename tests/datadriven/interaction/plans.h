@@ -21,7 +21,6 @@ enum class Reason {
   kRefusalLeavesNothing,   // A refused change leaves no empty entry in the log.
   kNoForwarding,           // A follower refuses a proposal and names the leader; the host sends it on.
   kDurableBeforeSaid,  // No message of a term, nor a request for votes, leaves before the term and vote are durable.
-  kRefusedNotIgnored,  // A vote that is not heard because of a live leader is refused, not left unanswered.
   kNoForgetting,       // A follower keeps its leader until its election timeout: there is no forget-leader.
   kOneApplyAtATime,    // The next entries are given to the state machine when the last are applied.
   kNextAfterSnapshot,  // next_index moves when a snapshot is installed, not when it is sent.
