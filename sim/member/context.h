@@ -110,6 +110,8 @@ struct Context : StackContext {
   std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
   // If this is set, it is called after any member has applied `command`.
   std::function<void(std::string_view command, std::string_view reply)> after_apply;
+  // If this is set, traces name the commands of log entries with it.
+  std::function<std::string(std::string_view command)> describe_command;
 };
 
 }  // namespace lockstep::sim::member

@@ -61,6 +61,10 @@ class MemberChecker final : public StepChecker {
            });
   }
 
+  std::string NameCommand(std::string_view command) const override {
+    return context_.describe_command == nullptr ? "" : "the command " + context_.describe_command(command);
+  }
+
   GroupChecks& ChooseChecks(const State& /*state*/) override {
     GroupChecks& checks =
         member_process_.is_intact() ? context_.checks[cluster_] : context_.forgetful_checks.emplace_back();

@@ -26,6 +26,7 @@
 #include "sim/member/operator/outages.h"
 #include "sim/member/operator/site.h"
 #include "sim/process/run_result.h"
+#include "sim/service/evidence.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -59,6 +60,7 @@ class Simulation {
   }
 
   HistoryVerdict Run() {
+    context_.describe_command = DescribeCommand;
     operator_.Found();
     if (world_.scenario.steady_load) {
       zookeeper_.FollowLog();

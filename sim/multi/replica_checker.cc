@@ -1,12 +1,47 @@
 #include "sim/multi/replica_checker.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/group/sole_voter.h"
+#include "runtime/machine/sessions.h"
+#include "runtime/objects/object_format.h"
 
 namespace lockstep::sim::multi {
+namespace {
+
+std::string Quoted(std::string_view text) {
+  constexpr size_t kBytesMax = 40;
+  return absl::StrCat("'", absl::CHexEscape(std::string(text.substr(0, kBytesMax))),
+                      text.size() > kBytesMax ? "...'" : "'");
+}
+
+std::string NameObjectCommand(const runtime::objects::ObjectRequest& request) {
+  using enum runtime::objects::RequestKind;
+  switch (request.kind) {
+    case kChunk:
+      return absl::StrCat("the chunk at offset ", request.offset, " of upload ", request.id);
+    case kCommit:
+      return absl::StrCat("the commit of upload ", request.id, " as ", Quoted(request.key));
+    case kPut:
+      return absl::StrCat("a put of ", request.bytes.size(), " bytes as ", Quoted(request.key));
+    case kDelete:
+      return "the deletion of " + Quoted(request.key);
+    case kAbort:
+      return absl::StrCat("the abort of upload ", request.id);
+    case kExpire:
+      return "a command that expires idle uploads";
+    case kDiskFull:
+      return "the refusal of a write for lack of space";
+    default:
+      return "";
+  }
+}
+
+}  // namespace
 
 ReplicaChecker::ReplicaChecker(Context& context, const Process& process, GroupRecord& group, NodeId id, Events events)
     : StepChecker(context.world, process, id, nullptr), context_(context), group_(group), events_(std::move(events)) {
@@ -40,6 +75,19 @@ GroupChecks& ReplicaChecker::ChooseChecks(const State& state) {
     group_.lineages[record.lineage].monitor.DiskLost(world_.step, id_);
   }
   return group_.lineages[record.lineage];
+}
+
+std::string ReplicaChecker::NameCommand(std::string_view command) const {
+  if (runtime::RegistersSession(command)) return "a command that opens a session";
+  if (runtime::IsSessionCommand(command)) {
+    if (command.front() == runtime::EncodeEndSession(0, 1).front()) return "a command that ends a session";
+    const std::string head = runtime::SessionOfCommand(command) != 0 ? runtime::EncodeSessionCommand(0, 1, 1, 1, "")
+                                                                     : runtime::EncodePlainCommand(0, "");
+    command.remove_prefix(std::min(command.size(), head.size()));
+  }
+  if (!group_.stores_objects()) return "the command " + Quoted(command);
+  const auto request = runtime::objects::DecodeRequest(command);
+  return request.ok() ? NameObjectCommand(*request) : "";
 }
 
 void ReplicaChecker::OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) {

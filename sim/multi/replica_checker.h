@@ -30,6 +30,7 @@ class ReplicaChecker final : public StepChecker {
 
  private:
   GroupChecks& ChooseChecks(const State& state) override;
+  std::string NameCommand(std::string_view command) const override;
 
   Context& context_;
   GroupRecord& group_;

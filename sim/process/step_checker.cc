@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/fingerprint.h"
 #include "sim/portable_watch.h"
+#include "sim/request_note.h"
 
 namespace lockstep::sim {
 
@@ -102,6 +103,21 @@ void StepChecker::Check(const Input& input, const State& state, const EffectSink
   checks_->portable->Check(state, /*starts=*/false);
 }
 
+void StepChecker::NoteOwnEntries(const runtime::Envelope& envelope) {
+  const auto* const append = std::get_if<AppendEntries>(&envelope.message.body);
+  if (append == nullptr) return;
+  Index index = append->previous.index;
+  auto payload = envelope.payloads.begin();
+  for (const EntryMeta& entry : append->entries) {
+    ++index;
+    if (entry.kind != EntryKind::kCommand || payload == envelope.payloads.end()) continue;
+    const std::string_view command = payload++->bytes.view();
+    if (entry.term != envelope.message.term || (entry.term == noted_.term && index <= noted_.index)) continue;
+    noted_ = {index, entry.term};
+    if (const std::string name = NameCommand(command); !name.empty()) NoteEntry(world_, id_, checks_->id, noted_, name);
+  }
+}
+
 void StepChecker::Send(runtime::Envelope envelope) {
   if (is_checking()) {
     if (process_.assumes_raft()) checks_->monitor.Sent(world_.step, envelope.message);
@@ -109,6 +125,7 @@ void StepChecker::Send(runtime::Envelope envelope) {
     checks_->sent[FingerprintOf(envelope.message).high] = ++checks_->messages;
     if (world_.observer != nullptr) {
       world_.observer->OnMessage({world_.now, MessageFate::kSent, checks_->messages, envelope.message, checks_->id});
+      NoteOwnEntries(envelope);
     }
   }
   sender_->Send(std::move(envelope));

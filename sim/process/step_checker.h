@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/container/flat_hash_map.h"
 #include "runtime/group/forwarding_observer.h"
@@ -47,6 +48,8 @@ class StepChecker : public runtime::ForwardingObserver, private runtime::Message
  protected:
   // Returns the checks of the node that starts with `state`. They outlive this object.
   virtual GroupChecks& ChooseChecks(const State& state) = 0;
+  // Returns the words for a command in a trace, or an empty string to leave it unnamed.
+  virtual std::string NameCommand(std::string_view /*command*/) const { return ""; }
   bool is_checking() const { return !process_.is_dead() && !world_.over; }
 
   World& world_;
@@ -58,10 +61,12 @@ class StepChecker : public runtime::ForwardingObserver, private runtime::Message
   bool DefersCatchUp(NodeId peer) override { return sender_->DefersCatchUp(peer); }
   runtime::LinkReport link(NodeId peer) const override { return sender_->link(peer); }
   void Check(const Input& input, const State& state, const EffectSink& effects);
+  void NoteOwnEntries(const runtime::Envelope& envelope);
   void Report(const std::optional<spec::Mismatch>& mismatch);
 
   GroupChecks* checks_ = nullptr;  // This is null until the node has started.
   runtime::MessageSender* sender_ = nullptr;
+  LogPosition noted_;  // This is the last entry that the trace names.
 };
 
 }  // namespace lockstep::sim

@@ -1301,7 +1301,7 @@ lockstep_library(lockstep.sim.process.process
   SOURCES client_computer.cc damage.cc directories.cc process_nemesis.cc process_network.cc run_result.cc
     simulated_process.cc stack_context.cc step_checker.cc step_queue.cc supervisor.cc
   PARTS 1
-  LINKS absl::flat_hash_set absl::status lockstep.core.core lockstep.runtime.group.group
+  LINKS absl::flat_hash_set absl::status absl::strings lockstep.core.core lockstep.runtime.group.group
     lockstep.runtime.memory.memory lockstep.runtime.runtime lockstep.sim.full.faulty_disk lockstep.sim.full.wires
     lockstep.sim.sim)
 lockstep_library(lockstep.kvsm.znodes.model.model

@@ -63,6 +63,8 @@ void Chronicle::Take(const proto::Record& record) {
   if (record.has_header()) is_scenario = record.header().program_version().empty() && record.header().build() == 0;
   if (auto note = ReadRequestNote(record.log().text()))
     notes_[record.log().node().number()][note->first] = std::move(note->second);
+  if (const auto note = ReadEntryNote(record.log().text()); note.has_value() && note->group == group)
+    NameEntry(note->index, note->term, Clipped(note->command));
   const int newest = static_cast<int>(columns_.events.kind.size()) - 1;
   if (std::exchange(event_, newest) == newest) return;
   if (record.group() != 0) group = record.group();
@@ -171,6 +173,15 @@ void Chronicle::TakeOwnEntries(uint32_t node, const proto::Step& step, const Nod
     proposed_[{index, after.term, proposals[i].bytes()}].insert(position);
     Place(node, index, after.term, position);
   }
+}
+
+// If two leaders of one term have proposed an entry at this index, the note does not tell which content is meant.
+void Chronicle::NameEntry(uint64_t index, uint64_t term, const std::string& name) {
+  const auto first = proposed_.lower_bound({index, term, 0}), end = proposed_.upper_bound({index, term, UINT32_MAX});
+  if (first == end || std::next(first) != end || first->second.size() != 1) return;
+  const size_t position = *first->second.begin();
+  const bool differs = !named_.insert(position).second && contents[position].name != name;
+  contents[position] = {.name = differs ? "one of two different commands" : name};
 }
 
 Content Chronicle::Proposed(uint32_t node, const proto::Step& step, int i) const {

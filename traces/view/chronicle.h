@@ -100,6 +100,7 @@ class Chronicle {
  private:
   void TakeState(uint32_t node, const proto::NodeId& id, const proto::NodeState& state, bool starts);
   void TakeOwnEntries(uint32_t node, const proto::Step& step, const NodeFacts& before);
+  void NameEntry(uint64_t index, uint64_t term, const std::string& name);
   // Returns what the trace says of proposal `i` of `step`.
   Content Proposed(uint32_t node, const proto::Step& step, int i) const;
   // `sender` is the lane whose entries the step has received, or 0.
@@ -119,6 +120,7 @@ class Chronicle {
   std::map<std::string, size_t> content_of_, membership_of_;
   // This maps an entry's index, term and size to the contents that leaders have given it.
   std::map<std::tuple<uint64_t, uint64_t, uint32_t>, std::set<size_t>> proposed_;
+  std::set<size_t> named_;                                     // An entry note has named these contents.
   std::map<uint32_t, std::map<uint64_t, std::string>> notes_;  // This has the commands of each node's requests.
   std::map<std::pair<uint32_t, uint64_t>, int> calls_;         // This maps a client and a sequence number to an event.
   std::map<uint32_t, int> open_writes_;  // This maps a client to the event of its call.

@@ -122,7 +122,8 @@ void Columns::Take(const proto::Record& record) {
       AddEvent(record, EventKind::kHealed, 0);
       return;
     case proto::Record::kLog:
-      if (ReadRequestNote(record.log().text()).has_value()) return;  // Only the story needs it.
+      // Only the story needs the notes on commands.
+      if (ReadRequestNote(record.log().text()).has_value() || ReadEntryNote(record.log().text()).has_value()) return;
       AddEvent(record, EventKind::kLog, record.log().node().number());
       return;
     case proto::Record::kEnd:

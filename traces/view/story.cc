@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -92,6 +93,19 @@ std::optional<std::pair<uint64_t, std::string>> ReadRequestNote(absl::string_vie
   const std::optional<uint64_t> id = NumberAfter(line, "request ");
   if (!id.has_value() || !absl::ConsumePrefix(&line, absl::StrCat("request ", *id, " proposes "))) return std::nullopt;
   return std::pair(*id, std::string(line));
+}
+
+std::optional<EntryNote> ReadEntryNote(absl::string_view line) {
+  if (!absl::StartsWith(line, "entry ")) return std::nullopt;
+  EntryNote note;
+  note.index = NumberAfter(line, "entry ").value_or(0);
+  note.term = NumberAfter(line, " of term ").value_or(0);
+  note.group = NumberAfter(line, " in group ").value_or(0);
+  const std::string start =
+      absl::StrCat("entry ", note.index, " of term ", note.term, " in group ", note.group, " holds ");
+  if (!absl::ConsumePrefix(&line, start)) return std::nullopt;
+  note.command = std::string(line);
+  return note;
 }
 
 }  // namespace lockstep::traces::view

@@ -63,6 +63,13 @@ std::optional<uint64_t> NumberAfter(absl::string_view text, absl::string_view pr
 // Returns the request and the command of a log line "request ID proposes COMMAND" (sim/request_note.h).
 std::optional<std::pair<uint64_t, std::string>> ReadRequestNote(absl::string_view line);
 
+// An EntryNote is the other line of that header, "entry INDEX of term TERM in group GROUP holds COMMAND".
+struct EntryNote {
+  uint64_t index = 0, term = 0, group = 0;
+  std::string command;
+};
+std::optional<EntryNote> ReadEntryNote(absl::string_view line);
+
 }  // namespace lockstep::traces::view
 
 #endif  // LOCKSTEP_TRACES_VIEW_STORY_H_

@@ -304,6 +304,16 @@ TEST_F(OwnStackStoryTest, ALostWriteNamesItsCommand) {
               ElementsAre("1|1|the command Put {key: \"a\"}|node 1|LOST: committed by node 1, but missing at node 2"));
 }
 
+TEST_F(OwnStackStoryTest, ALaterNoteNamesAnEntryOfItsOwnGroup) {
+  Become(1, proto::ROLE_LEADER, 1);
+  Write(1);
+  Log(1, "entry 1 of term 1 in group 0 holds the deletion of 'a'");
+  Log(1, "entry 1 of term 1 in group 7 holds the deletion of 'b'");
+  Write(2, /*sender=*/1);
+  EXPECT_THAT(RowsOf(Tell("LogMatching", 1, "has 1:1").story()),
+              ElementsAre(HasSubstr("|the deletion of 'a'|nodes 1 and 2|")));
+}
+
 TEST_F(OwnStackStoryTest, ACompactedLogIsNotSaidToHoldTheEntry) {
   Become(1, proto::ROLE_LEADER, 1);
   Write(1);

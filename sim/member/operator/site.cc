@@ -21,6 +21,7 @@
 #include "sim/member/clients/rpc_response.h"
 #include "sim/member/operator/site_host.h"
 #include "sim/member/operator/wrong_files.h"
+#include "sim/service/evidence.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -401,6 +402,7 @@ class MemberSite final : public careless::Site {
 
 RunResult SimulateCarelessOperator(World& world) {
   Context context(world);
+  context.describe_command = DescribeCommand;
   MemberSite site(context);
   return careless::Operate(site);
 }
